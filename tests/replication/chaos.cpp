@@ -98,8 +98,7 @@ class chaos {
       case 10:
         return profile_ == chaos_profile::changing_members && random_.one_in(2) ? change_members() : transfer();
       case 11:
-        return cluster_.stall(random_.one_in(2) && cluster_.leader() != 0 ? cluster_.leader() : any(),
-                              random_.below(stall_ms_max));
+        return stall();
       default:
         return isolate_follower_for_long();
     }
@@ -204,6 +203,11 @@ class chaos {
       cluster_.block(i, number);
       if (breaks_links) cluster_.disconnect(number, i);
     }
+  }
+
+  void stall() {
+    const time_ms length = random_.below(stall_ms_max);
+    cluster_.stall(random_.one_in(2) && cluster_.leader() != 0 ? cluster_.leader() : any(), length);
   }
 
   void block_pair() {
