@@ -8,8 +8,8 @@
 
 #include "base/errc.hpp"
 #include "core/machine/machine.hpp"
+#include "core/plan_validation/plan_validator.hpp"
 #include "core/tables/memory_tables.hpp"
-#include "core/validation/plan_validator.hpp"
 
 namespace hive::core {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <set>
 
-#include "core/machine/log_clock.hpp"
+#include "core/time/log_clock.hpp"
 
 namespace hive {
 

@@ -8,23 +8,23 @@
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 
+#include "actors/events/event_bus.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/node/node.hpp"
+#include "actors/plans/plan_supervisor.hpp"
 #include "actors/replicator/cluster_manager.hpp"
 #include "actors/replicator/copy_server.hpp"
 #include "actors/replicator/member_store.hpp"
 #include "actors/replicator/replicator.hpp"
 #include "actors/senders/tracer.hpp"
 #include "actors/senders/webhook_sender.hpp"
-#include "actors/services/dispatcher.hpp"
-#include "actors/services/event_bus.hpp"
-#include "actors/services/plan_supervisor.hpp"
-#include "actors/services/purger.hpp"
-#include "actors/services/scheduler.hpp"
-#include "actors/services/task_manager.hpp"
-#include "actors/services/worker_registry.hpp"
+#include "actors/tasks/task_manager.hpp"
+#include "actors/timers/purger.hpp"
+#include "actors/timers/scheduler.hpp"
+#include "actors/timers/timekeeper.hpp"
+#include "actors/workers/dispatcher.hpp"
+#include "actors/workers/worker_registry.hpp"
 #include "actors/writer/sole_writer.hpp"
-#include "actors/writer/timekeeper.hpp"
 #include "messages/basp_workarounds.hpp"
 
 namespace hive {

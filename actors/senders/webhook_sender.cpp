@@ -8,7 +8,7 @@
 
 #include "actors/front/front_actor.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive {
 namespace {

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "actors/writer/entry_machine.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/tasks/task_state.hpp"
 
 namespace hive {

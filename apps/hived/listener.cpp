@@ -47,8 +47,8 @@ void fit_descriptors(gate::acceptor_limits& limits) {
 }
 
 /// Who is let in.
-result<void> choose_door(const config::node_config& settings, const config::endpoint& where,
-                         gate::acceptor_options& options) {
+result<void> choose_access(const config::node_config& settings, const config::endpoint& where,
+                           gate::acceptor_options& options) {
   if (settings.tls.is_on()) {
     options.files = gate::tls_files{settings.tls.certificate, settings.tls.key, settings.tls.authority};
     if (gate::is_open_to_others(settings.tls.key))
@@ -88,7 +88,7 @@ result<std::unique_ptr<listener>> listener::open(caf::actor_system& system, cons
   auto options = options_of(system, runtime, settings, context.limits, *where);
   options.peers = context.processes;
   fit_descriptors(options.limits);
-  if (auto chosen = choose_door(settings, *where, options); !chosen) return chosen.failure();
+  if (auto chosen = choose_access(settings, *where, options); !chosen) return chosen.failure();
   std::unique_ptr<listener> made(new listener(system, runtime, where->port, probe, settings.tls.is_on()));
   options.observer = &made->figures_;
   options.join = [bridge = &made->bridge_](int socket) { return bridge->join(socket); };

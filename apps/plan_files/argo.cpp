@@ -7,8 +7,8 @@
 #include "apps/plan_files/file_text.hpp"
 #include "apps/plan_files/rule_fields.hpp"
 #include "base/utf8.hpp"
+#include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
-#include "core/validation/plan_validator.hpp"
 
 // Source: the fields of Argo Workflows, https://argo-workflows.readthedocs.io/en/latest/fields/
 

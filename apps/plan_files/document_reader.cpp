@@ -9,9 +9,9 @@
 #include "apps/plan_files/plan_files.hpp"
 #include "apps/plan_files/rule_fields.hpp"
 #include "apps/plan_files/step_reader.hpp"
+#include "core/plan_validation/plan_validator.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"
-#include "core/validation/plan_validator.hpp"
-#include "core/validation/step_rules.hpp"
 
 namespace hive::plan_files {
 namespace {

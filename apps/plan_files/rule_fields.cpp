@@ -5,8 +5,8 @@
 
 #include "apps/plan_files/yaml_json.hpp"
 #include "base/time_text.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"
-#include "core/validation/step_rules.hpp"
 
 namespace hive::plan_files {
 namespace {

@@ -7,7 +7,7 @@
 #include "core/machine/machine_state.hpp"
 
 /// Internal to core: which ready tasks limits and queues let start. Nothing is counted beside the tasks: what of a
-/// limit is used follows from those that workers have, and is kept in memory alone (core/tables/limit_table.hpp).
+/// limit is used follows from those that workers have, and is kept in memory alone (core/records/limit_table.hpp).
 ///
 /// A task that may not start stays where it is. Tasks that ask for the same worker, queue and limits share a signature,
 /// which knows whether there is room: dispatch never looks at one that has none, however many tasks it has.

@@ -5,7 +5,7 @@
 
 #include "core/machine/machine_state.hpp"
 
-/// Internal to core: signatures with limits in line for room (core/tables/signature_line.hpp).
+/// Internal to core: signatures with limits in line for room (core/records/signature_line.hpp).
 namespace hive::core {
 
 /// Its first ready task is another one, or there is none.

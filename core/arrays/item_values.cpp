@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"
-#include "core/tables/record_reader.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "expr/json.hpp"
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "core/checker/check_run.hpp"
-#include "core/tables/limit_table.hpp"
+#include "core/records/limit_table.hpp"
 
 namespace hive::core::views {
 namespace {

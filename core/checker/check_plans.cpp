@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "core/checker/check_run.hpp"
-#include "core/tables/step_end.hpp"
-#include "core/validation/step_rules.hpp"
+#include "core/plan_validation/step_rules.hpp"
+#include "core/records/step_end.hpp"
 #include "hive/v1/array.pb.h"
 
 namespace hive::core::views {

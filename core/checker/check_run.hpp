@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 
 /// Internal to core/checker/check*.cpp: one run of the invariant checker.
 namespace hive::core::views {

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "core/checker/check_run.hpp"
-#include "core/tables/log_row.hpp"
-#include "core/tables/signature_table.hpp"
+#include "core/records/log_row.hpp"
+#include "core/records/signature_table.hpp"
 
 namespace hive::core::views {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "base/hex_text.hpp"
 #include "core/listing/list_filter.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/tables/content_hash.hpp"
-#include "core/tables/record_reader.hpp"
 
 namespace hive::core::views {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/tables/limit_table.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/limit_table.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive::core::views {
 namespace {

@@ -8,11 +8,11 @@
 #include "core/bulk/bulk_changes.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/revision.hpp"
 #include "core/schedules/schedules.hpp"
-#include "core/tables/revision.hpp"
-#include "core/validation/step_rules.hpp"
 #include "core/webhooks/webhooks.hpp"
 
 namespace hive::core {

@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "base/utf8.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive::core {
 namespace {

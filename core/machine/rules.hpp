@@ -56,7 +56,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command);
 /// many, beside the hourly timer.
 void on_event_retention(context& on, bool is_extra);
 
-// core/machine/timer_rules.cpp
+// core/time/timer_rules.cpp
 v1::Outcome apply_tick(context& on, const v1::Tick& command);
 
 // core/machine/token_rules.cpp
@@ -76,7 +76,7 @@ v1::Outcome apply_delete_queue(context& on, const v1::DeleteQueue& command);
 // core/admission/holds.cpp
 v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command);
 
-// core/machine/gap_rules.cpp
+// core/time/gap_rules.cpp
 v1::Outcome apply_note_gap(context& on, const v1::NoteGap& command);
 std::vector<time_gap> load_gaps(const table_reader& tables);
 

@@ -4,7 +4,7 @@
 #include "base/role.hpp"
 #include "core/machine/rules.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

@@ -4,14 +4,15 @@
 #include <string>
 
 #include "core/admission/admission.hpp"
+#include "core/plan_validation/plan_validator.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/tasks/idempotency.hpp"
 #include "core/tasks/uniqueness.hpp"
-#include "core/validation/plan_validator.hpp"
-#include "core/validation/step_rules.hpp"
+#include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

@@ -3,9 +3,9 @@
 
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/records/plan_outcome.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/step_values.hpp"
-#include "core/tables/plan_outcome.hpp"
 
 namespace hive::core {
 namespace {

@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "core/tables/plan_outcome.hpp"
+#include "core/records/plan_outcome.hpp"
 
 namespace hive::core {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/machine/machine_state.hpp"
-#include "core/tables/step_end.hpp"
+#include "core/records/step_end.hpp"
 
 /// Internal to core: what the plan rules (core/plan_*.cpp) share among themselves.
 ///

@@ -5,7 +5,7 @@
 
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive::core {
 namespace {

@@ -1,5 +1,5 @@
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive::core {
 

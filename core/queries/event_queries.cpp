@@ -2,7 +2,7 @@
 
 #include "base/utf8.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive::core {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 #include "hive/v1/array.pb.h"
 
 namespace hive::core {

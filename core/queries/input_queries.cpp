@@ -1,6 +1,6 @@
 #include "core/queries/queries.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/scope/item_records.hpp"
-#include "core/tables/record_reader.hpp"
 
 namespace hive::core {
 

@@ -2,11 +2,11 @@
 #include <map>
 #include <set>
 
-#include "core/queries/limit_usage.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
-#include "core/tables/signature_table.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/signature_table.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/views/limit_usage.hpp"
 
 namespace hive::core {
 

@@ -4,11 +4,11 @@
 #include <optional>
 
 #include "core/listing/list_filter.hpp"
-#include "core/queries/array_views.hpp"
 #include "core/queries/queries.hpp"
-#include "core/queries/step_columns.hpp"
-#include "core/tables/record_reader.hpp"
-#include "core/tables/revision.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/revision.hpp"
+#include "core/views/array_views.hpp"
+#include "core/views/step_columns.hpp"
 
 namespace hive::core {
 

@@ -1,6 +1,6 @@
 #include "core/queries/queries.hpp"
-#include "core/tables/limit_table.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/limit_table.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive::core {
 

@@ -1,7 +1,7 @@
 #include <utility>
 
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

@@ -7,10 +7,10 @@
 #include "core/listing/page_token.hpp"
 #include "core/listing/task_filter.hpp"
 #include "core/listing/task_sources.hpp"
-#include "core/queries/array_views.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
-#include "core/tables/revision.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/revision.hpp"
+#include "core/views/array_views.hpp"
 
 namespace hive::core {
 

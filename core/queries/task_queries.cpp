@@ -1,8 +1,8 @@
-#include "core/queries/array_views.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/log_row.hpp"
-#include "core/tables/record_reader.hpp"
-#include "core/tables/revision.hpp"
+#include "core/records/log_row.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/revision.hpp"
+#include "core/views/array_views.hpp"
 
 namespace hive::core {
 

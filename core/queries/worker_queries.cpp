@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "base/utf8.hpp"
-#include "core/queries/limit_usage.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
-#include "core/tables/revision.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/revision.hpp"
+#include "core/views/limit_usage.hpp"
 
 namespace hive::core {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"
-#include "core/tables/record_reader.hpp"
 #include "core/tables/table.hpp"
 #include "expr/value.hpp"
 #include "hive/v1/array.pb.h"

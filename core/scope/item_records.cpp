@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/records/record_reader.hpp"
 #include "core/scope/step_output.hpp"
-#include "core/tables/record_reader.hpp"
 #include "expr/json.hpp"
 
 namespace hive::core {

@@ -1,10 +1,10 @@
 #include "core/scope/plan_scope.hpp"
 
+#include "core/plan_validation/expression_names.hpp"
+#include "core/records/plan_outcome.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/scope/item_records.hpp"
 #include "core/scope/step_output.hpp"
-#include "core/tables/plan_outcome.hpp"
-#include "core/tables/record_reader.hpp"
-#include "core/validation/expression_names.hpp"
 #include "expr/json.hpp"
 
 namespace hive::core {

@@ -1,11 +1,11 @@
 #include <string>
 
 #include "core/arrays/arrays.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/step_values.hpp"
 #include "core/steps/waits.hpp"
-#include "core/validation/step_rules.hpp"
 
 namespace hive::core {
 namespace {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "core/admission/admission.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/validation/limit_checks.hpp"
-#include "core/validation/step_rules.hpp"
 #include "expr/expression.hpp"
 #include "expr/json.hpp"
 #include "expr/json_template.hpp"

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <tuple>
 
-#include "core/validation/plan_validator.hpp"
+#include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

@@ -5,7 +5,7 @@
 #include "base/trace_context.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/limit_checks.hpp"
-#include "core/validation/plan_validator.hpp"
+#include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

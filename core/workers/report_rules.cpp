@@ -5,9 +5,9 @@
 #include "core/admission/key_state.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/log_row.hpp"
 #include "core/steps/exit_rules.hpp"
 #include "core/steps/repetition.hpp"
-#include "core/tables/log_row.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/nearest_name.hpp"
-#include "core/validation/plan_parameters.hpp"
+#include "core/plan_validation/plan_parameters.hpp"
 #include "expr/json.hpp"
 
 namespace hive::hivectl {

@@ -16,8 +16,8 @@
 #include "apps/plan_files/argo.hpp"
 #include "apps/plan_files/plan_files.hpp"
 #include "base/duration.hpp"
+#include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
-#include "core/validation/plan_validator.hpp"
 
 namespace hive::hivectl {
 namespace {

@@ -12,7 +12,7 @@
 #include "apps/hivectl/output/text_width.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
 #include "base/duration.hpp"
-#include "core/machine/log_clock.hpp"
+#include "core/time/log_clock.hpp"
 #include "schema/message_json.hpp"
 
 namespace hive::hivectl {

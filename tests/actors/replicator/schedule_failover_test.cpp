@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "tests/actors/replicator/cluster_fixture.hpp"
-#include "tests/actors/services/schedule_scene.hpp"
+#include "tests/actors/timers/schedule_scene.hpp"
 
 using namespace hive;
 using namespace hive::test;

@@ -8,9 +8,9 @@
 #include "apps/plan_files/argo.hpp"
 #include "apps/plan_files/plan_files.hpp"
 #include "core/machine/rules_level.hpp"
-#include "core/queries/array_views.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/record_reader.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/views/array_views.hpp"
 
 namespace hive::test {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
+#include "core/plan_validation/plan_validator.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
-#include "core/validation/plan_validator.hpp"
 
 namespace hive::core {
 

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "core/validation/plan_validator.hpp"
+#include "core/validation/spec_rules.hpp"
 
 using namespace hive;
 using namespace hive::core;

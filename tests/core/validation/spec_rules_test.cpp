@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/utf8.hpp"
-#include "core/validation/plan_validator.hpp"
+#include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
 using namespace hive;

@@ -1,0 +1,252 @@
+#include "actors/plans/schedule_requests.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/context/new_trace.hpp"
+#include "actors/front/ledger_facade.hpp"
+#include "actors/plans/plan_intake.hpp"
+#include "core/queries/queries.hpp"
+#include "core/validation/schedule_check.hpp"
+#include "core/validation/spec_rules.hpp"
+#include "core/validation/text_rules.hpp"
+#include "cron/firings.hpp"
+
+namespace hive {
+namespace {
+
+constexpr int plan_steps_max = 1'000;
+constexpr std::uint32_t next_count_default = 10;
+constexpr std::uint32_t next_count_max = 1'000;
+constexpr std::size_t triggered_tasks_max = 1'000;
+constexpr std::size_t triggered_plans_max = 100;
+
+using time_list = google::protobuf::RepeatedPtrField<v1::ScheduleTime>;
+
+/// Checks what a schedule makes and gives it the form that is stored; what a plan becomes in the log goes to `plan`.
+result<void> normalize_work(v1::ScheduleSpec& spec, v1::CreatePlan& plan, const service_context& context,
+                            const core::table_reader& tables) {
+  const core::core_limits& limits = context.limits;
+  if (spec.has_task()) {
+    begin_trace(context, *spec.mutable_task());
+    const v1::RetryPolicy asked = spec.task().retry();
+    core::take_queue_defaults(tables, asked, *spec.mutable_task());
+    return core::normalize_spec(*spec.mutable_task(), limits, "task.");
+  }
+  if (!spec.has_plan()) return {};
+  if (spec.plan().steps_size() > plan_steps_max)
+    return core::invalid("plan.steps", "a plan of a schedule has at most " + std::to_string(plan_steps_max) + " steps");
+  v1::CreatePlanRequest request;
+  *request.mutable_document() = spec.plan();
+  begin_trace(context, *request.mutable_parent_spec());
+  auto commands = prepare_plan(std::move(request), limits, &tables);
+  if (!commands) return core::within("plan.", commands.failure());
+  *plan.mutable_begin() = std::move(commands->begin);
+  for (auto& step : commands->steps) *plan.add_steps() = std::move(step);
+  return {};
+}
+
+/// The next `count` times after this one.
+void add_times(time_list& list, const cron::calendar& times, std::int64_t after_unix_ms, std::uint32_t count) {
+  for (auto at = times.next(after_unix_ms); at && static_cast<std::uint32_t>(list.size()) < count;
+       at = times.next(*at)) {
+    v1::ScheduleTime& next = *list.Add();
+    next.set_unix_ms(*at);
+    next.set_local(times.zone().text_of(*at));
+  }
+}
+
+std::vector<std::string> notes_of(const v1::ScheduleSpec& spec, const cron::calendar& times, std::int64_t now_unix_ms) {
+  std::vector<std::string> notes = times.surprises(now_unix_ms);
+  const bool skips = spec.overlap() == v1::OVERLAP_POLICY_SKIP || spec.overlap() == v1::OVERLAP_POLICY_UNSPECIFIED;
+  if (spec.catch_up() == v1::CATCH_UP_ALL && skips)
+    notes.emplace_back("of several times that are made up for only the first starts, since overlap is skip");
+  return notes;
+}
+
+/// The request as a command, and the answer but for the schedule itself. Errors name the field of the request.
+result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const service_context& context,
+                                        const core::table_reader& tables, std::int64_t now_unix_ms,
+                                        v1::SetSchedule& command) {
+  v1::ScheduleSpec& spec = *request.mutable_spec();
+  if (auto normal = normalize_work(spec, *command.mutable_plan(), context, tables); !normal)
+    return core::within("spec.", normal.failure());
+  if (auto checked = core::check_schedule(spec, context.limits); !checked)
+    return core::within("spec.", checked.failure());
+  const auto times = cron::calendar::make(spec);
+  if (!times) return core::within("spec.", times.failure());
+  const auto next = times->next(now_unix_ms);
+  if (!next) return core::invalid("spec.end_unix_ms", "it would never fire: no time comes before that one");
+  if (!spec.has_plan()) command.clear_plan();
+  command.set_next_fire_unix_ms(*next);
+  command.set_next_start_unix_ms(cron::start_of(spec, *times, *next));
+  command.set_is_new(request.is_new());
+  command.set_expected_revision(request.expected_revision());
+  v1::SetScheduleResponse response;
+  add_times(*response.mutable_next(), *times, now_unix_ms, next_count_default);
+  for (auto& note : notes_of(spec, *times, now_unix_ms)) response.add_notes(std::move(note));
+  command.mutable_spec()->Swap(&spec);
+  return response;
+}
+
+/// Answers with the schedule as the command left it, added to `response`.
+template <class Response>
+auto answer_with_schedule(Response response = {}) {
+  return [response = std::move(response)](std::vector<v1::Outcome>&& outcomes) mutable {
+    v1::Outcome& outcome = outcomes.front();
+    if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
+    response.mutable_schedule()->Swap(outcome.mutable_schedule());
+    if constexpr (requires { response.clear_next(); }) {
+      if (response.schedule().status().next_fire_unix_ms() == 0) response.clear_next();  // it is paused
+    }
+    return caf::make_message(std::move(response));
+  };
+}
+
+template <class Response>
+caf::result<Response> submit(plan_supervisor_state& state, ledger_request_ptr change, std::uint64_t bytes,
+                             bool is_ending_work) {
+  if (auto admitted = admit(*state.context, *change, bytes, is_ending_work); !admitted)
+    return refuse(*state.context, state.name, admitted.failure());
+  return delegate_to<Response>(state.self, state.writer, std::move(change));
+}
+
+struct known_schedule {
+  v1::Schedule record;
+  cron::calendar times;
+};
+
+result<known_schedule> find(const plan_supervisor_state& state, const std::string& name) {
+  auto schedule = core::get_schedule(*state.context->store->read(), name);
+  if (!schedule) return schedule.failure();
+  auto times = cron::calendar::make(schedule->spec());
+  if (!times) return times.failure();
+  return known_schedule{*std::move(schedule), *std::move(times)};
+}
+
+/// The times that a trigger is for.
+result<std::vector<std::int64_t>> triggered_times(const v1::TriggerScheduleRequest& request,
+                                                  const known_schedule& schedule, std::int64_t now_unix_ms) {
+  if (request.from_unix_ms() == 0 && request.to_unix_ms() == 0) return std::vector{now_unix_ms};
+  if (request.from_unix_ms() <= 0 || request.from_unix_ms() >= request.to_unix_ms())
+    return core::invalid("from_unix_ms", "must be before to_unix_ms");
+  if (request.to_unix_ms() > now_unix_ms)
+    return core::invalid("to_unix_ms", "lies ahead: times to come fire by themselves");
+  const std::size_t count_max = schedule.record.spec().has_plan() ? triggered_plans_max : triggered_tasks_max;
+  std::vector<std::int64_t> found;
+  for (auto at = schedule.times.next(request.from_unix_ms() - 1); at && *at < request.to_unix_ms();
+       at = schedule.times.next(*at)) {
+    if (found.size() == count_max)
+      return core::invalid("to_unix_ms", "there are more than " + std::to_string(count_max) +
+                                             " times in between: ask for a part of them");
+    found.push_back(*at);
+  }
+  if (found.empty()) return core::invalid("from_unix_ms", "the schedule has no time in between");
+  return found;
+}
+
+caf::message answer_trigger(std::vector<v1::Outcome>&& outcomes) {
+  v1::TriggerScheduleResponse response;
+  for (const v1::Outcome& outcome : outcomes) {
+    if (is_ok(outcome.status())) {
+      response.add_task_ids(outcome.id());
+      continue;
+    }
+    error why = to_error(outcome.status());
+    if (response.task_ids_size() > 0)
+      why.message = "after " + std::to_string(response.task_ids_size()) + " times: " + why.message;
+    return caf::make_message(make_error(why));
+  }
+  return caf::make_message(std::move(response));
+}
+
+}  // namespace
+
+caf::result<v1::SetScheduleResponse> set_schedule(plan_supervisor_state& state, v1::SetScheduleRequest& request) {
+  const std::uint64_t bytes = request.ByteSizeLong();
+  auto change = change_asked_by({state.self, *state.context, request});
+  v1::SetSchedule& command = *change->commands.front().mutable_set_schedule();
+  auto response =
+      prepare(request, *state.context, *state.context->store->read(), log_now_unix_ms(*state.context), command);
+  if (!response) return refuse(*state.context, state.name, response.failure());
+  if (request.is_dry_run()) {
+    response->mutable_schedule()->mutable_spec()->Swap(command.mutable_spec());
+    response->mutable_schedule()->mutable_status()->set_next_fire_unix_ms(command.next_fire_unix_ms());
+    return *std::move(response);
+  }
+  change->respond = answer_with_schedule(*std::move(response));
+  return submit<v1::SetScheduleResponse>(state, std::move(change), bytes, false);
+}
+
+caf::result<v1::GetScheduleResponse> get_schedule(plan_supervisor_state& state, const v1::GetScheduleRequest& request) {
+  if (request.next_count() > next_count_max)
+    return refuse(*state.context, state.name,
+                  core::out_of_range("next_count", request.next_count(), 0, next_count_max));
+  auto schedule = find(state, request.name());
+  if (!schedule) return refuse(*state.context, state.name, schedule.failure());
+  v1::GetScheduleResponse response;
+  const v1::ScheduleStatus& status = schedule->record.status();
+  if (status.next_fire_unix_ms() != 0)
+    add_times(*response.mutable_next(), schedule->times, status.next_fire_unix_ms() - 1, request.next_count());
+  response.mutable_schedule()->Swap(&schedule->record);
+  return response;
+}
+
+caf::result<v1::DeleteScheduleResponse> delete_schedule(plan_supervisor_state& state,
+                                                        const v1::DeleteScheduleRequest& request) {
+  auto change = change_asked_by({state.self, *state.context, request});
+  change->commands.front().mutable_delete_schedule()->set_name(request.name());
+  change->respond = answer_with_schedule<v1::DeleteScheduleResponse>();
+  return submit<v1::DeleteScheduleResponse>(state, std::move(change), request.ByteSizeLong(), true);
+}
+
+caf::result<v1::PauseScheduleResponse> pause_schedule(plan_supervisor_state& state,
+                                                      const v1::PauseScheduleRequest& request) {
+  auto change = change_asked_by({state.self, *state.context, request});
+  v1::PauseSchedule& pause = *change->commands.front().mutable_pause_schedule();
+  pause.set_name(request.name());
+  pause.set_message(request.message());
+  pause.set_is_paused(true);
+  change->respond = answer_with_schedule<v1::PauseScheduleResponse>();
+  return submit<v1::PauseScheduleResponse>(state, std::move(change), request.ByteSizeLong(), true);
+}
+
+caf::result<v1::ResumeScheduleResponse> resume_schedule(plan_supervisor_state& state,
+                                                        const v1::ResumeScheduleRequest& request) {
+  const auto schedule = find(state, request.name());
+  if (!schedule) return refuse(*state.context, state.name, schedule.failure());
+  auto change = change_asked_by({state.self, *state.context, request});
+  v1::PauseSchedule& resume = *change->commands.front().mutable_pause_schedule();
+  resume.set_name(request.name());
+  if (const auto next = schedule->times.next(log_now_unix_ms(*state.context))) {
+    resume.set_next_fire_unix_ms(*next);
+    resume.set_next_start_unix_ms(cron::start_of(schedule->record.spec(), schedule->times, *next));
+  }
+  change->respond = answer_with_schedule<v1::ResumeScheduleResponse>();
+  return submit<v1::ResumeScheduleResponse>(state, std::move(change), request.ByteSizeLong(), true);
+}
+
+caf::result<v1::TriggerScheduleResponse> trigger_schedule(plan_supervisor_state& state,
+                                                          const v1::TriggerScheduleRequest& request) {
+  const auto schedule = find(state, request.name());
+  if (!schedule) return refuse(*state.context, state.name, schedule.failure());
+  const auto times = triggered_times(request, *schedule, log_now_unix_ms(*state.context));
+  if (!times) return refuse(*state.context, state.name, times.failure());
+  auto change = std::make_shared<ledger_request>();
+  const askers who{state.self, *state.context, request};
+  for (const std::int64_t at : *times) {
+    v1::Command& command = change->commands.emplace_back();
+    command.set_by(who.of());
+    v1::FireSchedule& fire = *command.mutable_fire_schedule();
+    fire.set_schedule_id(schedule->record.id());
+    fire.set_fire_unix_ms(at);
+    fire.set_fire_time(schedule->times.zone().text_of(at));
+    fire.set_is_by_hand(true);
+  }
+  change->respond = answer_trigger;
+  return submit<v1::TriggerScheduleResponse>(state, std::move(change), request.ByteSizeLong(), false);
+}
+
+}  // namespace hive

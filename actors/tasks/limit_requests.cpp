@@ -1,0 +1,136 @@
+// Limits, queues, holds and bulk changes: each change is one command.
+#include <algorithm>
+
+#include "actors/front/ledger_facade.hpp"
+#include "actors/tasks/task_manager.hpp"
+
+namespace hive {
+namespace {
+
+/// One command whose outcome has what the caller gets. `fill` writes its body, `take` moves the answer out of it.
+template <class Response, class Request, class Fill, class Take>
+caf::result<Response> change_one(task_manager_state& state, const Request& request, bool is_ending_work,
+                                 const Fill& fill, const Take& take) {
+  auto change = change_asked_by({state.self, *state.context, request});
+  fill(change->commands.front());
+  if (auto admitted = admit(*state.context, *change, request.ByteSizeLong(), is_ending_work); !admitted)
+    return refuse(*state.context, state.name, admitted.failure());
+  change->respond = [take](std::vector<v1::Outcome>&& outcomes) {
+    auto& outcome = outcomes.front();
+    if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
+    Response response;
+    take(outcome, response);
+    return caf::make_message(std::move(response));
+  };
+  return delegate_to<Response>(state.self, state.writer, std::move(change));
+}
+
+template <class Request>
+void fill_pause(v1::Command& command, const Request& request, bool is_paused) {
+  v1::PauseQueue& pause = *command.mutable_pause_queue();
+  pause.set_name(request.name());
+  pause.set_is_paused(is_paused);
+  pause.set_message(request.message());
+}
+
+template <class Response, class Request>
+caf::result<Response> hold_tasks(task_manager_state& state, const Request& request, bool is_held) {
+  return change_one<Response>(
+      state, request, true,
+      [&](v1::Command& command) {
+        v1::HoldTasks& hold = *command.mutable_hold_tasks();
+        hold.set_name(request.name());
+        hold.set_is_held(is_held);
+        hold.set_message(request.message());
+      },
+      [](v1::Outcome& outcome, Response& response) { response.mutable_hold()->Swap(outcome.mutable_hold()); });
+}
+
+constexpr auto take_change = [](v1::Outcome& outcome, auto& response) {
+  response.mutable_change()->Swap(outcome.mutable_bulk_change());
+};
+constexpr auto take_limit = [](v1::Outcome& outcome, auto& response) {
+  response.mutable_limit()->Swap(outcome.mutable_limit());
+};
+constexpr auto take_queue = [](v1::Outcome& outcome, auto& response) {
+  response.mutable_queue()->Swap(outcome.mutable_queue());
+};
+
+}  // namespace
+
+caf::result<v1::SetLimitResponse> task_manager_state::on_set_limit(v1::SetLimitRequest& request) {
+  auto& keys = *request.mutable_limit()->mutable_keys();
+  std::sort(keys.pointer_begin(), keys.pointer_end(),
+            [](const v1::KeyLimit* left, const v1::KeyLimit* right) { return left->key() < right->key(); });
+  return change_one<v1::SetLimitResponse>(
+      *this, request, false,
+      [&](v1::Command& command) { *command.mutable_set_limit()->mutable_limit() = request.limit(); }, take_limit);
+}
+
+caf::result<v1::DeleteLimitResponse> task_manager_state::on_delete_limit(const v1::DeleteLimitRequest& request) {
+  return change_one<v1::DeleteLimitResponse>(
+      *this, request, true, [&](v1::Command& command) { command.mutable_delete_limit()->set_name(request.name()); },
+      take_limit);
+}
+
+caf::result<v1::HoldLimitResponse> task_manager_state::on_hold_limit(const v1::HoldLimitRequest& request) {
+  return change_one<v1::HoldLimitResponse>(
+      *this, request, true,
+      [&](v1::Command& command) {
+        v1::HoldLimit& hold = *command.mutable_hold_limit();
+        hold.set_name(request.name());
+        hold.set_key(request.key());
+        hold.set_duration_ms(request.duration_ms());
+        hold.set_message(request.message());
+      },
+      [](const v1::Outcome& outcome, v1::HoldLimitResponse& response) {
+        response.set_held_until_unix_ms(outcome.held_until_unix_ms());
+      });
+}
+
+caf::result<v1::SetQueueResponse> task_manager_state::on_set_queue(const v1::SetQueueRequest& request) {
+  return change_one<v1::SetQueueResponse>(
+      *this, request, false,
+      [&](v1::Command& command) { *command.mutable_set_queue()->mutable_queue() = request.queue(); }, take_queue);
+}
+
+caf::result<v1::PauseQueueResponse> task_manager_state::on_pause_queue(const v1::PauseQueueRequest& request) {
+  return change_one<v1::PauseQueueResponse>(
+      *this, request, true, [&](v1::Command& command) { fill_pause(command, request, true); }, take_queue);
+}
+
+caf::result<v1::ResumeQueueResponse> task_manager_state::on_resume_queue(const v1::ResumeQueueRequest& request) {
+  return change_one<v1::ResumeQueueResponse>(
+      *this, request, true, [&](v1::Command& command) { fill_pause(command, request, false); }, take_queue);
+}
+
+caf::result<v1::DeleteQueueResponse> task_manager_state::on_delete_queue(const v1::DeleteQueueRequest& request) {
+  return change_one<v1::DeleteQueueResponse>(
+      *this, request, true, [&](v1::Command& command) { command.mutable_delete_queue()->set_name(request.name()); },
+      take_queue);
+}
+
+caf::result<v1::CreateHoldResponse> task_manager_state::on_create_hold(const v1::CreateHoldRequest& request) {
+  return hold_tasks<v1::CreateHoldResponse>(*this, request, true);
+}
+
+caf::result<v1::ReleaseHoldResponse> task_manager_state::on_release_hold(const v1::ReleaseHoldRequest& request) {
+  return hold_tasks<v1::ReleaseHoldResponse>(*this, request, false);
+}
+
+caf::result<v1::StartBulkChangeResponse> task_manager_state::on_start_bulk_change(
+    const v1::StartBulkChangeRequest& request) {
+  return change_one<v1::StartBulkChangeResponse>(
+      *this, request, true,
+      [&](v1::Command& command) { *command.mutable_start_bulk_change()->mutable_change() = request.change(); },
+      take_change);
+}
+
+caf::result<v1::StopBulkChangeResponse> task_manager_state::on_stop_bulk_change(
+    const v1::StopBulkChangeRequest& request) {
+  return change_one<v1::StopBulkChangeResponse>(
+      *this, request, true, [&](v1::Command& command) { command.mutable_stop_bulk_change()->set_id(request.id()); },
+      take_change);
+}
+
+}  // namespace hive

@@ -1,0 +1,385 @@
+#include <algorithm>
+
+#include "base/time_text.hpp"
+#include "core/explain/explain_expressions.hpp"
+#include "core/explain/worker_fit.hpp"
+#include "core/queries/queries.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/signature_table.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/views/array_views.hpp"
+#include "core/views/limit_usage.hpp"
+
+namespace hive::core {
+
+using namespace views;
+
+namespace {
+
+constexpr std::uint64_t tasks_ahead_max = 10'000;
+constexpr std::size_t unmet_named_max = 10;
+
+// What one explanation is about.
+struct subject {
+  const table_reader& tables;
+  task_id id;
+  const v1::TaskStatus& status;
+  std::int64_t now;
+  v1::ExplainTaskResponse& answer;
+
+  void sum_up(std::string text) const { answer.set_summary(std::move(text)); }
+  void add(std::string text) const { *answer.add_details() = std::move(text); }
+};
+
+std::string plural(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+// ": boom", or nothing.
+std::string colon_text(const std::string& text) { return text.empty() ? "" : ": " + text; }
+
+std::string worker_name(const table_reader& tables, std::uint64_t id) {
+  const auto worker = read_worker(tables, id);
+  return worker ? "'" + worker->spec().name() + "'" : to_string(worker_id{id});
+}
+
+void explain_scheduled(const subject& on) {
+  const auto due = on.status.due_unix_ms();
+  const std::string until = format_time(due) + " (" + format_wait(due, on.now) + ")";
+  if (on.status.reason() == v1::REASON_RETRY_BACKOFF) {
+    on.sum_up("Backs off after attempt " + std::to_string(on.status.attempt()) + " failed; it is queued again at " +
+              until + ".");
+    if (!on.status.reason_text().empty()) on.add("The last attempt ended with: " + on.status.reason_text());
+    const auto spec = read_spec(on.tables, on.id.value);
+    const auto attempts = spec ? spec->retry().max_attempts() : 0;
+    on.add(plural(on.status.failures(), "failure") +
+           (attempts == 0 ? std::string{} : " of " + std::to_string(attempts) + " allowed") + " so far.");
+  } else if (on.status.reason() == v1::REASON_LEASE_RETURNED) {
+    on.sum_up("Its worker gave it back; it is queued again at " + until + ".");
+    if (!on.status.reason_text().empty()) on.add("The worker said: " + on.status.reason_text());
+    on.add("That was return " + std::to_string(on.status.returns()) + " in a row; the pause grows with each.");
+  } else if (on.status.reason() == v1::REASON_REPEATING) {
+    on.sum_up("Is repeated: " + plural(on.status.round(), "round") + " over, the next one begins at " + until + ".");
+  } else if (on.status.reason() == v1::REASON_WAITS_FOR_TIME) {
+    on.sum_up("The step is a wait: it completes at " + until + ".");
+  } else {
+    on.sum_up("Not to be started before " + until + ".");
+  }
+  if (due <= on.now) on.add("That time has passed: it is queued with the next tick of the clock.");
+}
+
+void explain_approval(const subject& on, const std::string& plan_name) {
+  on.sum_up("Waits for somebody to approve or reject it.");
+  on.add("hivectl plan approve " + to_string(plan_id{on.status.plan_id()}) + " " + to_string(on.id) +
+         " answers, with --reject to say no.");
+  const auto due = on.status.due_unix_ms();
+  if (due != 0) on.add("Without an answer it ends at " + format_time(due) + " (" + format_wait(due, on.now) + ").");
+  on.add("It holds neither a worker nor a slot of one; the rest of the plan " + plan_name + " goes on.");
+}
+
+/// It can start when another one has ended, or when limits have room for the whole plan. False: it waits for steps.
+bool explain_start(const subject& on) {
+  if (on.status.reason() == v1::REASON_RESTARTING) {
+    const task_id before{on.status.after_task_id()};
+    on.sum_up("Starts when task " + to_string(before) + " has ended, which is canceled: this one took its unique key.");
+    return true;
+  }
+  if (on.status.reason() != v1::REASON_PLAN_LIMITS) return false;
+  const auto signature = read_signature(on.tables, on.status.signature_id());
+  const auto full = signature ? limit_usage{on.tables}.full_limits(*signature, true, on.now) : std::vector<obstacle>{};
+  on.sum_up("The plan waits for its limits.");
+  for (const obstacle& one : full) {
+    on.add(one.summary);
+    for (const std::string& detail : one.details) on.add(detail);
+    on.answer.set_due_unix_ms(std::max(on.answer.due_unix_ms(), one.opens_unix_ms));
+  }
+  if (!full.empty()) on.sum_up("The plan as a whole: " + full.front().summary);
+  return true;
+}
+
+void explain_blocked(const subject& on) {
+  if (explain_start(on)) return;
+  const auto plan = read_plan(on.tables, on.status.plan_id());
+  const std::string plan_name = plan ? "'" + plan->name() + "'" : to_string(plan_id{on.status.plan_id()});
+  const auto plan_status = read_plan_status(on.tables, on.status.plan_id());
+  if (on.status.reason() == v1::REASON_PLAN_PAUSED) {
+    on.sum_up("Ready to run, but its plan " + plan_name + " is paused.");
+    on.add("Resume the plan to have it queued.");
+    return;
+  }
+  if (on.status.reason() == v1::REASON_PLAN_PARALLEL) {
+    on.sum_up("Ready to run, but its plan " + plan_name + " lets " + plural(plan ? plan->max_parallel() : 0, "step") +
+              " be under way at a time.");
+    return;
+  }
+  const auto step = read_step(on.tables, on.status.plan_id(), on.status.step_index());
+  if (on.status.reason() == v1::REASON_WAITS_FOR_APPROVAL) {
+    return explain_approval(on, plan_name);
+  }
+  std::vector<std::string> named;
+  std::uint32_t unmet = 0;
+  for (int i = 0; step && plan && i < step->needs_size(); ++i) {
+    const auto need_id = plan->first_step_task_id() + step->needs(i);
+    const auto need = read_status(on.tables, need_id);
+    if (need && is_final_state(need->state())) continue;
+    ++unmet;
+    if (!need || named.size() == unmet_named_max) continue;
+    const auto need_step = read_step(on.tables, on.status.plan_id(), step->needs(i));
+    named.push_back("'" + (need_step ? need_step->name() : to_string(task_id{need_id})) + "' (" +
+                    name_of(need->state()) + ")");
+  }
+  const bool waits_for_all = step && step->is_finally() && plan_status && !plan_status->is_finishing();
+  if (waits_for_all) {
+    on.sum_up("Runs when all other steps of its plan " + plan_name + " have ended, however they end.");
+  } else if (unmet == 0) {
+    const bool has_begun = !plan_status || plan_status->state() != v1::PLAN_STATE_WAITING;
+    on.sum_up(has_begun ? "All steps that it needs have ended; it moves on with the next tick of the clock."
+                        : "Its plan " + plan_name + " has not started: hivectl task explain " +
+                              to_string(task_id{on.status.plan_id()}) + " says what it waits for.");
+  } else {
+    const auto hidden = unmet - named.size();
+    if (hidden > 0) named.push_back(std::to_string(hidden) + " more");
+    on.sum_up("Waits for " + plural(unmet, "step") + " of its plan " + plan_name + ": " + join(named) + ".");
+  }
+  if (plan_status && plan_status->state() != v1::PLAN_STATE_RUNNING) {
+    on.add("Its plan is " + name_of(plan_status->state()) + colon_text(plan_status->reason_text()) + ".");
+  }
+  if (on.status.is_upstream_failed() && on.status.trigger() == v1::STEP_TRIGGER_UNSPECIFIED) {
+    on.add("A step that it needs did not complete: it will be skipped as soon as the others have ended.");
+  }
+}
+
+std::uint64_t count_ahead(const subject& on) {
+  const key own = key{}.u32(on.status.signature_id()).inverted_priority(line_priority(on.status)).u64(on.id.value);
+  std::uint64_t ahead = 0;
+  on.tables.scan_back(table::ready, own, [&](std::string_view entry, std::string_view) {
+    if (read_u32(entry, 0) != on.status.signature_id()) return false;
+    return ++ahead < tasks_ahead_max;
+  });
+  return ahead;
+}
+
+// No worker that is present fits.
+void explain_no_fit(const subject& on, const worker_fit& fit) {
+  std::vector<std::string> absent;
+  if (fit.lost > 0) absent.push_back(std::to_string(fit.lost) + " lost");
+  if (fit.gone > 0) absent.push_back(std::to_string(fit.gone) + " deregistered");
+  if (!absent.empty()) {
+    on.sum_up("Every worker that could run it is away: " + join(absent) + ".");
+  } else if (fit.present == 0) {
+    on.sum_up("No worker is registered.");
+  } else if (!fit.missing_everywhere.empty()) {
+    on.sum_up("No worker is registered that has " + join(fit.missing_everywhere) + ".");
+  } else {
+    on.sum_up("No worker is registered that has all it asks for.");
+  }
+  if (!fit.closest_name.empty()) {
+    on.add("The closest of " + plural(fit.present, "registered worker") + " is '" + fit.closest_name + "'; it lacks " +
+           join(fit.closest_lacks) + ".");
+  }
+}
+
+// Workers fit, but none of them takes work now.
+void explain_no_ready_fit(const subject& on, const worker_fit& fit) {
+  std::vector<std::string> counts;
+  if (fit.draining > 0) counts.push_back(std::to_string(fit.draining) + " draining");
+  if (fit.disconnected > 0) counts.push_back(std::to_string(fit.disconnected) + " not connected");
+  if (fit.without_slots > 0) counts.push_back(std::to_string(fit.without_slots) + " without slots");
+  if (fit.lost > 0) counts.push_back(std::to_string(fit.lost) + " lost");
+  const auto total = fit.draining + fit.disconnected + fit.without_slots + fit.lost;
+  on.sum_up(plural(total, "worker") + (total == 1 ? " fits" : " fit") + ", but none takes work: " + join(counts) + ".");
+}
+
+using liveness_of = std::function<worker_liveness(worker_id)>;
+
+// Why no worker has taken it yet. True: one could.
+bool explain_workers(const subject& on, const liveness_of& liveness) {
+  const auto signature = read_signature(on.tables, on.status.signature_id());
+  const auto fit = signature ? assess_workers(on.tables, *signature, liveness) : worker_fit{};
+  if (fit.ready > 0 && fit.slots_free == 0) {
+    on.sum_up("Waits for a free slot: " + plural(fit.ready, "worker") + (fit.ready == 1 ? " fits, " : " fit, ") +
+              plural(fit.slots, "slot") + (fit.slots == 1 ? ", busy." : ", all busy."));
+  } else if (fit.ready > 0) {
+    on.sum_up("About to be handed out: " + plural(fit.ready, "worker") + (fit.ready == 1 ? " fits, " : " fit, ") +
+              std::to_string(fit.slots_free) + " of " + plural(fit.slots, "slot") + " free.");
+  } else if (fit.draining + fit.disconnected + fit.without_slots > 0) {
+    explain_no_ready_fit(on, fit);
+  } else {
+    explain_no_fit(on, fit);
+  }
+  if (!fit.unavailable_names.empty()) on.add("Fitting but not available: " + join(fit.unavailable_names) + ".");
+  return fit.ready > 0 && fit.slots_free > 0;
+}
+
+/// Limits and queues that let nothing more of its signature start. Tells of all of them at once.
+void explain_obstacles(const subject& on, const std::vector<obstacle>& obstacles) {
+  for (const auto& one : obstacles) {
+    if (&one != &obstacles.front()) on.add(one.summary);
+    for (const std::string& detail : one.details) on.add(detail);
+    on.answer.set_due_unix_ms(std::max(on.answer.due_unix_ms(), one.opens_unix_ms));
+  }
+}
+
+std::vector<obstacle> find_obstacles(const subject& on, std::uint32_t signature_id) {
+  const auto signature = read_signature(on.tables, signature_id);
+  const auto spec = read_spec(on.tables, on.id.value);
+  return signature && spec ? limit_usage{on.tables}.obstacles(*signature, *spec, on.now) : std::vector<obstacle>{};
+}
+
+void explain_queued(const subject& on, const liveness_of& liveness) {
+  const auto ahead = count_ahead(on);
+  on.answer.set_tasks_ahead(ahead);
+  const auto obstacles = find_obstacles(on, on.status.signature_id());
+  explain_obstacles(on, obstacles);
+  const bool is_worker_free = explain_workers(on, liveness);
+  if (!obstacles.empty()) {
+    if (!is_worker_free) on.add("Besides: " + on.answer.summary());
+    on.sum_up(obstacles.front().summary);
+  }
+  if (ahead > 0) {
+    on.add((ahead == tasks_ahead_max ? "At least " : "") + plural(ahead, "task") +
+           (ahead == 1 ? " that asks for the same goes" : " that ask for the same go") +
+           " first (higher priority, or older).");
+  }
+  if (on.status.plan_id() != 0) {
+    const auto plan = read_plan_status(on.tables, on.status.plan_id());
+    if (plan && plan->state() != v1::PLAN_STATE_RUNNING) {
+      on.add("Its plan is " + name_of(plan->state()) + ": it is not handed out meanwhile.");
+    }
+  }
+  if (on.status.reason() != v1::REASON_WAITS_FOR_WORKER) {
+    on.add("It was queued again: " + name_of(on.status.reason()) + colon_text(on.status.reason_text()) + ".");
+  }
+  on.add("Queued since " + format_time(on.status.queued_unix_ms()) + ".");
+}
+
+void explain_array(const subject& on, const v1::ItemCounts& items, const liveness_of& liveness) {
+  const std::string counts = std::to_string(items.waiting()) + " of " + plural(items.total(), "item") + " wait, " +
+                             std::to_string(items.under_way()) + " are under way.";
+  on.sum_up("Runs as long as its items do: " + counts);
+  const v1::Array row = read_array(on.tables, on.status.array_id());
+  if (items.under_way() == 0 && offered_items(row) != 0) {
+    explain_workers(on, liveness);
+    on.add(counts);
+  }
+  if (offered_items(row) != 0) {
+    const auto obstacles = find_obstacles(on, row.signature_id());
+    explain_obstacles(on, obstacles);
+    if (!obstacles.empty()) on.sum_up(obstacles.front().summary);
+  }
+  on.add(std::to_string(items.completed()) + " completed, " + std::to_string(items.failed()) + " failed, " +
+         std::to_string(items.canceled()) + " canceled, " + std::to_string(items.skipped()) + " skipped.");
+  if (row.are_items_queued() && items.under_way() != 0) {
+    const auto first = find_item(on.tables, on.status.array_id(), item_kind::under_way);
+    on.add("Each item asks for workers of its own; hivectl task explain " +
+           to_string(task_id{on.status.array_id() + first.value_or(0)}) + " tells of the first that has not ended.");
+  }
+  if (!on.status.reason_text().empty()) on.add("It was asked to stop: " + on.status.reason_text() + ".");
+}
+
+void explain_held(const subject& on, const liveness_of& liveness) {
+  const auto attempt_text = "attempt " + std::to_string(on.status.attempt());
+  const bool is_leased = on.status.state() == v1::TASK_STATE_LEASED;
+  if (on.status.is_plan_parent()) {
+    on.sum_up("Runs as the parent of a plan and ends with it.");
+    if (const auto plan = read_plan_status(on.tables, on.id.value)) {
+      const auto spec = read_plan(on.tables, on.id.value);
+      on.add("The plan is " + name_of(plan->state()) + ": " + std::to_string(plan->steps_final()) + " of " +
+             plural(spec ? spec->step_count() : 0, "step") + " have ended.");
+    }
+    return;
+  }
+  if (const auto items = read_item_counts(on.tables, on.status)) return explain_array(on, *items, liveness);
+  const std::string holder = on.status.worker_id() == 0 ? std::string{"a client, by hand"}
+                                                        : "worker " + worker_name(on.tables, on.status.worker_id());
+  if (on.status.cancel_requested()) {
+    const auto due = on.status.due_unix_ms();
+    on.sum_up("Asked to stop; ends canceled when " + holder + " confirms, at the latest at " + format_time(due) + " (" +
+              format_wait(due, on.now) + ").");
+    if (!on.status.reason_text().empty()) on.add("The request says: " + on.status.reason_text());
+    return;
+  }
+  if (is_leased) {
+    on.sum_up("Assigned to " + holder + " (" + attempt_text + ") since " + format_time(on.status.leased_unix_ms()) +
+              "; it has not said that it started.");
+  } else if (on.status.worker_id() == 0) {
+    on.sum_up("Driven by " + holder + " (" + attempt_text + ") since " + format_time(on.status.started_unix_ms()) +
+              ".");
+  } else {
+    on.sum_up("Running on " + holder + " (" + attempt_text + ") since " + format_time(on.status.started_unix_ms()) +
+              ".");
+  }
+  if (on.status.progress_ppm() > 0 || !on.status.progress_message().empty()) {
+    constexpr std::uint32_t ppm_a_percent = 10'000;
+    on.add("Progress: " + std::to_string(on.status.progress_ppm() / ppm_a_percent) + " %" +
+           colon_text(on.status.progress_message()) + ".");
+  }
+  const auto spec = read_spec(on.tables, on.id.value);
+  if (spec && spec->timeouts().run_ms() > 0) {
+    on.add("The attempt may take " + std::to_string(spec->timeouts().run_ms()) + " ms from its lease.");
+  }
+}
+
+void explain_final(const subject& on) {
+  const std::string when = format_time(on.status.finished_unix_ms());
+  const std::string why = " (" + name_of(on.status.reason()) + ")" + colon_text(on.status.reason_text()) + ".";
+  switch (on.status.state()) {
+    case v1::TASK_STATE_COMPLETED:
+      on.sum_up("Completed at " + when + " with attempt " + std::to_string(on.status.attempt()) + ".");
+      return;
+    case v1::TASK_STATE_FAILED:
+      on.sum_up("Failed at " + when + why);
+      on.add(plural(on.status.attempt(), "attempt") + " made, " + plural(on.status.failures(), "failure") + ".");
+      break;
+    case v1::TASK_STATE_CANCELED:
+      on.sum_up("Canceled at " + when + why);
+      break;
+    default:
+      on.sum_up("Skipped at " + when + why);
+      break;
+  }
+  if (is_item(on.status)) {
+    on.add("It is an item: a retry of its array runs it again if it has not ended well.");
+  } else if (on.status.plan_id() != 0) {
+    on.add("It is a step: retry its plan to run it again.");
+  } else {
+    on.add(on.status.is_plan_parent() ? "Retry the plan to go on; completed steps keep their results."
+                                      : "Retry it to run it again.");
+  }
+}
+
+}  // namespace
+
+result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id id, std::int64_t now_unix_ms,
+                                             const std::function<worker_liveness(worker_id)>& liveness) {
+  const auto status = read_status(tables, id.value);
+  if (!status || !is_visible_task(tables, id.value, *status)) return no_such_task(id);
+  v1::ExplainTaskResponse answer;
+  answer.set_state(status->state());
+  answer.set_reason(status->reason());
+  answer.set_due_unix_ms(status->due_unix_ms());
+  const subject on{tables, id, *status, now_unix_ms, answer};
+  switch (status->state()) {
+    case v1::TASK_STATE_SCHEDULED:
+      explain_scheduled(on);
+      break;
+    case v1::TASK_STATE_BLOCKED:
+      explain_blocked(on);
+      break;
+    case v1::TASK_STATE_QUEUED:
+      explain_queued(on, liveness);
+      break;
+    case v1::TASK_STATE_LEASED:
+    case v1::TASK_STATE_RUNNING:
+      explain_held(on, liveness);
+      break;
+    default:
+      explain_final(on);
+      break;
+  }
+  if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))
+    explain_expressions(tables, id, *status, now_unix_ms, answer);
+  return answer;
+}
+
+}  // namespace hive::core

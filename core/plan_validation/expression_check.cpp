@@ -1,0 +1,240 @@
+#include "core/plan_validation/expression_check.hpp"
+
+#include <algorithm>
+#include <set>
+#include <span>
+#include <string>
+
+#include "base/nearest_name.hpp"
+#include "core/plan_validation/expression_names.hpp"
+#include "core/plan_validation/secret_rules.hpp"
+#include "core/plan_validation/step_rules.hpp"
+#include "core/validation/text_rules.hpp"
+#include "expr/expression.hpp"
+#include "expr/json_template.hpp"
+#include "expr/text_template.hpp"
+
+namespace hive::core {
+namespace {
+
+/// Needs that are followed for all expressions together.
+constexpr std::uint64_t needs_followed_max = 50'000'000;
+constexpr std::size_t suggestion_steps_max = 10'000;
+
+using position = std::uint32_t;
+
+std::vector<std::string> to_strings(std::span<const std::string_view> names) { return {names.begin(), names.end()}; }
+
+/// Which steps come before which.
+class ancestry {
+ public:
+  explicit ancestry(const plan_graph& graph) : graph_(graph) {}
+
+  /// Whether `step` needs `other`, directly or through others. resource_exhausted if too much has been followed.
+  result<bool> needs(position step, position other) {
+    const auto& direct = graph_.needs[step];
+    if (std::find(direct.begin(), direct.end(), other) != direct.end()) return true;
+    if (index_.empty()) number_steps();
+    ++round_;
+    std::vector<position> open{direct};
+    while (!open.empty()) {
+      const position at = open.back();
+      open.pop_back();
+      if (at == other) return true;
+      // What stands before it cannot need it.
+      if (index_[at] <= index_[other] || seen_in_[at] == round_) continue;
+      seen_in_[at] = round_;
+      followed_ += graph_.needs[at].size();
+      if (followed_ > needs_followed_max) return error{errc::resource_exhausted, {}, {}};
+      open.insert(open.end(), graph_.needs[at].begin(), graph_.needs[at].end());
+    }
+    return false;
+  }
+
+ private:
+  void number_steps() {
+    index_.resize(graph_.order.size());
+    seen_in_.resize(graph_.order.size());
+    for (position index = 0; index < graph_.order.size(); ++index) index_[graph_.order[index]] = index;
+  }
+
+  const plan_graph& graph_;
+  std::vector<position> index_;
+  std::vector<std::uint64_t> seen_in_;
+  std::uint64_t round_ = 0;
+  std::uint64_t followed_ = 0;
+};
+
+class expression_checker {
+ public:
+  explicit expression_checker(const plan_graph& graph) : graph_(graph), ancestry_(graph) {
+    for (const auto& parameter : graph.steps.head().parameters()) {
+      if (parameter.is_secret()) secrets_.insert(parameter.name());
+    }
+  }
+
+  result<void> check() {
+    for (position at = 0; at < graph_.needs.size(); ++at) {
+      if (auto checked = check_step(at); !checked) return within("steps" + index_path(at) + ".", checked.failure());
+    }
+    own_names_ = {};
+    return check_expression(graph_.steps.head().result(), nullptr, "result");
+  }
+
+ private:
+  result<void> check_step(position at) {
+    const v1::PlanStepSpec& step = graph_.steps.step(at);
+    const bool has_some = !step.condition().empty() || step.has_templates() || step.has_repeat() ||
+                          !step.retry_condition().empty() || step.task().has_fan_out();
+    if (!has_some) return {};
+    own_names_ = {};
+    if (auto checked = check_expression(step.condition(), &at, "condition"); !checked) return checked;
+    const auto name = [this](const auto& names) { own_names_.insert(own_names_.end(), names.begin(), names.end()); };
+    name(attempt_names);
+    if (step.task().has_fan_out()) name(item_names);
+    if (auto checked = check_expression(step.repeat().until(), &at, "repeat.until"); !checked) return checked;
+    if (auto checked = check_expression(step.retry_condition(), &at, "retry_condition"); !checked) return checked;
+    own_names_ = {};
+    if (auto checked = check_fan_out(step.task().fan_out(), at, "task.fan_out."); !checked) return checked;
+    if (!step.has_templates()) return {};
+    if (step.has_repeat()) name(round_names);
+    if (step.task().has_fan_out()) name(item_names);
+    const auto check = [this, &at](const auto& reference) { return fault_of(reference, &at); };
+    if (auto checked = check_text(step.task().title(), check, "task.title"); !checked) return checked;
+    if (auto checked = check_requirements(step.task(), check, "task."); !checked) return checked;
+    if (step.task().payload().empty()) return {};
+    const std::string payload = secrets_.empty() ? step.task().payload() : without_variables(step);
+    const auto checked = expr::check_json_template(payload, check);
+    return checked ? result<void>{} : invalid("task.payload", checked.failure().message);
+  }
+
+  static result<void> check_text(const std::string& text, const expr::reference_check& check, const std::string& path) {
+    const auto parsed = expr::text_template::parse(text);
+    if (!parsed) return invalid(path, parsed.failure().message);
+    const auto checked = parsed->check_references(check);
+    return checked ? result<void>{} : invalid(path, checked.failure().message);
+  }
+
+  static result<void> check_requirements(const v1::TaskSpec& task, const expr::reference_check& check,
+                                         const std::string& path) {
+    if (!has_requirement_templates(task)) return {};
+    for (int i = 0; i < task.required_capabilities_size(); ++i) {
+      const std::string& name = task.required_capabilities(i);
+      if (auto checked = check_text(name, check, path + "required_capabilities" + index_path(i)); !checked)
+        return checked;
+    }
+    for (int i = 0; i < task.worker_selector_size(); ++i) {
+      const std::string& value = task.worker_selector(i).value();
+      if (auto checked = check_text(value, check, path + "worker_selector" + index_path(i)); !checked) return checked;
+    }
+    for (int i = 0; i < task.limits_size(); ++i) {
+      auto checked = check_text(task.limits(i).key(), check, path + "limits" + index_path(i) + ".key");
+      if (!checked) return checked;
+    }
+    return {};
+  }
+
+  [[nodiscard]] std::string without_variables(const v1::PlanStepSpec& step) const {
+    if (step.task().type() != "process") return step.task().payload();
+    return without_secret_variables(step.task().payload(),
+                                    [this](const std::string& name) { return secrets_.contains(name); });
+  }
+
+  result<void> check_fan_out(const v1::FanOut& fan_out, position at, const std::string& path) {
+    const auto check = [this, &at](const auto& reference) { return fault_of(reference, &at); };
+    const auto check_one = [&](const std::string& json, const std::string& field) -> result<void> {
+      if (json.empty()) return {};
+      const auto checked = expr::check_json_template(json, check);
+      return checked ? result<void>{} : invalid(path + field, checked.failure().message);
+    };
+    if (auto checked = check_one(fan_out.items(), "items"); !checked) return checked;
+    for (int i = 0; i < fan_out.axes_size(); ++i) {
+      auto checked = check_one(fan_out.axes(i).values(), "axes" + index_path(i) + ".values");
+      if (!checked) return checked;
+    }
+    if (auto checked = check_one(fan_out.exclude(), "exclude"); !checked) return checked;
+    return check_one(fan_out.include(), "include");
+  }
+
+  /// `step`: whose expression it is; nullptr: it may name all.
+  result<void> check_expression(const std::string& text, const position* step, const std::string& path) {
+    if (text.empty()) return {};
+    const auto parsed = expr::expression::parse(text);
+    if (!parsed) return invalid(path, parsed.failure().message);
+    const auto checked = parsed->check_references([&](const auto& reference) { return fault_of(reference, step); });
+    return checked ? result<void>{} : invalid(path, checked.failure().message);
+  }
+
+  std::string fault_of(const std::vector<std::string>& reference, const position* step) {
+    const std::string& root = reference.front();
+    if (root == "params") return parameter_fault(reference);
+    if (root == "steps") return step_fault(reference, step);
+    if (root == "plan") return field_fault(reference, 1, plan_fields, "plan");
+    if (std::find(own_names_.begin(), own_names_.end(), root) != own_names_.end()) return {};
+    std::vector<std::string> names = to_strings(expression_roots);
+    names.insert(names.end(), own_names_.begin(), own_names_.end());
+    std::string known;
+    for (const std::string& name : names) known += (known.empty() ? "" : ", ") + name;
+    return "there is no '" + root + "' here" + did_you_mean(root, names) + "; there are " + known;
+  }
+
+  std::string parameter_fault(const std::vector<std::string>& reference) const {
+    if (reference.size() < 2) return secrets_.empty() ? std::string{} : "name a parameter: some of them are secrets";
+    std::vector<std::string> names;
+    for (const auto& parameter : graph_.steps.head().parameters()) names.push_back(parameter.name());
+    if (secrets_.contains(reference[1])) {
+      return "'" + reference[1] + "' is a secret, which can only be the whole value of a variable in env";
+    }
+    if (std::find(names.begin(), names.end(), reference[1]) != names.end()) return {};
+    return "the plan has no parameter '" + reference[1] + "'" + did_you_mean(reference[1], names);
+  }
+
+  static std::string field_fault(const std::vector<std::string>& reference, std::size_t at,
+                                 std::span<const std::string_view> fields, const std::string& of) {
+    if (reference.size() <= at) return at == 1 ? of + " needs a field, such as " + of + ".state" : std::string{};
+    if (std::find(fields.begin(), fields.end(), reference[at]) != fields.end()) return {};
+    return of + " has no field '" + reference[at] + "'" + did_you_mean(reference[at], to_strings(fields));
+  }
+
+  std::string step_fault(const std::vector<std::string>& reference, const position* step) {
+    if (reference.size() < 2) return "name a step: steps.NAME, or steps['NAME'] if the name has other characters";
+    const std::string& name = reference[1];
+    const auto found = graph_.index.positions.find(name);
+    if (found == graph_.index.positions.end())
+      return "there is no step '" + name + "'" + did_you_mean(name, step_names());
+    if (step != nullptr && found->second == *step) return "a step cannot name itself";
+    if (step != nullptr && !may_name(*step, found->second)) {
+      return followed_too_much_
+                 ? "to name '" + name + "' the step must need it: add it to needs"
+                 : "the step does not need '" + name + "', and may not know what became of it: add it to needs";
+    }
+    const bool is_array = graph_.index.has_items[found->second];
+    return field_fault(reference, 2, fields_of_step(is_array), "steps." + name);
+  }
+
+  bool may_name(position step, position other) {
+    if (graph_.index.is_finally[step] && !graph_.index.is_finally[other]) return true;
+    const auto is_needed = ancestry_.needs(step, other);
+    followed_too_much_ = !is_needed;
+    return is_needed && *is_needed;
+  }
+
+  std::vector<std::string> step_names() const {
+    std::vector<std::string> names;
+    const auto count = std::min<std::size_t>(graph_.steps.size(), suggestion_steps_max);
+    for (position at = 0; at < count; ++at) names.emplace_back(graph_.steps.name(at));
+    return names;
+  }
+
+  const plan_graph& graph_;
+  ancestry ancestry_;
+  std::vector<std::string_view> own_names_;  // of the step itself, where it has some
+  bool followed_too_much_ = false;
+  std::set<std::string> secrets_;  // names of parameters
+};
+
+}  // namespace
+
+result<void> check_expressions(const plan_graph& graph) { return expression_checker{graph}.check(); }
+
+}  // namespace hive::core

@@ -1,0 +1,254 @@
+#include "core/plan_validation/plan_parameters.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/nearest_name.hpp"
+#include "core/validation/text_rules.hpp"
+#include "expr/json.hpp"
+#include "expr/regex/regex.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr int parameters_max = 1'000;
+constexpr std::size_t secret_name_bytes_max = 128;
+constexpr std::size_t arguments_bytes_max = 64 << 10;  // they are read with the plan, at each step of it
+constexpr std::uint64_t work_max = 10'000'000;         // of all values together
+
+using type = v1::PlanParameter;
+
+expr::budget value_budget() {
+  expr::budget cost;
+  cost.work_left = work_max;
+  return cost;
+}
+
+std::string parameter_path(int i) { return "parameters" + index_path(i); }
+
+type::Type type_of_value(const expr::value& value) {
+  if (value.is_string()) return type::TYPE_STRING;
+  if (value.is_int()) return type::TYPE_INTEGER;
+  if (value.is_double()) return type::TYPE_NUMBER;
+  if (value.is_bool()) return type::TYPE_BOOLEAN;
+  if (value.is_list()) return type::TYPE_LIST;
+  return value.is_map() ? type::TYPE_OBJECT : type::TYPE_UNSPECIFIED;
+}
+
+const char* name_of(type::Type what) {
+  switch (what) {
+    case type::TYPE_STRING:
+      return "a string";
+    case type::TYPE_INTEGER:
+      return "an integer";
+    case type::TYPE_NUMBER:
+      return "a number";
+    case type::TYPE_BOOLEAN:
+      return "true or false";
+    case type::TYPE_LIST:
+      return "a list";
+    default:
+      return "an object";
+  }
+}
+
+double as_number(const expr::value& value) {
+  return value.is_int() ? static_cast<double>(value.as_int()) : value.as_double();
+}
+
+/// Reads the JSON of one field; an empty one has no value.
+result<std::optional<expr::value>> read_value(const std::string& text, const std::string& path, expr::budget& cost) {
+  if (text.empty()) return std::optional<expr::value>{};
+  auto parsed = expr::read_json(text, cost);
+  if (!parsed) return invalid(path, "is no JSON: " + parsed.failure().message);
+  return std::optional{*std::move(parsed)};
+}
+
+/// One parameter, ready to judge values.
+struct checked_parameter {
+  const v1::PlanParameter& says;
+  type::Type wanted;
+  std::optional<expr::value> fallback;
+  std::optional<expr::value> allowed;
+  std::optional<expr::regex> pattern;
+};
+
+/// The value of a secret names where its worker finds it: the text of a refusal does not repeat what was given.
+result<void> check_reference(const expr::value& value, const std::string& path) {
+  if (value.is_null()) return {};
+  const std::string text = value.is_string() ? value.as_string() : std::string{};
+  const std::string_view name = std::string_view{text}.substr(std::min(text.find(':') + 1, text.size()));
+  const bool is_named = !name.empty() && name != "." && name != ".." && name.size() <= secret_name_bytes_max &&
+                        std::all_of(name.begin(), name.end(), [](char one) {
+                          return (one >= 'a' && one <= 'z') || (one >= 'A' && one <= 'Z') ||
+                                 (one >= '0' && one <= '9') || one == '_' || one == '-' || one == '.';
+                        });
+  if (is_named && (text.starts_with("env:") || text.starts_with("file:"))) return {};
+  return invalid(path,
+                 "is a secret: give env:NAME or file:NAME, which the worker looks up, and never the secret itself");
+}
+
+result<void> check_value(const checked_parameter& parameter, const expr::value& value, const std::string& path,
+                         expr::budget& cost) {
+  if (parameter.says.is_secret()) return check_reference(value, path);
+  const type::Type is = type_of_value(value);
+  const bool is_number = is == type::TYPE_INTEGER || is == type::TYPE_NUMBER;
+  const bool fits = parameter.wanted == type::TYPE_UNSPECIFIED || is == parameter.wanted ||
+                    (parameter.wanted == type::TYPE_NUMBER && is_number);
+  if (!fits) {
+    return invalid(path,
+                   std::string{"must be "} + name_of(parameter.wanted) + ", is " + std::string{value.type_name()});
+  }
+  if (parameter.allowed) {
+    const auto& allowed = parameter.allowed->as_list();
+    const std::string text = expr::write_json(value);
+    const bool is_allowed = std::any_of(allowed.begin(), allowed.end(),
+                                        [&](const expr::value& one) { return expr::write_json(one) == text; });
+    if (!is_allowed) return invalid(path, "must be one of " + expr::write_json(*parameter.allowed));
+  }
+  const v1::PlanParameter& says = parameter.says;
+  if (is_number && says.has_minimum() && as_number(value) < says.minimum()) {
+    return invalid(path, "must be at least " + expr::write_json(says.minimum()));
+  }
+  if (is_number && says.has_maximum() && as_number(value) > says.maximum()) {
+    return invalid(path, "must be at most " + expr::write_json(says.maximum()));
+  }
+  if (!parameter.pattern || !value.is_string()) return {};
+  const auto matches = parameter.pattern->matches(value.as_string(), cost);
+  if (!matches) return invalid(path, "cannot be matched with its pattern: " + matches.failure().message);
+  if (!*matches) return invalid(path, "must match " + in_quotes(says.pattern()));
+  return {};
+}
+
+/// Rules that no value of the parameter's type could break would be ignored.
+result<void> check_rules(const v1::PlanParameter& says, type::Type wanted, const std::string& path) {
+  const bool is_number = wanted == type::TYPE_INTEGER || wanted == type::TYPE_NUMBER;
+  const auto refuse = [&](const char* field, const char* what) {
+    return invalid(path + field, std::string{"is for "} + what + "; the parameter is " + name_of(wanted));
+  };
+  if (says.has_minimum() && !is_number) return refuse(".minimum", "numbers");
+  if (says.has_maximum() && !is_number) return refuse(".maximum", "numbers");
+  if (!says.pattern().empty() && wanted != type::TYPE_STRING) return refuse(".pattern", "strings");
+  return {};
+}
+
+result<checked_parameter> check_parameter(const v1::PlanParameter& says, int i, const core_limits& limits,
+                                          expr::budget& cost) {
+  const std::string path = parameter_path(i);
+  if (auto named = check_name(says.name(), limits.name_bytes_max, path + ".name"); !named) return named.failure();
+  if (!type::Type_IsValid(says.type())) return invalid(path + ".type", "unknown value");
+  const bool has_rules = !says.allowed_values().empty() || !says.pattern().empty() || says.has_minimum() ||
+                         says.has_maximum() ||
+                         (says.type() != type::TYPE_UNSPECIFIED && says.type() != type::TYPE_STRING);
+  if (says.is_secret() && has_rules)
+    return invalid(path + ".is_secret", "a secret is a text, and nothing else is known of it");
+  auto fallback = read_value(says.default_value(), path + ".default_value", cost);
+  if (!fallback) return fallback.failure();
+  if (says.is_required() && *fallback) return invalid(path + ".default_value", "a required parameter has no default");
+  auto allowed = read_value(says.allowed_values(), path + ".allowed_values", cost);
+  if (!allowed) return allowed.failure();
+  if (*allowed && !(*allowed)->is_list()) return invalid(path + ".allowed_values", "must be a list");
+  checked_parameter parameter{says, type_of(says), *std::move(fallback), *std::move(allowed), std::nullopt};
+  if (auto checked = check_rules(says, parameter.wanted, path); !checked) return checked.failure();
+  if (!says.pattern().empty()) {
+    auto pattern = expr::regex::parse("^(?:" + says.pattern() + ")$");
+    if (!pattern) return invalid(path + ".pattern", pattern.failure().message);
+    parameter.pattern = *std::move(pattern);
+  }
+  if (parameter.fallback && !parameter.fallback->is_null()) {
+    if (auto checked = check_value(parameter, *parameter.fallback, path + ".default_value", cost); !checked) {
+      return checked.failure();
+    }
+  }
+  return parameter;
+}
+
+result<expr::map> read_given(const v1::PlanDocument& document, expr::budget& cost) {
+  const auto given = read_value(document.arguments(), "arguments", cost);
+  if (!given) return given.failure();
+  if (!*given) return expr::map{};
+  if (!(*given)->is_map()) return invalid("arguments", "must be an object with a value for each parameter");
+  return (*given)->as_map();
+}
+
+std::optional<error> find_unknown(const v1::PlanDocument& document, const expr::map& given) {
+  std::vector<std::string> names;
+  for (const auto& parameter : document.parameters()) names.push_back(parameter.name());
+  for (const auto& [name, value] : given) {
+    if (std::find(names.begin(), names.end(), name) != names.end()) continue;
+    return invalid("arguments." + name, "the plan has no such parameter" + did_you_mean(name, names));
+  }
+  return std::nullopt;
+}
+
+/// As expressions see it. A secret is a map, which its worker knows how to read (apps/executor).
+expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given) {
+  if (!parameter.is_secret() || given.is_null()) return given;
+  return expr::map{{"secret", given}};
+}
+
+}  // namespace
+
+v1::PlanParameter::Type type_of(const v1::PlanParameter& parameter) {
+  if (parameter.type() != type::TYPE_UNSPECIFIED) return parameter.type();
+  expr::budget cost = value_budget();
+  const auto fallback = expr::read_json(parameter.default_value(), cost);
+  const type::Type is = fallback ? type_of_value(*fallback) : type::TYPE_UNSPECIFIED;
+  if (is != type::TYPE_UNSPECIFIED) return is;
+  if (parameter.has_minimum() || parameter.has_maximum()) return type::TYPE_NUMBER;
+  return parameter.pattern().empty() ? type::TYPE_UNSPECIFIED : type::TYPE_STRING;
+}
+
+result<void> check_parameters(const v1::PlanDocument& document, const core_limits& limits) {
+  if (document.parameters_size() > parameters_max) {
+    return invalid("parameters", "at most " + std::to_string(parameters_max) + " parameters");
+  }
+  expr::budget cost = value_budget();
+  std::set<std::string_view> names;
+  for (int i = 0; i < document.parameters_size(); ++i) {
+    const auto parameter = check_parameter(document.parameters(i), i, limits, cost);
+    if (!parameter) return parameter.failure();
+    const std::string& name = document.parameters(i).name();
+    if (!names.insert(name).second) return invalid(parameter_path(i) + ".name", "duplicate " + in_quotes(name));
+  }
+  return {};
+}
+
+result<std::string> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits) {
+  expr::budget cost = value_budget();
+  const auto given = read_given(document, cost);
+  if (!given) return given.failure();
+  if (auto unknown = find_unknown(document, *given)) return *unknown;
+  if (document.parameters().empty()) return std::string{};
+  expr::map values;
+  for (int i = 0; i < document.parameters_size(); ++i) {
+    const v1::PlanParameter& says = document.parameters(i);
+    const auto parameter = check_parameter(says, i, limits, cost);
+    if (!parameter) return parameter.failure();
+    const auto found = given->find(says.name());
+    if (found == given->end()) {
+      if (says.is_required()) {
+        return invalid("arguments." + says.name(),
+                       "is required" + (says.description().empty() ? "" : ": " + says.description()));
+      }
+      values[says.name()] = as_argument(says, parameter->fallback.value_or(expr::value{}));
+      continue;
+    }
+    if (auto checked = check_value(*parameter, found->second, "arguments." + says.name(), cost); !checked) {
+      return checked.failure();
+    }
+    values[says.name()] = as_argument(says, found->second);
+  }
+  std::string text = expr::write_json(expr::value{std::move(values)});
+  if (text.size() > arguments_bytes_max) {
+    return invalid("arguments", "have " + std::to_string(text.size()) + " bytes together; at most " +
+                                    std::to_string(arguments_bytes_max) + " are allowed");
+  }
+  return text;
+}
+
+}  // namespace hive::core

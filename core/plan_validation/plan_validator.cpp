@@ -1,0 +1,326 @@
+#include "core/plan_validation/plan_validator.hpp"
+#include "core/validation/spec_rules.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <queue>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "base/nearest_name.hpp"
+#include "core/plan_validation/expression_check.hpp"
+#include "core/plan_validation/plan_parameters.hpp"
+#include "core/plan_validation/plan_steps.hpp"
+#include "core/plan_validation/step_rules.hpp"
+#include "core/validation/limit_checks.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+// Types of tasks that no worker gets.
+constexpr const char* no_work_type = "plan.join";
+constexpr const char* wait_type = "plan.wait";
+constexpr const char* end_type = "plan.end";
+
+/// How many steps of a cycle a message names.
+constexpr std::size_t cycle_names_max = 20;
+
+using position = std::uint32_t;
+std::string step_path(position at) { return "steps" + index_path(at); }
+std::string need_path(position at, std::size_t need) {
+  return step_path(at) + ".needs" + index_path(static_cast<std::int64_t>(need));
+}
+
+/// The document's graph, by positions. needs[i] is in the order of the document.
+struct step_graph {
+  std::vector<std::vector<position>> needs;
+  std::uint64_t edge_count = 0;
+};
+
+struct sorted_steps {
+  step_graph graph;
+  std::vector<position> order;  // positions, each behind those that it needs
+};
+
+result<void> check_count(std::size_t steps, const core_limits& limits) {
+  if (steps == 0) return invalid("steps", "a plan has at least one step");
+  if (steps > limits.plan_steps_max) {
+    return invalid("steps",
+                   "at most " + std::to_string(limits.plan_steps_max) + " steps, got " + std::to_string(steps));
+  }
+  return {};
+}
+
+bool is_no_work(const v1::PlanStepSpec& step) {
+  const std::string& type = step.task().type();
+  return type == no_work_type || type == wait_type || type == end_type;
+}
+
+/// A step without a type is no work. It gets one all the same, for lists and counts.
+std::optional<error> check_no_work(v1::PlanStepSpec& step) {
+  v1::TaskSpec& task = *step.mutable_task();
+  const bool is_wait = step.has_wait();
+  const bool ends_plan = step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
+  if (!task.type().empty()) {
+    if (is_wait || ends_plan) return invalid("task.type", "a step that waits or ends the plan is no work");
+    if (is_no_work(step)) return invalid("task.type", "is kept for steps without work");
+    return std::nullopt;
+  }
+  if (!task.payload().empty()) return std::nullopt;  // refused with all other tasks without a type
+  if (task.not_before_unix_ms() != 0 || task.delay_ms() != 0) {
+    return invalid("task.delay_ms", "a step without work has none: let it wait");
+  }
+  task.set_type(is_wait ? wait_type : ends_plan ? end_type : no_work_type);
+  return std::nullopt;
+}
+
+std::optional<error> check_rules(const v1::PlanStepSpec& step) {
+  const bool is_array = step.task().has_fan_out();
+  if (!has_rules(step) && !is_array) return std::nullopt;
+  v1::PlanStep rules = rules_of(step);
+  rules.set_needs_no_worker(is_no_work(step));
+  if (is_array) {
+    if (auto wrong = check_array_rules(rules, {})) return wrong;
+  }
+  if (auto wrong = check_step_rules(rules, {})) return wrong;
+  if (!step.on_exit().empty() && step.task().type() != "process") {
+    return invalid("on_exit", "is for steps that run a process");
+  }
+  return std::nullopt;
+}
+
+result<step_index> check_steps(plan_steps& steps, const core_limits& limits) {
+  step_index index;
+  index.positions.reserve(steps.size());
+  for (position at = 0; at < steps.size(); ++at) {
+    v1::PlanStepSpec& step = steps.step(at);
+    if (const auto [known, is_new] = index.positions.emplace(steps.name(at), at); !is_new) {
+      return invalid(step_path(at) + ".name",
+                     "duplicate step name " + in_quotes(step.name()) + ", first at " + step_path(known->second));
+    }
+    if (auto checked = check_step(step, limits); !checked) return within(step_path(at) + ".", checked.failure());
+    index.is_finally.push_back(step.is_finally());
+    index.has_items.push_back(step.task().has_fan_out());
+  }
+  return index;
+}
+
+result<step_graph> resolve_needs(plan_steps& steps, const step_index& index, const core_limits& limits) {
+  const auto count = static_cast<position>(steps.size());
+  step_graph graph;
+  graph.needs.resize(count);
+  std::vector<position> last_user_plus_1(count);  // of each step: who named it last, to see repetitions in O(1)
+  for (position at = 0; at < count; ++at) {
+    const v1::PlanStepSpec& step = steps.step(at);
+    graph.needs[at].reserve(static_cast<std::size_t>(step.needs_size()));
+    for (int i = 0; i < step.needs_size(); ++i) {
+      const auto found = index.positions.find(step.needs(i));
+      const bool is_behind = found != index.positions.end() && index.is_finally[found->second] != step.is_finally();
+      const std::string_view why = found == index.positions.end() ? "unknown step "
+                                   : is_behind                    ? "only one of them is a `finally` step: "
+                                   : found->second == at          ? "a step cannot need itself: "
+                                   : last_user_plus_1[found->second] == at + 1 ? "this need is given twice: "
+                                                                               : "";
+      if (!why.empty()) {
+        return invalid(need_path(at, static_cast<std::size_t>(i)), std::string{why} + in_quotes(step.needs(i)));
+      }
+      last_user_plus_1[found->second] = at + 1;
+      graph.needs[at].push_back(found->second);
+    }
+    graph.edge_count += graph.needs[at].size();
+    if (graph.edge_count > limits.plan_edges_max) {
+      return invalid(step_path(at) + ".needs",
+                     "a plan has at most " + std::to_string(limits.plan_edges_max) + " needs in all");
+    }
+  }
+  return graph;
+}
+
+/// Positions in topological order, `finally` steps last; what is missing from it lies on or behind a cycle.
+std::vector<position> sort_steps(const step_index& index, const step_graph& graph) {
+  const std::size_t count = graph.needs.size();
+  const auto rank_of = [&](position at) { return std::uint64_t{at} + (index.is_finally[at] ? count : 0); };
+  // Dependents as one array with offsets: two allocations instead of one for each step.
+  std::vector<std::uint64_t> first(count + 1);
+  for (const auto& needs : graph.needs) {
+    for (const position need : needs) ++first[need + 1];
+  }
+  for (std::size_t i = 0; i < count; ++i) first[i + 1] += first[i];
+  std::vector<position> dependents(graph.edge_count);
+  std::vector<std::uint64_t> fill(first.begin(), first.end() - 1);
+  std::vector<std::size_t> unmet(count);
+  std::priority_queue<std::uint64_t, std::vector<std::uint64_t>, std::greater<>> ready;  // ranks
+  for (position at = 0; at < count; ++at) {
+    for (const position need : graph.needs[at]) dependents[fill[need]++] = at;
+    unmet[at] = graph.needs[at].size();
+    if (unmet[at] == 0) ready.push(rank_of(at));
+  }
+  std::vector<position> order;
+  order.reserve(count);
+  while (!ready.empty()) {
+    const auto at = static_cast<position>(ready.top() % count);
+    ready.pop();
+    order.push_back(at);
+    for (std::uint64_t i = first[at]; i < first[at + 1]; ++i) {
+      if (--unmet[dependents[i]] == 0) ready.push(rank_of(dependents[i]));
+    }
+  }
+  return order;
+}
+
+/// Steps of one cycle, each needs the next and the last needs the first; starts at the smallest position.
+std::vector<position> find_cycle(const step_graph& graph, const std::vector<position>& order) {
+  std::vector<bool> is_sorted(graph.needs.size());
+  for (const position at : order) is_sorted[at] = true;
+  const auto start = std::find(is_sorted.begin(), is_sorted.end(), false);
+  // Each unsorted step has an unsorted need: following them must come back to a step seen before.
+  std::vector<std::size_t> seen_plus_1(graph.needs.size());
+  std::vector<position> walk;
+  auto at = static_cast<position>(start - is_sorted.begin());
+  while (seen_plus_1[at] == 0) {
+    walk.push_back(at);
+    seen_plus_1[at] = walk.size();
+    at = *std::find_if(graph.needs[at].begin(), graph.needs[at].end(), [&](position need) { return !is_sorted[need]; });
+  }
+  walk.erase(walk.begin(), walk.begin() + static_cast<std::ptrdiff_t>(seen_plus_1[at] - 1));
+  std::rotate(walk.begin(), std::min_element(walk.begin(), walk.end()), walk.end());
+  return walk;
+}
+
+error name_cycle(const plan_steps& steps, const step_graph& graph, const std::vector<position>& cycle) {
+  const auto name = [&](position at) { return std::string{steps.name(at)}; };
+  std::string text;
+  for (std::size_t i = 0; i < cycle.size() && i < cycle_names_max; ++i) text += name(cycle[i]) + " -> ";
+  if (cycle.size() > cycle_names_max) {
+    text += "... (" + std::to_string(cycle.size() - cycle_names_max) + " more) -> ";
+  }
+  text += name(cycle.front());
+  const auto& needs = graph.needs[cycle.front()];
+  const auto need = std::find(needs.begin(), needs.end(), cycle[1 % cycle.size()]) - needs.begin();
+  return invalid(need_path(cycle.front(), static_cast<std::size_t>(need)), "steps need each other in a cycle: " + text);
+}
+
+/// Checks everything but the values of parameters.
+result<sorted_steps> check_all(plan_steps& steps, const core_limits& limits) {
+  if (auto checked = check_head(steps.head(), limits); !checked) return checked.failure();
+  if (auto checked = check_count(steps.size(), limits); !checked) return checked.failure();
+  const auto index = check_steps(steps, limits);
+  if (!index) return index.failure();
+  auto graph = resolve_needs(steps, *index, limits);
+  if (!graph) return graph.failure();
+  std::vector<position> order = sort_steps(*index, *graph);
+  if (order.size() < graph->needs.size()) return name_cycle(steps, *graph, find_cycle(*graph, order));
+  if (auto checked = check_parameters(steps.head(), limits); !checked) return checked.failure();
+  if (auto checked = check_expressions({steps, *index, graph->needs, order}); !checked) return checked.failure();
+  return sorted_steps{*std::move(graph), std::move(order)};
+}
+
+/// By position: whether a target needs the step, or is it. `finally` steps always run.
+result<std::vector<bool>> find_targeted(const v1::PlanDocument& document, const step_graph& graph) {
+  std::vector<bool> is_targeted(graph.needs.size(), document.targets().empty());
+  if (document.targets().empty()) return is_targeted;
+  std::unordered_map<std::string_view, position> positions;
+  std::vector<std::string> names;
+  for (position at = 0; at < graph.needs.size(); ++at) {
+    const auto& step = document.steps(static_cast<int>(at));
+    is_targeted[at] = step.is_finally();
+    if (!step.is_finally()) positions.emplace(step.name(), at);
+  }
+  std::vector<position> open;
+  for (int i = 0; i < document.targets_size(); ++i) {
+    const auto found = positions.find(document.targets(i));
+    if (found == positions.end()) {
+      for (const auto& [name, at] : positions) names.emplace_back(name);
+      return invalid("targets" + index_path(i),
+                     "there is no step " + in_quotes(document.targets(i)) + did_you_mean(document.targets(i), names));
+    }
+    open.push_back(found->second);
+  }
+  while (!open.empty()) {
+    const position at = open.back();
+    open.pop_back();
+    if (is_targeted[at]) continue;
+    is_targeted[at] = true;
+    open.insert(open.end(), graph.needs[at].begin(), graph.needs[at].end());
+  }
+  return is_targeted;
+}
+
+}  // namespace
+
+result<void> check_head(const v1::PlanDocument& document, const core_limits& limits) {
+  if (!document.name().empty()) {
+    if (auto checked = check_name(document.name(), limits.name_bytes_max, "name"); !checked) return checked;
+  }
+  if (!v1::FailurePolicy_IsValid(document.failure_policy())) {
+    return invalid("failure_policy", "unknown value " + std::to_string(static_cast<int>(document.failure_policy())));
+  }
+  v1::TaskSpec held;
+  *held.mutable_limits() = document.limits();
+  if (auto checked = normalize_limit_uses(held, limits, {}); !checked) return checked;
+  return check_duration(document.deadline_ms(), "deadline_ms");
+}
+
+result<void> check_step(v1::PlanStepSpec& step, const core_limits& limits) {
+  if (auto checked = check_name(step.name(), limits.name_bytes_max, "name"); !checked) return checked;
+  if (auto wrong = check_no_work(step)) return *wrong;
+  v1::TaskSpec& task = *step.mutable_task();
+  if (auto checked = normalize_spec(task, limits, {}); !checked) return within("task.", checked.failure());
+  if (auto wrong = check_rules(step)) return *wrong;
+  if (!task.idempotency_key().empty()) {
+    return invalid("task.idempotency_key", "a step has none; give the plan one");
+  }
+  if (task.has_unique()) return invalid("task.unique", "a step has none");
+  if (static_cast<std::uint64_t>(step.needs_size()) > limits.step_needs_max) {
+    return invalid("needs", "at most " + std::to_string(limits.step_needs_max) + " needs, got " +
+                                std::to_string(step.needs_size()));
+  }
+  return {};
+}
+
+result<void> check_plan(const packed_plan& plan, const core_limits& limits) {
+  plan_steps steps{plan};
+  const auto sorted = check_all(steps, limits);
+  return sorted ? result<void>{} : sorted.failure();
+}
+
+result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_limits& limits) {
+  plan_steps steps{document};
+  auto sorted = check_all(steps, limits);
+  if (!sorted) return sorted.failure();
+  auto& [graph, order] = *sorted;
+  auto arguments = resolve_arguments(document, limits);
+  if (!arguments) return arguments.failure();
+
+  const auto is_targeted = find_targeted(document, graph);
+  if (!is_targeted) return is_targeted.failure();
+
+  std::vector<position> index_of(order.size());
+  for (position index = 0; index < order.size(); ++index) index_of[order[index]] = index;
+  validated_plan plan;
+  plan.edge_count = graph.edge_count;
+  plan.arguments = *std::move(arguments);
+  plan.steps.resize(order.size());
+  for (position index = 0; index < order.size(); ++index) {
+    const position at = order[index];
+    v1::PlanStepSpec& from = *document.mutable_steps(static_cast<int>(at));
+    v1::PlanStep& step = *plan.steps[index].mutable_step();
+    if (has_rules(from)) step = rules_of(from);
+    step.set_needs_no_worker(is_no_work(from));
+    step.set_is_left_out(!(*is_targeted)[at]);
+    step.set_name(std::move(*from.mutable_name()));
+    step.set_position(at);
+    std::vector<position>& needs = graph.needs[at];
+    for (position& need : needs) need = index_of[need];
+    // Ascending: the state machine proves that there are no repetitions without a set.
+    std::sort(needs.begin(), needs.end());
+    step.mutable_needs()->Add(needs.begin(), needs.end());
+    *plan.steps[index].mutable_task() = std::move(*from.mutable_task());
+  }
+  return plan;
+}
+
+}  // namespace hive::core

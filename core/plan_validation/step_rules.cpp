@@ -1,0 +1,147 @@
+#include "core/plan_validation/step_rules.hpp"
+
+#include <algorithm>
+#include <bitset>
+#include <string>
+
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr std::size_t expression_bytes_max = 4096;
+constexpr std::uint32_t exit_code_max = 255;
+constexpr std::uint32_t rounds_max = 10'000;
+constexpr int approvers_max = 100;
+constexpr std::uint64_t approver_bytes_max = 256;
+
+std::optional<error> check_wait(const v1::StepWait& wait, const std::string& path) {
+  const int kinds =
+      (wait.duration_ms() != 0 ? 1 : 0) + (wait.until_unix_ms() != 0 ? 1 : 0) + (wait.is_approval() ? 1 : 0);
+  if (kinds != 1) return invalid(path, "is for exactly one of a duration, a time and an approval");
+  if (auto checked = check_duration(wait.duration_ms(), path + ".duration_ms"); !checked) return checked.failure();
+  if (wait.until_unix_ms() < 0) return invalid(path + ".until_unix_ms", "is negative");
+  if (auto checked = check_duration(wait.timeout_ms(), path + ".timeout_ms"); !checked) return checked.failure();
+  const bool has_timeout = wait.timeout_ms() != 0 || wait.on_timeout() != v1::ON_LIMIT_UNSPECIFIED;
+  if (has_timeout && !wait.is_approval()) return invalid(path + ".timeout_ms", "is for approvals only");
+  if (!wait.approvers().empty() && !wait.is_approval()) return invalid(path + ".approvers", "is for approvals only");
+  if (wait.approvers_size() > approvers_max) return invalid(path + ".approvers", "at most 100");
+  for (int i = 0; i < wait.approvers_size(); ++i) {
+    auto checked = check_name(wait.approvers(i), approver_bytes_max, path + ".approvers" + index_path(i));
+    if (!checked) return checked.failure();
+  }
+  if (!v1::OnLimit_IsValid(wait.on_timeout())) return invalid(path + ".on_timeout", "unknown value");
+  return std::nullopt;
+}
+
+std::optional<error> check_repeat(const v1::StepRepeat& repeat, const std::string& path) {
+  if (repeat.until().empty()) return invalid(path + ".until", "must not be empty");
+  if (auto checked = check_duration(repeat.every_ms(), path + ".every_ms"); !checked) return checked.failure();
+  if (repeat.max_rounds() == 0 || repeat.max_rounds() > rounds_max) {
+    return out_of_range(path + ".max_rounds", repeat.max_rounds(), 1, rounds_max);
+  }
+  if (!v1::OnLimit_IsValid(repeat.on_max())) return invalid(path + ".on_max", "unknown value");
+  return std::nullopt;
+}
+
+std::optional<error> check_exit_rules(const v1::PlanStep& step, const std::string& path) {
+  std::bitset<exit_code_max + 1> seen;
+  for (int i = 0; i < step.on_exit_size(); ++i) {
+    const v1::ExitRule& rule = step.on_exit(i);
+    const std::string at = path + index_path(i);
+    if (rule.exit_code() > exit_code_max) return invalid(at + ".exit_code", "is more than 255");
+    if (seen.test(rule.exit_code())) return invalid(at + ".exit_code", "there is another rule for this code");
+    seen.set(rule.exit_code());
+    const bool is_known =
+        v1::ExitRule::Action_IsValid(rule.action()) && rule.action() != v1::ExitRule::ACTION_UNSPECIFIED;
+    if (!is_known) return invalid(at + ".action", "unknown value");
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool has_step_rules(const v1::PlanStep& step) {
+  return !step.condition().empty() || step.has_templates() || step.has_wait() || !step.on_exit().empty() ||
+         step.needs_no_worker() || step.has_repeat() || !step.retry_condition().empty() || step.fails_plan() ||
+         step.is_left_out();
+}
+
+bool has_requirement_templates(const v1::TaskSpec& task) {
+  const auto is_template = [](const std::string& text) { return text.find("${{") != std::string::npos; };
+  return std::any_of(task.required_capabilities().begin(), task.required_capabilities().end(), is_template) ||
+         std::any_of(task.worker_selector().begin(), task.worker_selector().end(),
+                     [&](const v1::Label& label) { return is_template(label.value()); }) ||
+         std::any_of(task.limits().begin(), task.limits().end(),
+                     [&](const v1::LimitUse& use) { return is_template(use.key()); });
+}
+
+bool needs_array_level(const v1::PlannedStep& planned) {
+  const v1::PlanStep& step = planned.step();
+  return planned.task().has_fan_out() || step.fails_plan() || step.is_left_out() || !step.wait().approvers().empty() ||
+         (step.has_templates() && has_requirement_templates(planned.task()));
+}
+
+bool is_ruled(const v1::PlanStep& step) {
+  return has_step_rules(step) || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
+         step.is_finally() || step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
+}
+
+bool has_rules(const v1::PlanStepSpec& step) {
+  return !step.condition().empty() || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
+         step.has_templates() || step.is_finally() || step.has_wait() || !step.on_exit().empty() ||
+         step.ends_plan() != v1::PLAN_END_UNSPECIFIED || step.has_repeat() || !step.retry_condition().empty() ||
+         step.fails_plan();
+}
+
+v1::PlanStep rules_of(const v1::PlanStepSpec& step) {
+  v1::PlanStep rules;
+  rules.set_condition(step.condition());
+  rules.set_trigger(step.trigger());
+  rules.set_allow_failure(step.allow_failure());
+  rules.set_has_templates(step.has_templates());
+  rules.set_is_finally(step.is_finally());
+  rules.set_fails_plan(step.fails_plan());
+  rules.set_ends_plan(step.ends_plan());
+  if (step.has_wait()) *rules.mutable_wait() = step.wait();
+  *rules.mutable_on_exit() = step.on_exit();
+  if (step.has_repeat()) *rules.mutable_repeat() = step.repeat();
+  rules.set_retry_condition(step.retry_condition());
+  return rules;
+}
+
+std::optional<error> check_array_rules(const v1::PlanStep& step, const std::string& path) {
+  if (step.has_wait())
+    return invalid(path + "wait", "a step with items does not wait: let one before or behind it do so");
+  if (step.needs_no_worker()) return invalid(path + "task.type", "a step with items needs something to run for each");
+  return std::nullopt;
+}
+
+std::optional<error> check_step_rules(const v1::PlanStep& step, const std::string& path) {
+  if (step.condition().size() > expression_bytes_max) {
+    return invalid(path + "condition", "is longer than " + std::to_string(expression_bytes_max) + " bytes");
+  }
+  if (!v1::StepTrigger_IsValid(step.trigger())) return invalid(path + "trigger", "unknown value");
+  if (!v1::PlanEnd_IsValid(step.ends_plan())) return invalid(path + "ends_plan", "unknown value");
+  const bool ends_plan = step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
+  if (ends_plan && step.has_wait()) return invalid(path + "ends_plan", "a wait cannot end the plan");
+  if (ends_plan && step.is_finally()) return invalid(path + "ends_plan", "the plan has ended when `finally` steps run");
+  if (step.fails_plan() && !step.is_finally()) {
+    return invalid(path + "fails_plan",
+                   "is for `finally` steps: a plan fails with all others unless they say otherwise");
+  }
+  const bool is_work = !step.needs_no_worker();
+  if (ends_plan && is_work) return invalid(path + "ends_plan", "a step that ends the plan is no work: it has no type");
+  if (step.has_wait() && is_work) return invalid(path + "wait", "a step that waits is no work: it has no type");
+  if (!is_work && !step.on_exit().empty()) return invalid(path + "on_exit", "is for steps that run a process");
+  if (step.has_wait()) {
+    if (auto wrong = check_wait(step.wait(), path + "wait")) return wrong;
+  }
+  if (step.has_repeat()) {
+    if (!is_work) return invalid(path + "repeat", "is for steps that run something");
+    if (auto wrong = check_repeat(step.repeat(), path + "repeat")) return wrong;
+  }
+  return check_exit_rules(step, path + "on_exit");
+}
+
+}  // namespace hive::core

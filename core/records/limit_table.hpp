@@ -1,0 +1,171 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/records/signature_line.hpp"
+#include "core/tables/table.hpp"
+#include "hive/v1/limit.pb.h"
+
+namespace hive::core {
+
+/// The queue of tasks that name none.
+inline constexpr std::string_view default_queue = "default";
+
+/// What a limit allows for one key, or a queue as a whole.
+struct limit_bounds {
+  std::uint32_t max_running = 0;  // units at a time; 0: any number
+  std::int64_t interval_us = 0;   // from one unit to the next; 0: any rate
+  std::int64_t ahead_us = 0;      // how much of that may be taken in advance
+  std::uint32_t burst = 0;        // units at once; 0: no rate
+  std::uint32_t weight = 1;       // of a queue
+  std::int64_t aging_ms = 0;      // of a queue; 0: priorities stay as they are
+  bool is_paused = false;
+
+  friend bool operator==(const limit_bounds&, const limit_bounds&) = default;
+};
+
+/// How long a rate needs for so many units: a hundred years at most.
+std::int64_t span_of(const limit_bounds& bounds, std::int64_t units);
+
+/// One key of a limit, or a queue: what the signatures that ask for it have in common.
+struct limited_key {
+  std::string row;  // see key_row
+  limit_bounds bounds;
+  std::uint64_t used = 0;              // units that tasks hold
+  std::uint64_t waiting = 0;           // of a queue and of a key of fairness: ready tasks
+  std::uint32_t units_max = 1;         // that one signature asks for
+  bool is_closed = false;              // its rate is used up, or somebody holds it: a timer opens it
+  std::set<std::uint32_t> signatures;  // of a queue: whose room depends on it; of a key of fairness: whose turn
+  std::map<line_id, signature_line> lines;
+  std::set<ready_place> plans;   // that wait for it as a whole
+  std::uint32_t references = 0;  // signatures that ask for it
+  // Of a key of fairness (core/admission/fairness.hpp); `use` also of a queue, once one has a weight:
+  bool is_fair = false;
+  bool is_active = false;     // something of it is ready or held
+  std::uint64_t use = 0;      // time of slots that ended attempts have had, by weight
+  std::uint64_t advance = 0;  // what those under way are taken for
+
+  [[nodiscard]] bool has_room(std::uint32_t units) const {
+    return !is_closed && !bounds.is_paused && (bounds.max_running == 0 || used + units <= bounds.max_running);
+  }
+};
+
+/// Its key in table::limit_key: the names of the limit and of the key with a 0 between them. A queue has no limit.
+std::string key_row(std::string_view limit, std::string_view key);
+inline std::string queue_row(std::string_view queue) { return key_row({}, queue.empty() ? default_queue : queue); }
+/// A key of fairness: no limit has such a name.
+inline constexpr char fair_mark = '\1';
+inline std::string fair_row(std::string_view queue, std::string_view key) {
+  return key_row(fair_mark + std::string{queue.empty() ? default_queue : queue}, key);
+}
+/// All keys of a limit together; no limit and no queue has such a name.
+inline constexpr char total_mark = '\2';
+inline std::string total_row(std::string_view limit) { return key_row(total_mark + std::string{limit}, {}); }
+/// A hold of a label.
+inline constexpr char hold_mark = '\3';
+inline std::string hold_row(std::string_view hold) { return key_row(hold_mark + std::string{hold}, {}); }
+/// Whether a row is of one key of a limit.
+inline bool is_limit_row(std::string_view row) { return static_cast<unsigned char>(row.front()) >= ' '; }
+/// The parts of a row.
+inline std::string limit_part(std::string_view row) { return std::string{row.substr(0, row.find('\0'))}; }
+inline std::string_view key_part(std::string_view row) { return row.substr(row.find('\0') + 1); }
+
+/// Names of holds.
+inline std::string type_hold(std::string_view type) { return "type:" + std::string{type}; }
+inline std::string label_hold(const v1::Label& label) { return "label:" + label.key() + "=" + label.value(); }
+/// That of a queue that is paused.
+v1::Hold hold_of(const v1::Queue& queue);
+
+/// Its key in table::limit, of a limit ("l"), a queue ("q") or a hold of something else ("h").
+std::string limit_settings_row(std::string_view limit);
+std::string queue_settings_row(std::string_view queue);
+std::string hold_settings_row(std::string_view hold);
+
+/// "limit "api", key "acme""; "queue "night"".
+std::string describe_key(std::string_view row);
+
+/// What holds for one of its keys.
+limit_bounds bounds_of(const v1::Limit& limit, std::string_view key);
+limit_bounds bounds_of(const v1::Queue& queue);
+
+/// The keys that signatures ask for, with what their limits say. A cache: all but what is used follows from two tables.
+class limit_table {
+ public:
+  void clear();
+  /// data_loss if a record cannot be read.
+  void load(const table_reader& tables);
+
+  /// A signature asks for this key. The address stays until it does no more.
+  limited_key& join(const table_reader& tables, const std::string& row);
+  void leave(limited_key& left, std::uint32_t signature);
+
+  /// nullptr: no signature asks for it.
+  limited_key* find(std::string_view row);
+  /// Those whose rows begin so.
+  std::vector<limited_key*> keys_of(std::string_view prefix);
+
+  void set(const v1::Limit& limit) { limits_.insert_or_assign(limit.name(), limit); }
+  void set(const v1::Queue& queue);
+  void set(const v1::Hold& hold);
+  void erase_limit(const std::string& name) { limits_.erase(name); }
+  void erase_queue(const std::string& name);
+  void erase_hold(const std::string& name);
+  /// Of the keys of fairness of one queue: use and row. The idle ones have used more than the least active one.
+  struct fair_queue {
+    std::set<std::pair<std::uint64_t, std::string>> active;
+    std::set<std::pair<std::uint64_t, std::string>> idle;
+  };
+  [[nodiscard]] fair_queue& fair_queue_of(std::string_view row) { return fair_queues_[limit_part(row)]; }
+  /// Of queues with weights (core/admission/queue_shares.hpp).
+  struct queue_shares {
+    std::uint64_t clock = 0;                                 // start of the last turn
+    std::set<std::pair<std::uint64_t, std::string>> rested;  // use and row of those without tasks under way
+  };
+  [[nodiscard]] queue_shares& shares() { return shares_; }
+  [[nodiscard]] const queue_shares& shares() const { return shares_; }
+
+  [[nodiscard]] const v1::Limit* limit(std::string_view name) const;
+  [[nodiscard]] const v1::Queue* queue(std::string_view name) const;
+  /// nullptr: there is none now.
+  [[nodiscard]] const v1::Hold* hold(std::string_view name) const;
+  /// The same with those that were released a while ago.
+  [[nodiscard]] const v1::Hold* known_hold(std::string_view name) const;
+  [[nodiscard]] std::size_t hold_count() const { return holds_count_; }
+  [[nodiscard]] bool has_label_holds() const { return label_holds_ > 0; }
+  void for_each_hold(const std::function<void(const v1::Hold&)>& visit) const;
+  /// Some queue has a weight: all of them share slots by theirs.
+  [[nodiscard]] bool has_weights() const { return weighted_queues_ > 0; }
+  /// Some queue says what its tasks do not say of retries and time-outs.
+  [[nodiscard]] bool has_defaults() const { return queues_with_defaults_ > 0; }
+  void for_each_limit(const std::function<void(const v1::Limit&)>& visit) const {
+    for (const auto& [name, limit] : limits_) visit(limit);
+  }
+  void for_each_queue(const std::function<void(const v1::Queue&)>& visit) const {
+    for (const auto& [name, queue] : queues_) visit(queue);
+  }
+  [[nodiscard]] std::size_t limit_count() const { return limits_.size(); }
+  [[nodiscard]] std::size_t queue_count() const { return queues_.size(); }
+  [[nodiscard]] limit_bounds bounds_of_row(std::string_view row) const;
+
+ private:
+  std::map<std::string, v1::Limit, std::less<>> limits_;
+  std::map<std::string, v1::Queue, std::less<>> queues_;
+  std::map<std::string, v1::Hold, std::less<>> holds_;
+  std::size_t holds_count_ = 0;  // without those that were released
+  std::size_t label_holds_ = 0;
+  void count_queue(const v1::Queue& queue, int delta);
+
+  std::size_t weighted_queues_ = 0;
+  std::size_t queues_with_defaults_ = 0;
+  std::map<std::string, limited_key, std::less<>> keys_;
+  std::map<std::string, fair_queue, std::less<>> fair_queues_;
+  queue_shares shares_;
+};
+
+}  // namespace hive::core

@@ -1,0 +1,309 @@
+#include "core/records/signature_table.hpp"
+
+#include <algorithm>
+
+#include "core/tables/keys.hpp"
+
+namespace hive::core {
+namespace {
+
+// Length first, so that no text can imitate another field.
+void add_text(std::string& to, const std::string& text) {
+  to += key{}.u32(static_cast<std::uint32_t>(text.size())).view();
+  to += text;
+}
+
+template <class Source>
+std::string canonical_of(const Source& source) {
+  std::string bytes;
+  bytes.reserve(64);
+  add_text(bytes, source.type());
+  bytes += key{}.u32(static_cast<std::uint32_t>(source.required_capabilities_size())).view();
+  for (const auto& capability : source.required_capabilities()) add_text(bytes, capability);
+  for (const auto& label : source.worker_selector()) {
+    add_text(bytes, label.key());
+    add_text(bytes, label.value());
+  }
+  // No text is as long as these marks say.
+  constexpr std::uint32_t queue_mark = 0xFFFFFFFF;
+  if (!source.queue().empty()) {
+    bytes += key{}.u32(queue_mark).view();
+    add_text(bytes, source.queue());
+  }
+  return bytes;
+}
+
+/// What stands behind the rest in the bytes of one with limits.
+void add_limits(std::string& bytes, const v1::Signature& source) {
+  constexpr std::uint32_t limits_mark = 0xFFFFFFFE;
+  constexpr std::uint32_t fairness_mark = 0xFFFFFFFD;
+  constexpr std::uint32_t holds_mark = 0xFFFFFFFC;
+  if (!source.limits().empty()) bytes += key{}.u32(limits_mark).view();
+  for (const auto& limit : source.limits()) {
+    add_text(bytes, limit.name());
+    add_text(bytes, limit.key());
+    bytes += key{}.u32(limit.units()).view();
+  }
+  if (source.has_fairness()) {
+    bytes += key{}.u32(fairness_mark).u32(source.fairness().weight()).view();
+    add_text(bytes, source.fairness().key());
+  }
+  if (!source.holds().empty()) bytes += key{}.u32(holds_mark).view();
+  for (const std::string& hold : source.holds()) add_text(bytes, hold);
+}
+
+/// Of all its keys together.
+std::uint32_t units_of(const v1::Signature& signature, const std::string& limit) {
+  std::uint32_t units = 0;
+  for (const auto& use : signature.limits()) units += use.name() == limit ? use.units() : 0;
+  return units;
+}
+
+/// Of those with limits; as many stay without tasks, so that the next task of the same key need not make one anew.
+constexpr std::size_t idle_limited_max = 1'000;
+
+template <class List>
+bool contains(const List& list, const std::string& wanted) {
+  return std::find(list.begin(), list.end(), wanted) != list.end();
+}
+
+}  // namespace
+
+bool fits(const v1::Signature& signature, const v1::WorkerSpec& worker) {
+  if (worker.task_types_size() != 0 && !contains(worker.task_types(), signature.type())) return false;
+  for (const auto& capability : signature.required_capabilities()) {
+    if (!contains(worker.capabilities(), capability)) return false;
+  }
+  for (const auto& wanted : signature.worker_selector()) {
+    const auto is_same = [&](const v1::Label& label) {
+      return label.key() == wanted.key() && label.value() == wanted.value();
+    };
+    if (std::none_of(worker.labels().begin(), worker.labels().end(), is_same)) return false;
+  }
+  return true;
+}
+
+bool serves(const v1::WorkerSpec& worker, const v1::Signature& signature) {
+  if (worker.queues().empty()) return true;
+  return contains(worker.queues(), signature.queue().empty() ? std::string{default_queue} : signature.queue());
+}
+
+std::string signature_table::canonical(const v1::TaskSpec& spec) { return canonical_of(spec); }
+
+std::optional<std::uint32_t> signature_table::find(const std::string& canonical) const {
+  const auto found = ids_.find(canonical);
+  if (found == ids_.end()) return std::nullopt;
+  return found->second;
+}
+
+bool signature_table::has_tasks(const std::string& canonical) const {
+  const auto known = find(canonical);
+  return known && !idle_.contains(*known);
+}
+
+std::uint32_t signature_table::intern(const v1::TaskSpec& spec, std::uint32_t count_max, counter_table& counters,
+                                      table_transaction& tables, bool& is_new) {
+  std::string bytes = canonical(spec);
+  is_new = false;
+  if (const auto known = find(bytes)) return *known;
+  is_new = true;
+  v1::Signature record;
+  record.set_id(size() + 1);
+  if (without_limits_ >= count_max && !idle_.empty()) {
+    record.set_id(*idle_.begin());
+    give_up(change(record.id()), counters);
+  }
+  record.set_type(spec.type());
+  *record.mutable_required_capabilities() = spec.required_capabilities();
+  *record.mutable_worker_selector() = spec.worker_selector();
+  record.set_queue(spec.queue());
+  tables.put(table::signature, key{}.u32(record.id()), record.SerializeAsString());
+  const std::uint32_t id = record.id();
+  put(std::move(record), std::move(bytes), counters, tables);
+  return id;
+}
+
+std::uint32_t signature_table::intern_limited(std::uint32_t id, const v1::TaskSpec& spec,
+                                              const std::vector<std::string>& holds, counter_table& counters,
+                                              table_transaction& tables) {
+  v1::Signature record = at(id).record;
+  record.set_worker_signature_id(id);
+  *record.mutable_limits() = spec.limits();
+  if (spec.has_fairness()) *record.mutable_fairness() = spec.fairness();
+  record.mutable_holds()->Add(holds.begin(), holds.end());
+  std::string bytes = canonical_of(record);
+  add_limits(bytes, record);
+  const auto known = find(bytes);
+  // The one beside it may have got another number since this one had tasks.
+  if (known && at(*known).record.worker_signature_id() == id) return *known;
+  record.set_id(known ? *known : size() + 1);
+  if (!known && idle_limited_.size() >= idle_limited_max) record.set_id(*idle_limited_.begin());
+  if (record.id() <= size()) give_up(change(record.id()), counters);
+  tables.put(table::signature, key{}.u32(record.id()), record.SerializeAsString());
+  const std::uint32_t made = record.id();
+  put(std::move(record), std::move(bytes), counters, tables);
+  return made;
+}
+
+void signature_table::count_task(std::uint32_t id, std::int64_t delta, counter_table& counters) {
+  const entry& counted = at(id);
+  const bool had_tasks = counted.tasks->value != 0;
+  counters.add(*counted.tasks, delta);
+  if (had_tasks == (counted.tasks->value != 0)) return;
+  if (counted.has_limits()) {
+    std::uint32_t& in_use = change(counted.record.worker_signature_id()).limited_in_use;
+    in_use += had_tasks ? -1U : 1U;
+    note_use(counted.record.worker_signature_id());
+  }
+  note_use(id);
+}
+
+/// Whether its number may be given to another one.
+void signature_table::note_use(std::uint32_t id) {
+  const entry& one = at(id);
+  auto& idle = one.has_limits() ? idle_limited_ : idle_;
+  if (one.tasks->value == 0 && one.limited_in_use == 0) {
+    idle.insert(id);
+  } else {
+    idle.erase(id);
+  }
+}
+
+bool signature_table::entry::find_room() const {
+  return !is_paused && std::all_of(asks.begin() + (has_limits() ? 1 : 0), asks.end(),
+                                   [](const ask& one) { return one.key->has_room(one.units); });
+}
+
+bool signature_table::entry::find_hold(const limit_table& limits) const {
+  return limits.hold(type_hold(record.type())) != nullptr ||
+         std::any_of(record.holds().begin(), record.holds().end(),
+                     [&](const std::string& name) { return limits.hold(name) != nullptr; });
+}
+
+const signature_table::ask& signature_table::entry::find_obstacle() const {
+  const auto full =
+      std::find_if(asks.begin() + 1, asks.end(), [](const ask& one) { return !one.key->has_room(one.units); });
+  return full == asks.end() ? asks[1] : *full;
+}
+
+const signature_table::entry& signature_table::at(std::uint32_t id) const {
+  if (id == 0 || id > entries_.size()) {
+    throw table_error(errc::data_loss, "signature " + std::to_string(id) + " does not exist");
+  }
+  return entries_[id - 1];
+}
+
+signature_table::entry& signature_table::change(std::uint32_t id) {
+  static_cast<void>(at(id));
+  return entries_[id - 1];
+}
+
+void signature_table::clear() {
+  entries_.clear();
+  ids_.clear();
+  idle_.clear();
+  idle_limited_.clear();
+  without_limits_ = 0;
+  limits_.clear();
+}
+
+void signature_table::load(const table_reader& tables, counter_table& counters, bool are_tasks_counted) {
+  clear();
+  limits_.load(tables);
+  tables.scan(table::signature, {}, [&](std::string_view, std::string_view value) {
+    v1::Signature record;
+    if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())) || record.id() != size() + 1) {
+      throw table_error(errc::data_loss, "signature " + std::to_string(size() + 1) + " cannot be read");
+    }
+    std::string bytes = canonical_of(record);
+    add_limits(bytes, record);
+    put(std::move(record), std::move(bytes), counters, tables);
+    return true;
+  });
+  for (const entry& one : entries_) {
+    if (one.has_limits() && one.tasks->value != 0) ++change(one.record.worker_signature_id()).limited_in_use;
+  }
+  for (std::uint32_t id = 1; id <= size(); ++id) note_use(id);
+  if (are_tasks_counted) return;
+  tables.scan(table::task_status, {}, [&](std::string_view, std::string_view value) {
+    v1::TaskStatus status;
+    if (!status.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
+      throw table_error(errc::data_loss, "a task's status cannot be read");
+    }
+    count_task(status.signature_id(), 1, counters);
+    return true;
+  });
+}
+
+void signature_table::put(v1::Signature record, std::string canonical, counter_table& counters,
+                          const table_reader& tables) {
+  const std::uint32_t id = record.id();
+  entry& added = id > size() ? entries_.emplace_back() : change(id);
+  added.ready = &counters.pin(key{}.bytes("r").u32(id));
+  added.tasks = &counters.pin(key{}.bytes("s").u32(id));
+  for (std::size_t state = 0; state < task_state_count; ++state) {
+    added.by_state[state] = &counters.pin(key{}.bytes("t").u8(static_cast<std::uint8_t>(state)).bytes(record.type()));
+  }
+  const auto ask_for = [&](const std::string& row, std::uint32_t units, bool is_told) -> limited_key& {
+    limited_key& asked = limits_.join(tables, row);
+    if (is_told) asked.signatures.insert(id);
+    asked.units_max = std::max(asked.units_max, units);
+    added.asks.push_back({&asked, units});
+    return asked;
+  };
+  // A queue tells those without limits, which tell the others; limits know who stands in line.
+  ask_for(queue_row(record.queue()), 1, record.worker_signature_id() == 0);
+  for (const auto& limit : record.limits()) ask_for(key_row(limit.name(), limit.key()), limit.units(), false);
+  for (const std::string& hold : record.holds()) ask_for(hold_row(hold), 1, false);
+  if (record.has_fairness()) added.fair = &ask_for(fair_row(record.queue(), record.fairness().key()), 1, true);
+  added.record = std::move(record);
+  if (!added.has_limits()) {
+    ++without_limits_;
+    added.is_paused = limits_.hold(type_hold(added.record.type())) != nullptr;
+  }
+  if (added.fair != nullptr) added.is_kept = added.find_hold(limits_);
+  std::string limit;
+  for (const auto& use : added.record.limits()) {  // sorted by name
+    const auto* const set = use.name() == limit ? nullptr : limits_.limit(use.name());
+    if (set != nullptr && set->total() != 0) ask_for_total(id, use.name(), tables);
+    limit = use.name();
+  }
+  added.has_room = added.has_limits() || added.find_room();
+  note_use(id);
+  ids_.emplace(std::move(canonical), id);
+}
+
+void signature_table::ask_for_total(std::uint32_t id, const std::string& limit, const table_reader& tables) {
+  entry& one = change(id);
+  const std::uint32_t units = units_of(one.record, limit);
+  if (units == 0) return;
+  limited_key& total = limits_.join(tables, total_row(limit));
+  total.units_max = std::max(total.units_max, units);
+  one.asks.push_back({&total, units});
+}
+
+void signature_table::forget_total(std::uint32_t id, const std::string& limit) {
+  entry& one = change(id);
+  const std::string row = total_row(limit);
+  const auto total =
+      std::find_if(one.asks.begin(), one.asks.end(), [&](const ask& asked) { return asked.key->row == row; });
+  if (total == one.asks.end()) return;
+  limits_.leave(*total->key, id);
+  one.asks.erase(total);
+}
+
+/// It has no tasks.
+void signature_table::give_up(entry& old, counter_table& counters) {
+  std::string bytes = canonical_of(old.record);
+  add_limits(bytes, old.record);
+  ids_.erase(bytes);
+  for (const ask& one : old.asks) limits_.leave(*one.key, old.record.id());
+  counters.unpin(*old.ready);
+  counters.unpin(*old.tasks);
+  for (counter_table::cell* counter : old.by_state) counters.unpin(*counter);
+  (old.has_limits() ? idle_limited_ : idle_).erase(old.record.id());
+  if (!old.has_limits()) --without_limits_;
+  old = {};
+}
+
+}  // namespace hive::core

@@ -1,0 +1,132 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/records/limit_table.hpp"
+#include "core/tables/counter_table.hpp"
+#include "core/tables/table.hpp"
+#include "hive/v1/command.pb.h"
+
+namespace hive::core {
+
+constexpr std::size_t task_state_count = 10;
+
+/// The priority by which a ready task stands in line.
+inline std::int32_t line_priority(const v1::TaskStatus& status) {
+  return status.has_aged_priority() ? status.aged_priority() : status.priority();
+}
+
+/// True if a worker may take tasks of this signature: it has the type (or takes any), all capabilities
+/// and all selected labels. The order of the worker's lists does not matter.
+bool fits(const v1::Signature& signature, const v1::WorkerSpec& worker);
+/// The same of its queue: a worker takes tasks of the queues that it names, or of all.
+bool serves(const v1::WorkerSpec& worker, const v1::Signature& signature);
+
+/// The interned signatures: what must be there for a task to start, as a small number. Ids are dense from 1. A
+/// signature without tasks stays, so that it need not be matched with the workers again, until its number is needed for
+/// another.
+///
+/// Most ask for a worker and a queue alone. A task that asks for limits has one of its own only while it is ready or
+/// held, beside the one that asks for the same worker.
+class signature_table {
+ public:
+  struct ask {
+    limited_key* key = nullptr;
+    std::uint32_t units = 1;
+  };
+  struct entry {
+    v1::Signature record;
+    counter_table::cell* ready = nullptr;  // "r" | signature u32: its rows in table::ready
+    counter_table::cell* tasks = nullptr;  // "s" | signature u32: its rows in table::task_status
+    /// "t" | state | type, by TaskState; shared by the signatures of one type.
+    std::array<counter_table::cell*, task_state_count> by_state{};
+
+    std::vector<ask> asks;  // its queue, its limits, and its key of fairness: all must have room
+    // Of one without limits:
+    bool has_room = true;    // its queue has
+    bool is_paused = false;  // its type is
+    /// Those with limits that ask for the same worker: the first of each open line. `fairs`: with a key of fairness.
+    std::set<turn> limited;
+    std::set<turn> fairs;
+    std::uint64_t limited_ready = 0;   // ready tasks in these lines
+    std::uint32_t limited_in_use = 0;  // those with limits that have tasks
+    // Of one with limits:
+    std::optional<ready_place> first;  // its first row in table::ready
+    limited_key* fair = nullptr;       // its key of fairness
+    bool is_kept = false;              // people hold it, so that it does not wait for a turn of that key
+    signature_line* line = nullptr;    // where it stands while it has ready tasks
+    turn turn_in_line;
+
+    [[nodiscard]] bool has_limits() const { return record.worker_signature_id() != 0; }
+    /// Whether there is room now; for one with limits its queue does not matter, of which the one beside it knows.
+    [[nodiscard]] bool find_room() const;
+    /// What is_kept is to be now: its type is held, or a label.
+    [[nodiscard]] bool find_hold(const limit_table& limits) const;
+    /// Of one with limits: the first that has no room, else its first limit.
+    [[nodiscard]] const ask& find_obstacle() const;
+    /// Of one without: something of it, or of those beside it, may start.
+    [[nodiscard]] bool is_startable() const {
+      return has_room && (ready->value > 0 || !limited.empty() || !fairs.empty());
+    }
+  };
+
+  /// The bytes that decide: specs with equal ones share a signature.
+  static std::string canonical(const v1::TaskSpec& spec);
+
+  [[nodiscard]] std::optional<std::uint32_t> find(const std::string& canonical) const;
+  /// It is known and has tasks, so it needs no room.
+  [[nodiscard]] bool has_tasks(const std::string& canonical) const;
+  /// Signatures without limits that have tasks.
+  [[nodiscard]] std::size_t in_use() const { return without_limits_ - idle_.size(); }
+  /// Finds it, or adds it and writes its row: in the place of one that has no tasks if there are `count_max`. The
+  /// caller has checked in_use() against that.
+  std::uint32_t intern(const v1::TaskSpec& spec, std::uint32_t count_max, counter_table& counters,
+                       table_transaction& tables, bool& is_new);
+  /// The one that asks for the same worker as `id`, and for the limits and the fairness of `spec`. There may be any
+  /// number of them. `holds`: those that its labels have met.
+  std::uint32_t intern_limited(std::uint32_t id, const v1::TaskSpec& spec, const std::vector<std::string>& holds,
+                               counter_table& counters, table_transaction& tables);
+  /// A limit has a total for all its keys now: who asks for some of them asks for that, too; or there is none any more.
+  void ask_for_total(std::uint32_t id, const std::string& limit, const table_reader& tables);
+  void forget_total(std::uint32_t id, const std::string& limit);
+  /// A task of this signature is written (1) or erased (-1).
+  void count_task(std::uint32_t id, std::int64_t delta, counter_table& counters);
+  /// table_error data_loss for an id that was never handed out.
+  [[nodiscard]] const entry& at(std::uint32_t id) const;
+  /// A task of it may start as far as limits and queues go.
+  [[nodiscard]] bool has_room(std::uint32_t id) const {
+    const entry& one = at(id);
+    return one.has_limits() ? at(one.record.worker_signature_id()).has_room && one.find_room() : one.has_room;
+  }
+  /// For core/admission, which keeps what an entry says of the present.
+  [[nodiscard]] entry& change(std::uint32_t id);
+  [[nodiscard]] limit_table& limits() { return limits_; }
+  [[nodiscard]] const limit_table& limits() const { return limits_; }
+  [[nodiscard]] std::uint32_t size() const { return static_cast<std::uint32_t>(entries_.size()); }
+
+  void clear();
+  /// After the counters were loaded. `are_tasks_counted`: else the tasks of each signature are counted here.
+  void load(const table_reader& tables, counter_table& counters, bool are_tasks_counted);
+
+ private:
+  void put(v1::Signature record, std::string canonical, counter_table& counters, const table_reader& tables);
+  void give_up(entry& old, counter_table& counters);
+  void note_use(std::uint32_t id);
+
+  limit_table limits_;
+  std::deque<entry> entries_;  // by id - 1
+  std::map<std::string, std::uint32_t> ids_;
+  std::size_t without_limits_ = 0;
+  std::set<std::uint32_t> idle_;  // of those without limits: have no tasks, nor do those with limits beside them
+  std::set<std::uint32_t> idle_limited_;  // of those with limits
+};
+
+}  // namespace hive::core

@@ -1,0 +1,242 @@
+#include "core/views/limit_usage.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "base/time_text.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/signature_table.hpp"
+
+namespace hive::core::views {
+namespace {
+
+constexpr std::size_t holders_max = 100;
+constexpr std::size_t holders_named_max = 5;
+
+/// Calls `visit` with each task that a worker, or a client by hand, has, and with the parents of plans that hold
+/// limits.
+template <class Visitor>
+void for_each_held(const table_reader& tables, const Visitor& visit) {
+  tables.scan(table::lease, {}, [&](std::string_view at, std::string_view) {
+    const std::uint64_t id = read_u64(at, 8);
+    const auto status = read_status(tables, id);
+    if (status && !status->is_array() && (!status->is_plan_parent() || status->has_limits())) visit(id, *status);
+    return true;
+  });
+}
+
+std::string at_time(std::int64_t unix_ms, std::int64_t now_unix_ms) {
+  return format_time(unix_ms) + " (" + format_wait(unix_ms, now_unix_ms) + ")";
+}
+
+std::string colon_text(const std::string& text) { return text.empty() ? "" : ": " + text; }
+
+}  // namespace
+
+limit_usage::limit_usage(const table_reader& tables) : tables_(tables) {
+  settings_.load(tables);
+  tables.scan(table::signature, {}, [this](std::string_view at, std::string_view value) {
+    asking one;
+    if (!one.record.ParseFromArray(value.data(), static_cast<int>(value.size())))
+      throw table_error(errc::data_loss, "a signature cannot be read");
+    signatures_.emplace(read_u32(at, 0), std::move(one));
+    return true;
+  });
+  tables.scan(table::counter, "r", [this](std::string_view name, std::string_view value) {
+    if (!name.starts_with('r')) return false;
+    const auto one = signatures_.find(read_u32(name, 1));
+    if (one != signatures_.end()) one->second.ready = read_u64(value, 0);
+    return true;
+  });
+  for (const auto& [id, one] : signatures_) {
+    if (one.ready != 0) count_waiting(one.record, one.ready, false);
+  }
+  for_each_held(tables, [this](std::uint64_t, const v1::TaskStatus& status) {
+    const auto one = signatures_.find(status.signature_id());
+    if (one == signatures_.end()) return;
+    for (const ask& asked : asks_of(one->second.record, status.is_plan_parent())) keys_[asked.row].used += asked.units;
+  });
+  tables.scan(table::plan_line, {}, [this](std::string_view at, std::string_view) {
+    const auto parent = read_status(tables_, read_u64(at, 4));
+    const auto one = parent ? signatures_.find(parent->signature_id()) : signatures_.end();
+    if (one != signatures_.end()) count_waiting(one->second.record, 1, true);
+    return true;
+  });
+}
+
+void limit_usage::count_waiting(const v1::Signature& signature, std::uint64_t count, bool is_plan) {
+  for (const ask& asked : asks_of(signature, is_plan)) keys_[asked.row].waiting += count;
+  std::set<std::string> names;
+  for (const auto& limit : signature.limits()) names.insert(limit.name());
+  for (const std::string& name : names) waiting_[name] += count;
+}
+
+std::vector<limit_usage::ask> limit_usage::asks_of(const v1::Signature& signature, bool is_plan) const {
+  std::vector<ask> asks;
+  if (!is_plan) asks.push_back({queue_row(signature.queue()), 1});
+  for (const auto& limit : signature.limits()) {
+    const std::string total = total_row(limit.name());
+    asks.push_back({key_row(limit.name(), limit.key()), limit.units()});
+    if (settings_.bounds_of_row(total).max_running == 0) continue;
+    const auto known = std::find_if(asks.begin(), asks.end(), [&](const ask& one) { return one.row == total; });
+    if (known != asks.end()) {
+      known->units += limit.units();
+    } else {
+      asks.push_back({total, limit.units()});
+    }
+  }
+  for (const std::string& hold : signature.holds()) asks.push_back({hold_row(hold), 1});
+  return asks;
+}
+
+std::uint64_t limit_usage::waiting(const std::string& limit) const {
+  const auto found = waiting_.find(limit);
+  return found == waiting_.end() ? 0 : found->second;
+}
+
+v1::LimitKey limit_usage::state_of(const std::string& row) const {
+  return read_record<v1::LimitKey>(tables_, table::limit_key, row).value_or(v1::LimitKey{});
+}
+
+limit_usage::holder_lists limit_usage::holders(const std::string& prefix) const {
+  holder_lists found;
+  for_each_held(tables_, [&](std::uint64_t id, const v1::TaskStatus& status) {
+    const auto one = signatures_.find(status.signature_id());
+    if (one == signatures_.end()) return;
+    for (const ask& asked : asks_of(one->second.record, status.is_plan_parent())) {
+      if (!asked.row.starts_with(prefix)) continue;
+      v1::LimitHolder& holder = found[asked.row].emplace_back();
+      holder.set_task_id(id);
+      holder.set_units(asked.units);
+      holder.set_since_unix_ms(status.leased_unix_ms());
+      holder.set_worker_id(status.worker_id());
+    }
+  });
+  for (auto& [row, list] : found) {
+    std::sort(list.begin(), list.end(), [](const v1::LimitHolder& left, const v1::LimitHolder& right) {
+      return std::pair{left.since_unix_ms(), left.task_id()} < std::pair{right.since_unix_ms(), right.task_id()};
+    });
+    if (list.size() > holders_max) list.resize(holders_max);
+  }
+  return found;
+}
+
+bool limit_usage::has_room(const ask& one) const {
+  limited_key key;
+  key.bounds = settings_.bounds_of_row(one.row);
+  const auto usage = keys_.find(one.row);
+  if (usage != keys_.end()) key.used = usage->second.used;
+  key.is_closed = state_of(one.row).opens_unix_ms() != 0;
+  return key.has_room(one.units);
+}
+
+obstacle limit_usage::describe(const ask& one, std::int64_t now_unix_ms) const {
+  const std::string name = describe_key(one.row);
+  const bool is_queue = one.row.front() == '\0';
+  const v1::Queue* const queue = is_queue ? settings_.queue(std::string_view{one.row}.substr(1)) : nullptr;
+  if (queue != nullptr && queue->is_paused()) {
+    const std::string by = queue->paused_by().empty() ? "" : " by " + queue->paused_by();
+    return {"Its " + name + " is paused" + colon_text(queue->pause_text()) + ".",
+            {"Paused since " + format_time(queue->paused_unix_ms()) + by + "; hivectl queue resume " + queue->name() +
+             " lets it go on."}};
+  }
+  const v1::LimitKey state = state_of(one.row);
+  if (state.held_until_unix_ms() > now_unix_ms) {
+    const std::string by = state.held_by().empty() ? "" : " by " + state.held_by();
+    return {"The " + name + " is held until " + at_time(state.held_until_unix_ms(), now_unix_ms) + by +
+                colon_text(state.hold_text()) + ".",
+            {},
+            state.held_until_unix_ms()};
+  }
+  if (state.opens_unix_ms() != 0) {
+    return {"The rate of " + name + " lets the next one start at " + at_time(state.opens_unix_ms(), now_unix_ms) + ".",
+            {},
+            state.opens_unix_ms()};
+  }
+  const limit_bounds bounds = settings_.bounds_of_row(one.row);
+  const auto usage = keys_.find(one.row);
+  const std::uint64_t used = usage == keys_.end() ? 0 : usage->second.used;
+  obstacle full{"Waits for " + name + ": " + std::to_string(used) + " of " + std::to_string(bounds.max_running) +
+                    " in use" + (one.units > 1 ? ", and it asks for " + std::to_string(one.units) : "") + ".",
+                {}};
+  if (one.units > bounds.max_running) {
+    full.details.push_back("It asks for more than there is: it never starts unless the limit is raised.");
+  }
+  const auto held = holders(one.row)[one.row];
+  for (std::size_t i = 0; i < std::min(held.size(), holders_named_max); ++i) {
+    full.details.push_back("Task " + to_string(task_id{held[i].task_id()}) + " has it since " +
+                           format_time(held[i].since_unix_ms()) + ".");
+  }
+  if (held.size() > holders_named_max) {
+    const std::size_t more = held.size() - holders_named_max;
+    full.details.push_back((held.size() == holders_max ? "So have at least " : "So have ") + std::to_string(more) +
+                           " more.");
+  }
+  return full;
+}
+
+std::vector<obstacle> limit_usage::obstacles(const v1::Signature& signature, const v1::TaskSpec& spec,
+                                             std::int64_t now_unix_ms) const {
+  std::vector<obstacle> found;
+  const auto look_for_hold = [&](const std::string& name, const std::string& whom) {
+    const v1::Hold* const hold = settings_.hold(name);
+    if (hold == nullptr) return;
+    const std::string by = hold->created_by().empty() ? "" : " by " + hold->created_by();
+    found.push_back({whom + " are held" + colon_text(hold->reason()) + ".",
+                     {"Held since " + format_time(hold->created_unix_ms()) + by + "; hivectl hold release " + name +
+                      " lets them go on."}});
+  };
+  look_for_hold(type_hold(signature.type()), "Tasks of type \"" + signature.type() + "\"");
+  for (const auto& label : spec.labels())
+    look_for_hold(label_hold(label), "Tasks with the label " + label.key() + "=" + label.value());
+  for (obstacle& one : full_limits(signature, false, now_unix_ms)) found.push_back(std::move(one));
+  return found;
+}
+
+std::vector<obstacle> limit_usage::full_limits(const v1::Signature& signature, bool is_plan,
+                                               std::int64_t now_unix_ms) const {
+  std::vector<obstacle> found;
+  for (const ask& one : asks_of(signature, is_plan)) {
+    if (one.row.front() != hold_mark && !has_room(one)) found.push_back(describe(one, now_unix_ms));
+  }
+  return found;
+}
+
+std::map<std::string, std::uint64_t, std::less<>> limit_usage::held_up() const {
+  std::map<std::string, std::uint64_t, std::less<>> counts;
+  for (const auto& [id, one] : signatures_) {
+    if (one.ready == 0) continue;
+    const auto asks = asks_of(one.record, false);
+    if (settings_.hold(type_hold(one.record.type())) != nullptr ||
+        !std::all_of(asks.begin(), asks.end(), [this](const ask& asked) { return has_room(asked); }))
+      counts[one.record.type()] += one.ready;
+  }
+  return counts;
+}
+
+std::map<std::string, std::int64_t, std::less<>> limit_usage::oldest_queued() const {
+  std::map<std::string, std::int64_t, std::less<>> oldest;
+  constexpr int priorities_max = 100;  // in a queue with aging there are very many
+  for (const auto& [id, one] : signatures_) {
+    // The first of each priority, from the highest one down.
+    std::uint64_t priority = 0;
+    for (int count = 0; one.ready != 0 && priority <= ~std::uint32_t{0} && count < priorities_max; ++count) {
+      std::optional<ready_place> first;
+      tables_.scan(table::ready, key{}.u32(id).u32(static_cast<std::uint32_t>(priority)),
+                   [&, wanted = id](std::string_view at, std::string_view) {
+                     if (read_u32(at, 0) == wanted) first = {read_u32(at, 4), read_u64(at, 8)};
+                     return false;
+                   });
+      if (!first) break;
+      const auto status = read_status(tables_, first->task);
+      if (status) {
+        std::int64_t& known = oldest.try_emplace(queue_row(one.record.queue()), status->queued_unix_ms()).first->second;
+        known = std::min(known, status->queued_unix_ms());
+      }
+      priority = std::uint64_t{first->inverted_priority} + 1;
+    }
+  }
+  return oldest;
+}
+
+}  // namespace hive::core::views

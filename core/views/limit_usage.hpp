@@ -1,0 +1,79 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/records/limit_table.hpp"
+#include "core/tables/table.hpp"
+#include "hive/v1/api.pb.h"
+#include "hive/v1/command.pb.h"
+
+/// For the queries of core: what tasks hold of limits and queues, and wait for.
+namespace hive::core::views {
+
+struct key_usage {
+  std::uint64_t used = 0;
+  std::uint64_t waiting = 0;  // ready tasks and items
+};
+
+/// Why a task may not start although a worker could take it.
+struct obstacle {
+  std::string summary;
+  std::vector<std::string> details;
+  std::int64_t opens_unix_ms = 0;  // 0: not known
+};
+
+/// One look at the tables. O(signatures + tasks that workers have).
+class limit_usage {
+ public:
+  explicit limit_usage(const table_reader& tables);
+
+  /// By the rows of table::limit_key; of queues too.
+  [[nodiscard]] const std::map<std::string, key_usage, std::less<>>& keys() const { return keys_; }
+  /// Ready tasks and items that ask for keys of this limit: each counts once.
+  [[nodiscard]] std::uint64_t waiting(const std::string& limit) const;
+  [[nodiscard]] const limit_table& settings() const { return settings_; }
+  [[nodiscard]] v1::LimitKey state_of(const std::string& row) const;
+  using holder_lists = std::map<std::string, std::vector<v1::LimitHolder>, std::less<>>;
+  /// Of the keys whose rows begin so: at most 100 each, by the time since which they have it.
+  [[nodiscard]] holder_lists holders(const std::string& prefix) const;
+  /// What holds up a task of this signature and spec, in the order in which it is asked.
+  [[nodiscard]] std::vector<obstacle> obstacles(const v1::Signature& signature, const v1::TaskSpec& spec,
+                                                std::int64_t now_unix_ms) const;
+  /// The same of limits and its queue alone; of a plan without a queue.
+  [[nodiscard]] std::vector<obstacle> full_limits(const v1::Signature& signature, bool is_plan,
+                                                  std::int64_t now_unix_ms) const;
+  /// Ready tasks that something holds up, by type.
+  [[nodiscard]] std::map<std::string, std::uint64_t, std::less<>> held_up() const;
+  /// By the row of a queue: when the longest-waiting one became ready of those that are first of their priority.
+  [[nodiscard]] std::map<std::string, std::int64_t, std::less<>> oldest_queued() const;
+
+ private:
+  struct asking {
+    v1::Signature record;
+    std::uint64_t ready = 0;
+  };
+  struct ask {
+    std::string row;
+    std::uint32_t units = 1;
+  };
+  /// A plan asks for its limits alone.
+  [[nodiscard]] std::vector<ask> asks_of(const v1::Signature& signature, bool is_plan) const;
+  void count_waiting(const v1::Signature& signature, std::uint64_t count, bool is_plan);
+  [[nodiscard]] bool has_room(const ask& one) const;
+  [[nodiscard]] obstacle describe(const ask& one, std::int64_t now_unix_ms) const;
+
+  const table_reader& tables_;
+  limit_table settings_;
+  std::map<std::uint32_t, asking> signatures_;
+  std::map<std::string, key_usage, std::less<>> keys_;
+  std::map<std::string, std::uint64_t> waiting_;  // by the limit's name
+};
+
+/// The queues and limits of a status.
+void sum_up(const limit_usage& usage, v1::StatusResponse& status);
+
+}  // namespace hive::core::views
