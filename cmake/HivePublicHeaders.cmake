@@ -4,7 +4,7 @@ set(hive_public_headers
     base/errc.hpp base/ids.hpp base/packed_plan.hpp base/result.hpp config/config.hpp
     client/client.hpp client/event_bus.hpp client/types.hpp client/worker.hpp)
 # Of proto/hive/v1.
-set(hive_public_messages status task worker plan token event api cluster limit bulk schedule webhook)
+set(hive_public_messages status task worker plan token event api plan_api cluster limit bulk schedule webhook)
 
 set(hive_public_include_folder ${PROJECT_BINARY_DIR}/public_include)
 foreach(header IN LISTS hive_public_headers)

@@ -57,4 +57,10 @@ std::vector<std::string> section_names(const std::vector<setting>& settings);
 /// where they came from.
 result<void> check_together(const std::vector<setting>& settings);
 
+/// Of a setting that is a number.
+std::uint64_t value_of(const setting& entry);
+
+/// For messages.
+std::string quoted_list(const std::vector<std::string>& names);
+
 }  // namespace hive::config

@@ -1,5 +1,5 @@
 # hive::proto: the generated hive.v1 types.
-set(names status task worker plan token event command api cluster replication services array limit schedule bulk webhook)
+set(names status task worker plan token event command api plan_api cluster replication services array limit schedule bulk webhook)
 set(generated_folder ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(outputs)
 file(MAKE_DIRECTORY ${generated_folder})

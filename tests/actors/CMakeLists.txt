@@ -1,9 +1,8 @@
 file(GLOB services_tests CONFIGURE_DEPENDS events/*_test.cpp plans/*_test.cpp timers/*_test.cpp workers/*_test.cpp)
 file(GLOB replicator_tests CONFIGURE_DEPENDS replicator/*_test.cpp)
 file(GLOB other_tests CONFIGURE_DEPENDS context/*_test.cpp front/*_test.cpp node/*_test.cpp senders/*_test.cpp writer/*_test.cpp)
-hive_test(actors_tests PRECOMPILED actor_tests SOURCES ${other_tests} LINKS hive::actors)
+hive_test(actors_tests PRECOMPILED actor_tests SOURCES ${other_tests} LINKS hive::actors hive_test_model)
 hive_test(services_tests PRECOMPILED actor_tests SOURCES ${services_tests} LINKS hive::actors)
-target_sources(actors_tests PRIVATE ../core/model/task_model.cpp ../core/model/timer_model.cpp ../core/model/limit_model.cpp ../core/model/plan_model.cpp ../core/model/command_generator.cpp)
 hive_test(replicator_tests PRECOMPILED actor_tests SOURCES ${replicator_tests} LINKS hive::actors hive_test_power)
 
 add_executable(hive_test_installer replicator/installer.cpp)

@@ -82,8 +82,9 @@ struct system_fixture {
 
 TEST_CASE_METHOD(system_fixture, "every wire type survives the wire") { check_all(system, wire_types{}); }
 
-TEST_CASE("every message of api.proto and cluster.proto is a wire type") {
-  for (const auto* file : {v1::HelloRequest::descriptor()->file(), v1::ClusterStatusRequest::descriptor()->file()}) {
+TEST_CASE("every message of api.proto, plan_api.proto and cluster.proto is a wire type") {
+  for (const auto* file : {v1::HelloRequest::descriptor()->file(), v1::CreatePlanRequest::descriptor()->file(),
+                           v1::ClusterStatusRequest::descriptor()->file()}) {
     for (int i = 0; i < file->message_type_count(); ++i) {
       const std::string& name = file->message_type(i)->name();
       INFO(name);

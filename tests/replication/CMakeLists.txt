@@ -1,5 +1,5 @@
 # The simulated cluster, shared by the tests of this folder.
-add_library(hive_simulation STATIC simulated_cluster.cpp simulated_clients.cpp simulated_node.cpp register_history.cpp chaos.cpp)
+add_library(hive_simulation STATIC simulated_cluster.cpp simulated_faults.cpp simulated_clients.cpp simulated_node.cpp register_history.cpp chaos.cpp)
 target_link_libraries(hive_simulation PUBLIC hive::replication)
 hive_warnings(hive_simulation)
 hive_precompiled(hive_simulation rules)

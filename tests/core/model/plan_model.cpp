@@ -2,27 +2,14 @@
 #include <set>
 
 #include "base/ids.hpp"
+#include "tests/core/model/model_answers.hpp"
 #include "tests/core/model/task_model.hpp"
 
 // The plan part of task_model.
 namespace hive::test {
 namespace {
 
-bool is_final(v1::TaskState state) { return state >= v1::TASK_STATE_COMPLETED; }
-bool is_held(v1::TaskState state) { return state == v1::TASK_STATE_LEASED || state == v1::TASK_STATE_RUNNING; }
 bool is_open(v1::PlanState state) { return state == v1::PLAN_STATE_RUNNING || state == v1::PLAN_STATE_PAUSED; }
-
-expectation refuse(errc code) {
-  expectation answer;
-  answer.code = code;
-  return answer;
-}
-expectation accept(std::uint64_t id, bool is_replay = false) {
-  expectation answer;
-  answer.id = id;
-  answer.is_replay = is_replay;
-  return answer;
-}
 
 std::uint64_t count_edges(const std::vector<v1::PlannedStep>& steps) {
   std::uint64_t edges = 0;

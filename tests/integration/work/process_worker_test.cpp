@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/integration/support/process_worker.hpp"
 #include "tests/integration/support/small_disk.hpp"
 
 using namespace hive;
@@ -30,56 +31,6 @@ v1::TaskSpec shell_task(const std::string& script, unsigned max_attempts = 1) {
   spec.set_payload(nlohmann::json{{"argv", {"/bin/sh", "-c", script}}}.dump());
   return spec;
 }
-
-/// hive-worker with a TMPDIR of its own; `before` stands before its command line.
-class process_worker {
- public:
-  explicit process_worker(const node& server, std::vector<std::string> more = {}, std::vector<std::string> before = {})
-      : server_(server), more_(std::move(more)), before_(std::move(before)) {
-    fs::create_directories(temporary());
-    fs::permissions(folder_.path(), fs::perms::all);
-    fs::permissions(temporary(), fs::perms::all);
-  }
-
-  /// What is left of a killed worker clears its folder, and no file system removes what somebody else removes.
-  ~process_worker() {
-    process_.reset();
-    eventually([this] {
-      std::error_code ignored;
-      fs::remove_all(temporary(), ignored);
-      return !fs::exists(temporary()) || fs::is_empty(temporary(), ignored);
-    });
-  }
-  process_worker(const process_worker&) = delete;
-  process_worker& operator=(const process_worker&) = delete;
-
-  void start() {
-    std::vector<std::string> arguments = before_;
-    for (const std::string& word : {program_, std::string{"--name"}, std::string{"w"}}) arguments.push_back(word);
-    arguments.insert(arguments.end(), more_.begin(), more_.end());
-    const auto environment = server_.environment({"TMPDIR=" + temporary().string()});
-    process_.emplace(std::move(arguments), folder_.path() / "log", environment);
-  }
-
-  /// Another user may not be able to reach the folder that the program was built in.
-  void use_copy_of_program() {
-    program_ = (folder_.path() / "hive-worker").string();
-    fs::copy_file(program("hive-worker"), program_);
-  }
-
-  [[nodiscard]] fs::path temporary() const { return folder_.path() / "tmp"; }
-  [[nodiscard]] fs::path folder() const { return folder_.path(); }
-  process& operator*() { return *process_; }
-  process* operator->() { return &*process_; }
-
- private:
-  const node& server_;
-  temporary_folder folder_;
-  std::string program_ = program("hive-worker");
-  std::vector<std::string> more_;
-  std::vector<std::string> before_;
-  std::optional<process> process_;
-};
 
 std::string stat_of(pid_t pid) { return read_text("/proc/" + std::to_string(pid) + "/stat"); }
 

@@ -1,0 +1,132 @@
+// The thread of a logged_store: it brings the rows in memory into the data file.
+#include <utility>
+
+#include "persistence/recent/checkpoint.hpp"
+#include "persistence/recent/logged_store.hpp"
+
+namespace hive::persistence {
+namespace {
+
+/// Rows wait so long for a checkpoint. Longer means fewer writes of the same page, and slower searches in memory.
+constexpr std::chrono::milliseconds checkpoint_interval{200};
+constexpr std::chrono::milliseconds failure_pause{250};
+
+}  // namespace
+
+result<void> logged_store::checkpoint() {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t newest = recent_.newer.generation;
+  const std::uint64_t target = recent_.newer.rows.changes > 0 ? newest : newest - 1;
+  // The one that is under way may have begun before there was room.
+  const std::uint64_t enough = failures_ + (is_busy_ ? 2 : 1);
+  is_wanted_ = true;
+  changed_.notify_all();
+  changed_.wait(lock, [&] { return checkpointed_ >= target || failures_ >= enough; });
+  if (checkpointed_ >= target) return {};
+  return failure_.value_or(error{errc::unavailable, "the storage is busy; try again", {}});
+}
+
+result<void> logged_store::copy_to(const std::filesystem::path& target) {
+  if (auto written = checkpoint(); !written) return written;
+  return file_->copy_to(target);
+}
+
+result<void> logged_store::write_rows(const layer& rows) {
+  checkpoint_span span{{id_, checkpointed_, false}, {id_, rows.generation, has_erased_ahead_}};
+  auto written = write_checkpoint(file_->context(), rows.rows, span);
+  if (!written && written.failure().code == errc::resource_exhausted) {
+    layer later;  // keeps the rows
+    {
+      const std::lock_guard lock(mutex_);
+      later = recent_.newer;
+    }
+    has_erased_ahead_ = has_erased_ahead_ || later.rows.changes > 0;
+    span.after.is_partial = has_erased_ahead_;
+    written = write_checkpoint_in_steps(file_->context(), rows.rows, later.rows, span);
+  }
+  if (written) has_erased_ahead_ = false;
+  return written;
+}
+
+/// Waits until there is a memtable to be written, or nothing more will come.
+void logged_store::wait_for_work(std::unique_lock<std::mutex>& lock) {
+  while (!is_stopping_ && recent_.older.table == nullptr) {
+    const bool has_changes = recent_.newer.rows.changes > 0;
+    const auto due = changed_at_ + checkpoint_interval;
+    if (has_changes && (is_wanted_ || clock::now() >= due)) return;
+    if (has_changes) {
+      changed_.wait_until(lock, due);
+    } else {
+      is_wanted_ = false;
+      changed_.wait(lock);
+    }
+  }
+}
+
+result<void> logged_store::log_later() {
+  if (later_.is_empty()) return {};
+  auto written = log_.append(recent_.newer.generation, later_);
+  if (written) later_.clear();
+  const std::lock_guard lock(mutex_);
+  log_failure_ = log_.failure();
+  return written;
+}
+
+/// What comes from now on goes to a new memtable and the other file of the log. What is in no log yet comes first, at
+/// the beginning of a file, where there is room: a checkpoint may be written in parts, and the log must have all of
+/// them.
+result<void> logged_store::freeze() {
+  const std::lock_guard turn(commit_mutex_);
+  // None may be left out between two others.
+  if (!log_.has_begun(recent_.newer.generation)) {
+    if (auto written = log_later(); !written) return written;
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    if (recent_.older.table == nullptr && recent_.newer.rows.changes > 0) {
+      const std::uint64_t next = recent_.newer.generation + 1;
+      recent_.older = std::exchange(recent_.newer, {std::make_shared<memtable>(), {}, next});
+      is_wanted_ = false;
+    }
+  }
+  return log_later();
+}
+
+void logged_store::run() {
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    wait_for_work(lock);
+    lock.unlock();
+    auto written = freeze();
+    lock.lock();
+    if (written && recent_.older.table == nullptr) {  // a commit has written it through
+      if (is_stopping_) return;
+      continue;
+    }
+    layer rows = recent_.older;
+    if (written) {
+      is_busy_ = true;
+      lock.unlock();
+      written = write_rows(rows);
+      lock.lock();
+      is_busy_ = false;
+    }
+    if (written) {
+      checkpointed_ = rows.generation;
+      recent_.older = {};
+      failure_.reset();
+      changed_.notify_all();
+      lock.unlock();
+      rows = {};  // much memory
+      lock.lock();
+      continue;
+    }
+    failure_ = written.failure();
+    ++failures_;
+    changed_.notify_all();
+    if (is_stopping_) return;
+    changed_.wait_for(lock, failure_pause);
+  }
+}
+
+}  // namespace hive::persistence

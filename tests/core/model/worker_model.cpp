@@ -1,0 +1,192 @@
+// The worker part of task_model.
+#include <algorithm>
+
+#include "base/ids.hpp"
+#include "tests/core/model/model_answers.hpp"
+
+namespace hive::test {
+namespace {
+
+bool fits(const v1::TaskSpec& task, const v1::WorkerSpec& worker) {
+  const auto has = [](const auto& list, const std::string& value) {
+    return std::find(list.begin(), list.end(), value) != list.end();
+  };
+  if (worker.task_types_size() > 0 && !has(worker.task_types(), task.type())) return false;
+  for (const auto& capability : task.required_capabilities()) {
+    if (!has(worker.capabilities(), capability)) return false;
+  }
+  for (const auto& wanted : task.worker_selector()) {
+    bool is_there = false;
+    for (const auto& label : worker.labels()) {
+      is_there = is_there || (label.key() == wanted.key() && label.value() == wanted.value());
+    }
+    if (!is_there) return false;
+  }
+  return worker.queues().empty() || has(worker.queues(), task.queue().empty() ? "default" : task.queue());
+}
+
+}  // namespace
+
+expectation task_model::report(std::uint64_t worker, const v1::TaskReport& report) {
+  const auto body = report.body_case();
+  if (body == v1::TaskReport::BODY_NOT_SET || worker == 0) return refuse(errc::invalid_argument);
+  if (report.has_progress() && report.progress().ppm() > 1'000'000) return refuse(errc::invalid_argument);
+  if (report.has_log() && report.log().data().empty()) return refuse(errc::invalid_argument);
+  const auto id = report.task_id();
+  auto* task = visible_task(id);
+  if (task == nullptr) return refuse(errc::not_found);
+  if (task->worker != worker || task->attempt != report.attempt()) return refuse(errc::failed_precondition);
+  const auto state = task->state;
+  const bool is_repeated =
+      (report.has_started() && state == v1::TASK_STATE_RUNNING) ||
+      (report.has_completed() && state == v1::TASK_STATE_COMPLETED) ||
+      (report.has_failed() && (state == v1::TASK_STATE_FAILED || state == v1::TASK_STATE_CANCELED)) ||
+      (report.has_canceled() && state == v1::TASK_STATE_CANCELED);
+  if (is_repeated) return accept(id, true);
+  if (!is_held(state)) return refuse(errc::failed_precondition);
+  return end_by_worker(id, report);
+}
+
+expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& report) {
+  auto& task = tasks_.at(id);
+  if (report.has_canceled() || report.has_returned()) {
+    if (task.is_cancel_requested) {
+      finish(id, v1::TASK_STATE_CANCELED, task.cancel_reason);
+    } else if (report.returned().is_untouched() && task.state == v1::TASK_STATE_LEASED) {
+      limits_and_queues_.refund(task.spec, now_);
+      requeue(id, v1::REASON_LEASE_RETURNED);
+    } else {
+      return_task(id, true);
+    }
+    return accept(id);
+  }
+  if (task.state == v1::TASK_STATE_LEASED) {
+    task.state = v1::TASK_STATE_RUNNING;
+    task.reason = task.is_cancel_requested ? v1::REASON_CANCEL_REQUESTED : v1::REASON_EXECUTING;
+  }
+  if (report.has_completed()) finish(id, v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED);
+  if (!report.has_failed()) return accept(id);
+  for (const auto& [name, units] : limit_model::asks_of(task.spec)) {
+    const auto hold_ms = report.failed().hold_limits_ms();
+    if (hold_ms > 0 && limit_model::is_key(name)) limits_and_queues_.hold(name, now_ + hold_ms, now_);
+  }
+  const auto& timeouts = task.spec.timeouts();
+  const bool has_run = timeouts.run_ms() > 0;
+  const bool has_total = timeouts.total_ms() > 0 && task.total_since != 0;
+  const auto run_end = task.leased + timeouts.run_ms();
+  const auto total_end = task.total_since + timeouts.total_ms();
+  if (report.failed().is_time_over() && has_total && (!has_run || total_end <= run_end)) {
+    finish(id, v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT);
+  } else if (report.failed().is_time_over() && has_run) {
+    fail_attempt(id, v1::REASON_RUN_TIMEOUT, true);
+  } else {
+    fail_attempt(id, v1::REASON_HANDLER_ERROR, report.failed().is_retryable());
+  }
+  return accept(id);
+}
+
+expectation task_model::register_worker(const v1::RegisterWorker& command) {
+  if (command.spec().name().empty()) return refuse(errc::invalid_argument);
+  std::uint64_t id = 0;
+  for (const auto& [known, worker] : workers_) {
+    if (worker.spec.name() == command.spec().name()) id = known;
+  }
+  const bool is_known = id != 0;
+  if (!is_known) id = make_id(1, next_worker_++);
+  auto& worker = workers_[id];
+  const bool is_same_process = is_known && worker.spec.incarnation() == command.spec().incarnation();
+  if (!is_same_process || worker.state != v1::WORKER_STATE_DRAINING) worker.state = v1::WORKER_STATE_ACTIVE;
+  worker.spec = command.spec();
+  ++worker.session;
+  for (auto& [task_id, task] : tasks_) {
+    if (!is_held(task.state) || task.worker != id) continue;
+    bool is_claimed = false;
+    for (const auto& claim : command.running()) {
+      is_claimed = is_claimed || (claim.task_id() == task_id && claim.attempt() == task.attempt);
+    }
+    if (!is_same_process || !is_claimed) take_away(task_id, !is_same_process);
+  }
+  return accept(id);
+}
+
+expectation task_model::drain_worker(const v1::DrainWorker& command) {
+  const auto found = workers_.find(command.worker_id());
+  if (found == workers_.end()) return refuse(errc::not_found);
+  auto& state = found->second.state;
+  if (state != v1::WORKER_STATE_ACTIVE && state != v1::WORKER_STATE_DRAINING) return refuse(errc::failed_precondition);
+  const auto wanted = command.undrain() ? v1::WORKER_STATE_ACTIVE : v1::WORKER_STATE_DRAINING;
+  const bool is_replay = state == wanted;
+  state = wanted;
+  return accept(command.worker_id(), is_replay);
+}
+
+expectation task_model::end_worker(const v1::EndWorker& command) {
+  const auto found = workers_.find(command.worker_id());
+  if (found == workers_.end()) return refuse(errc::not_found);
+  auto& worker = found->second;
+  if (command.session() != 0 && command.session() != worker.session) return refuse(errc::failed_precondition);
+  if (worker.state != v1::WORKER_STATE_ACTIVE && worker.state != v1::WORKER_STATE_DRAINING) {
+    return accept(command.worker_id(), true);
+  }
+  worker.state = command.is_lost() ? v1::WORKER_STATE_LOST : v1::WORKER_STATE_GONE;
+  worker.ended = now_;
+  arm(now_ + limits_.retention_ms, core::timer_kind::worker_retention, command.worker_id());
+  for (auto& [id, task] : tasks_) {
+    if (is_held(task.state) && task.worker == command.worker_id()) take_away(id, command.is_lost());
+  }
+  return accept(command.worker_id());
+}
+
+expectation task_model::reclaim_leases(const v1::ReclaimLeases& command) {
+  const auto found = workers_.find(command.worker_id());
+  if (found == workers_.end()) return refuse(errc::not_found);
+  if (command.session() != found->second.session) return refuse(errc::failed_precondition);
+  for (const auto& lease : command.tasks()) {
+    const auto task = tasks_.find(lease.task_id());
+    if (task == tasks_.end() || !is_held(task->second.state)) continue;
+    if (task->second.worker != command.worker_id() || task->second.attempt != lease.attempt()) continue;
+    take_away(lease.task_id(), false);
+  }
+  return accept(command.worker_id());
+}
+
+expectation task_model::offer_slots(const v1::OfferSlots& command) {
+  const auto found = workers_.find(command.worker_id());
+  if (found == workers_.end() || found->second.state != v1::WORKER_STATE_ACTIVE ||
+      found->second.session != command.session()) {
+    return refuse(errc::failed_precondition);
+  }
+  expectation answer = accept(command.worker_id());
+  // So many steps of paused or ending plans are moved out of the way by one offer.
+  auto held_back_left = limits_.sweep_steps_max;
+  while (answer.leased.size() < command.slots() && held_back_left > 0) {
+    std::uint64_t best = 0;
+    const auto held = used();
+    for (const auto& [id, task] : tasks_) {
+      if (task.state != v1::TASK_STATE_QUEUED || !fits(task.spec, found->second.spec)) continue;
+      if (!limits_and_queues_.has_room(task.spec, held)) continue;
+      if (best == 0 || task.spec.priority() > tasks_.at(best).spec.priority()) best = id;
+    }
+    if (best == 0) break;
+    auto& task = tasks_.at(best);
+    if (task.plan != 0 && !admit(best)) {
+      --held_back_left;
+      continue;
+    }
+    limits_and_queues_.spend(task.spec, now_);
+    task.state = v1::TASK_STATE_LEASED;
+    task.reason = v1::REASON_ASSIGNED;
+    task.worker = command.worker_id();
+    ++task.attempt;
+    task.leased = now_;
+    const auto run_ms = task.spec.timeouts().run_ms();
+    if (run_ms > 0) arm(now_ + run_ms, core::timer_kind::run_timeout, best);
+    v1::TaskAttempt lease;
+    lease.set_task_id(best);
+    lease.set_attempt(task.attempt);
+    answer.leased.push_back(lease);
+  }
+  return answer;
+}
+
+}  // namespace hive::test
