@@ -125,7 +125,7 @@ std::vector<setting> node_section(node_config& config) {
        "can read the pages, unencrypted."},
       {"node", "scheduler_threads", &node.scheduler_threads, "Threads that run actors.", 2, 4},
       {"node", "connections_max", &node.connections_max,
-       "Most connections at once; more are refused. Each takes three descriptors; fewer are taken, and the log says "
+       "Most connections at once; more are refused. Each takes a descriptor; fewer are taken, and the log says "
        "so, "
        "where the limit of descriptors allows fewer.",
        1, 100'000},

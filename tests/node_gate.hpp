@@ -28,7 +28,7 @@ class node_gate {
     options.rules = make_access_rules(node, directory, peer_receiver);
     options.own_id = wire_id_of(system);
     options.limits.payload_bytes_max = 16U << 20U;
-    options.join = [this](int socket) { return bridge_.join(socket); };
+    options.host = &bridge_;
     if (files) {
       options.files = std::move(files);
     } else {

@@ -10,10 +10,11 @@
 #include <caf/binary_serializer.hpp>
 #include <caf/io/basp_broker.hpp>
 #include <caf/io/middleman.hpp>
-#include <caf/io/network/multiplexer.hpp>
-#include <caf/io/scribe.hpp>
+#include <caf/io/network/default_multiplexer.hpp>
+#include <caf/io/network/event_handler.hpp>
 #include <caf/send.hpp>
 
+#include "actors/front/gate_scribe.hpp"
 #include "hive/v1/replication.pb.h"
 #include "schema/access.hpp"
 
@@ -21,6 +22,34 @@ namespace hive {
 namespace {
 
 using gate::access_rules;
+namespace network = caf::io::network;
+
+/// The gate among the sockets of the network thread. Ends with its last turn.
+class turn_handler final : public network::event_handler {
+ public:
+  turn_handler(network::default_multiplexer& loop, int descriptor, std::function<bool()> turn)
+      : event_handler(loop, descriptor), turn_(std::move(turn)) {}
+  ~turn_handler() override {
+    fd_ = network::invalid_native_socket;  // the gate closes it
+    ended_.set_value();
+  }
+
+  /// Ready once it has ended.
+  std::future<void> start() {
+    auto ended = ended_.get_future();
+    backend().post([this] { activate(); });
+    return ended;
+  }
+  void handle_event(network::operation) override {
+    if (!turn_()) passivate();
+  }
+  void removed_from_loop(network::operation) override { delete this; }
+  void graceful_shutdown() override {}
+
+ private:
+  std::function<bool()> turn_;
+  std::promise<void> ended_;
+};
 
 }  // namespace
 
@@ -53,13 +82,17 @@ basp_bridge::basp_bridge(caf::actor_system& system, node_actor front, std::uint1
       front_(std::move(front)),
       port_(port) {}
 
-result<void> basp_bridge::join(int socket) {
-  auto scribe = system_.middleman().backend().new_scribe(socket);
-  if (!scribe) return error{errc::internal, "BASP does not take the connection", {}};
+void basp_bridge::start_turns(int descriptor, std::function<bool()> turn) {
+  auto& loop = static_cast<network::default_multiplexer&>(system_.middleman().backend());
+  last_turn_ = (new turn_handler(loop, descriptor, std::move(turn)))->start();
+}
+
+std::unique_ptr<gate::basp_end> basp_bridge::join(std::function<void()> on_ready) {
+  auto [scribe, end] = make_gate_scribe(system_.middleman().backend(), std::move(on_ready));
   // BASP says hello at once, with the actor and its interface.
   caf::anon_send(basp_, caf::publish_atom::value, std::move(scribe), port_,
                  caf::actor_cast<caf::strong_actor_ptr>(front_), system_.message_types(front_));
-  return {};
+  return std::move(end);
 }
 
 }  // namespace hive

@@ -1,14 +1,16 @@
 #pragma once
 
+#include <functional>
+#include <future>
 #include <memory>
 
 #include <caf/actor.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/node_id.hpp>
 
-#include "base/result.hpp"
 #include "gate/access/access_rules.hpp"
 #include "gate/access/basp_format.hpp"
+#include "gate/basp_host.hpp"
 #include "messages/interfaces.hpp"
 
 namespace hive {
@@ -26,20 +28,22 @@ std::shared_ptr<const gate::access_rules> make_access_rules(const node_actor& no
                                                             const caf::strong_actor_ptr& peer_receiver = {});
 
 /// Joins connections that the gate has let in to BASP, with the node's front actor as what is published there.
-/// Thread-safe.
-class basp_bridge {
+/// Its thread is the system's network thread.
+class basp_bridge final : public gate::basp_host {
  public:
   /// `port`: what BASP is told that it listens on.
   basp_bridge(caf::actor_system& system, node_actor front, std::uint16_t port);
 
-  /// Owns the socket, a plain connected stream, from now on.
-  result<void> join(int socket);
+  void start_turns(int descriptor, std::function<bool()> turn) override;
+  void await_last_turn() override { last_turn_.wait(); }
+  std::unique_ptr<gate::basp_end> join(std::function<void()> on_ready) override;
 
  private:
   caf::actor_system& system_;
   caf::actor basp_;
   node_actor front_;
   std::uint16_t port_;
+  std::future<void> last_turn_;
 };
 
 }  // namespace hive

@@ -91,7 +91,7 @@ result<std::unique_ptr<listener>> listener::open(caf::actor_system& system, cons
   if (auto chosen = choose_access(settings, *where, options); !chosen) return chosen.failure();
   std::unique_ptr<listener> made(new listener(system, runtime, where->port, probe, settings.tls.is_on()));
   options.observer = &made->figures_;
-  options.join = [bridge = &made->bridge_](int socket) { return bridge->join(socket); };
+  options.host = &made->bridge_;
   auto started = gate::acceptor::start(std::move(options));
   if (!started) return started.failure();
   made->acceptor_ = std::move(*started);

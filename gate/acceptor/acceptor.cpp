@@ -78,17 +78,20 @@ result<std::unique_ptr<acceptor>> acceptor::start(acceptor_options options) {
   }
   auto listener = open_listener(options.listen, std::chrono::floor<std::chrono::seconds>(options.limits.handshake));
   if (!listener) return listener.failure();
+  basp_host& host = *options.host;
   auto loop = acceptor_loop::make(std::move(options), std::move(context), *listener);
   if (!loop) return loop.failure();
-  return std::unique_ptr<acceptor>(new acceptor(std::move(*loop), port_of(*listener)));
+  return std::unique_ptr<acceptor>(new acceptor(std::move(*loop), host, port_of(*listener)));
 }
 
-acceptor::acceptor(std::unique_ptr<acceptor_loop> loop, std::uint16_t port)
-    : loop_(std::move(loop)), port_(port), thread_([this] { loop_->run(); }) {}
+acceptor::acceptor(std::unique_ptr<acceptor_loop> loop, basp_host& host, std::uint16_t port)
+    : loop_(std::move(loop)), host_(host), port_(port) {
+  host_.start_turns(loop_->descriptor(), [this] { return loop_->turn(); });
+}
 
 acceptor::~acceptor() {
   loop_->order(acceptor_loop::order_stop);
-  thread_.join();
+  host_.await_last_turn();
 }
 
 void acceptor::reload() { loop_->order(acceptor_loop::order_reload); }

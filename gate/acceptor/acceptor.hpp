@@ -2,10 +2,8 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
-#include <thread>
 
 #include "base/result.hpp"
 #include "config/config.hpp"
@@ -14,12 +12,13 @@
 #include "gate/access/identity.hpp"
 #include "gate/access/peer_table.hpp"
 #include "gate/access/plain_access.hpp"
+#include "gate/basp_host.hpp"
 #include "gate/streams/refusal.hpp"
 #include "gate/streams/tls_context.hpp"
 
 namespace hive::gate {
 
-/// Told what the gate does, on the gate's thread; must not block.
+/// Told what the gate does, on the host's thread; must not block.
 class gate_observer {
  public:
   virtual ~gate_observer() = default;
@@ -58,22 +57,21 @@ struct acceptor_options {
   std::shared_ptr<const access_rules> rules;
   std::shared_ptr<peer_table> peers = std::make_shared<peer_table>();  // kept by the acceptor, for whoever has it
   basp::node_key own_id{};
-  /// Hands a plain, connected stream socket to BASP, which owns it from then on. On the gate's thread; must not block.
-  std::function<result<void>(int socket)> join;
+  basp_host* host = nullptr;          // outlives the acceptor
   gate_observer* observer = nullptr;  // outlives the acceptor; may be null
 };
 
 class acceptor_loop;
 
-/// The listener in front of BASP: one thread, an epoll loop in which nothing waits. Each connection passes TLS with a
-/// client certificate of our authority and the check of the certificate's name, or without TLS the question whose it
-/// is, and then the frame check, before BASP sees a byte of it. All limits are in acceptor_limits; what ends for a
-/// reason is logged (a bounded number of lines) and counted.
+/// The listener in front of BASP: an epoll loop in which nothing waits, turned by BASP's own thread. Each connection
+/// passes TLS with a client certificate of our authority and the check of the certificate's name, or without TLS the
+/// question whose it is, and then the frame check, before BASP sees a byte of it. All limits are in acceptor_limits;
+/// what ends for a reason is logged (a bounded number of lines) and counted.
 class acceptor {
  public:
   /// Binds and starts. unavailable if the address cannot be bound; as tls_context::load for the files.
   static result<std::unique_ptr<acceptor>> start(acceptor_options options);
-  /// Ends all connections.
+  /// Ends all connections. Not on the host's thread.
   ~acceptor();
   acceptor(const acceptor&) = delete;
   acceptor& operator=(const acceptor&) = delete;
@@ -88,11 +86,11 @@ class acceptor {
   void stop_accepting();
 
  private:
-  acceptor(std::unique_ptr<acceptor_loop> loop, std::uint16_t port);
+  acceptor(std::unique_ptr<acceptor_loop> loop, basp_host& host, std::uint16_t port);
 
   std::unique_ptr<acceptor_loop> loop_;
+  basp_host& host_;
   std::uint16_t port_;
-  std::thread thread_;
 };
 
 }  // namespace hive::gate

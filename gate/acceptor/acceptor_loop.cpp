@@ -13,6 +13,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include <spdlog/spdlog.h>
@@ -29,7 +30,8 @@ using std::chrono::milliseconds;
 
 constexpr std::uint64_t listener_key = 0;
 constexpr std::uint64_t wake_key = 1;
-constexpr std::uint64_t first_connection = 2;
+constexpr std::uint64_t sweep_key = 2;
+constexpr std::uint64_t first_connection = 3;
 
 constexpr std::size_t events_max = 64;
 constexpr int accepts_at_once = 64;
@@ -59,42 +61,53 @@ void set_options(int socket) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
+/// Of an eventfd or a timerfd, which is not readable afterwards.
+void reset_count(int descriptor) {
+  std::uint64_t count = 0;
+  [[maybe_unused]] const auto read = ::read(descriptor, &count, sizeof count);
+}
+
 }  // namespace
 
 result<std::unique_ptr<acceptor_loop>> acceptor_loop::make(acceptor_options options,
                                                            std::shared_ptr<const tls_context> context, int listener) {
-  const int poll = ::epoll_create1(EPOLL_CLOEXEC);
-  const int wake = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  // From here on its destructor closes all three.
-  std::unique_ptr<acceptor_loop> made(new acceptor_loop(std::move(options), std::move(context), listener, poll, wake));
-  if (poll < 0 || wake < 0 || !made->watch(listener, listener_key, EPOLLIN, EPOLL_CTL_ADD) ||
-      !made->watch(wake, wake_key, EPOLLIN, EPOLL_CTL_ADD))
+  std::unique_ptr<acceptor_loop> made(new acceptor_loop(std::move(options), std::move(context), listener));
+  constexpr timespec interval{0, std::chrono::nanoseconds(sweep_interval).count()};
+  constexpr itimerspec sweeps{interval, interval};
+  if (made->poll_ < 0 || made->wake_ < 0 || made->sweep_timer_ < 0 ||
+      ::timerfd_settime(made->sweep_timer_, 0, &sweeps, nullptr) != 0 ||
+      !made->watch(listener, listener_key, EPOLLIN, EPOLL_CTL_ADD) ||
+      !made->watch(made->wake_, wake_key, EPOLLIN, EPOLL_CTL_ADD) ||
+      !made->watch(made->sweep_timer_, sweep_key, EPOLLIN, EPOLL_CTL_ADD))
     return error{errc::unavailable, std::string("cannot watch sockets: ") + std::strerror(errno), {}};
   return made;
 }
 
-acceptor_loop::acceptor_loop(acceptor_options options, std::shared_ptr<const tls_context> context, int listener,
-                             int poll, int wake)
+acceptor_loop::acceptor_loop(acceptor_options options, std::shared_ptr<const tls_context> context, int listener)
     : options_(std::move(options)),
       context_(std::move(context)),
       listener_(listener),
-      poll_(poll),
-      wake_(wake),
+      poll_(::epoll_create1(EPOLL_CLOEXEC)),
+      wake_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)),
+      sweep_timer_(::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)),
       next_id_(first_connection),
       now_(clock::now()),
-      next_sweep_(now_ + sweep_interval),
       log_limit_(log_lines_max, log_window) {
   if (options_.files) files_.emplace(*options_.files);
 }
 
 acceptor_loop::~acceptor_loop() {
-  for (const int one : {listener_, poll_, wake_}) {
+  for (const int one : {listener_, poll_, wake_, sweep_timer_}) {
     if (one >= 0) ::close(one);
   }
 }
 
 void acceptor_loop::order(std::uint32_t what) {
   orders_.fetch_or(what);
+  ask_for_turn();
+}
+
+void acceptor_loop::ask_for_turn() const {
   const std::uint64_t one = 1;
   // Can only fail when it is awake already.
   [[maybe_unused]] const auto written = ::write(wake_, &one, sizeof one);
@@ -107,24 +120,26 @@ std::shared_ptr<const tls_context> acceptor_loop::context() const {
 
 // The loop.
 
-void acceptor_loop::run() {
-  while (!is_stopping_) {
-    wait_and_dispatch();
-    work_queues();
-    if (now_ >= next_sweep_) sweep();
-  }
-  finish_all();
+bool acceptor_loop::turn() {
+  const bool is_sweep_due = dispatch();
+  work_queues();
+  if (is_sweep_due) sweep();
+  if (is_stopping_) finish_all();
+  if (!busy_.empty() || !shaking_.empty()) ask_for_turn();
+  return !is_stopping_;
 }
 
-int acceptor_loop::wait_ms() const {
-  if (!busy_.empty() || !shaking_.empty()) return 0;
-  const auto left = std::chrono::ceil<milliseconds>(next_sweep_ - clock::now());
-  return static_cast<int>(std::max<std::int64_t>(left.count(), 0));
+void acceptor_loop::on_basp_ready(connection_id id) {
+  now_ = clock::now();
+  if (auto* const one = find(id)) step(*one);
+  if (!busy_.empty()) ask_for_turn();
 }
 
-void acceptor_loop::wait_and_dispatch() {
+/// True: a sweep is due.
+bool acceptor_loop::dispatch() {
+  bool is_sweep_due = false;
   std::array<epoll_event, events_max> events{};
-  const int count = ::epoll_wait(poll_, events.data(), static_cast<int>(events.size()), wait_ms());
+  const int count = ::epoll_wait(poll_, events.data(), static_cast<int>(events.size()), 0);
   now_ = clock::now();
   for (int at = 0; at < count; ++at) {
     const std::uint64_t key = events[static_cast<std::size_t>(at)].data.u64;
@@ -132,15 +147,17 @@ void acceptor_loop::wait_and_dispatch() {
       accept_some();
     } else if (key == wake_key) {
       on_orders();
+    } else if (key == sweep_key) {
+      is_sweep_due = true;
     } else if (auto* const one = find(key)) {  // an earlier event may have ended it
       on_event(*one);
     }
   }
+  return is_sweep_due;
 }
 
 void acceptor_loop::on_orders() {
-  std::uint64_t count = 0;
-  [[maybe_unused]] const auto read = ::read(wake_, &count, sizeof count);
+  reset_count(wake_);
   const std::uint32_t orders = orders_.exchange(0);
   if ((orders & order_reload) != 0) load_files();
   if ((orders & (order_close_listener | order_stop)) != 0 && listener_ >= 0) {
@@ -340,22 +357,9 @@ bool acceptor_loop::join(connection& one) {
     return false;
   }
   one.claimed = process;
-  const plain_pair pair = make_plain_pair();
-  if (pair.ours < 0) {
-    end(one, {refusal::internal, std::strerror(errno)});
-    return false;
-  }
-  one.traffic->attach(pair.ours);
-  if (const auto joined = options_.join(pair.theirs); !joined) {
-    end(one, {refusal::internal, joined.failure().message});
-    return false;
-  }
+  one.traffic->attach(options_.host->join([this, id = one.id] { on_basp_ready(id); }));
   one.where = stage::joined;
   one.seen.received_at = one.seen.sent_at = one.seen.frame_at = now_;
-  if (!watch(pair.ours, one.id, traffic_events, EPOLL_CTL_ADD)) {
-    end(one, {refusal::internal, std::strerror(errno)});
-    return false;
-  }
   config::logger("gate")->debug("connected peer={} who=\"{}\"", one.address, one.who.text());
   if (options_.observer != nullptr) options_.observer->on_joined(one.who);
   return true;
@@ -411,7 +415,7 @@ void acceptor_loop::forget(connection& one) {
 // Now and then.
 
 void acceptor_loop::sweep() {
-  next_sweep_ = now_ + sweep_interval;
+  reset_count(sweep_timer_);
   set_listening(true);
   for (auto next = connections_.begin(); next != connections_.end();) {
     connection& one = (next++)->second;

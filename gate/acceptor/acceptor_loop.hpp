@@ -17,7 +17,7 @@
 
 namespace hive::gate {
 
-/// The thread behind acceptor. Only order() and context() may be called from others.
+/// What acceptor does on its host's thread. Only order() and context() may be called from others.
 class acceptor_loop {
  public:
   using clock = std::chrono::steady_clock;
@@ -33,7 +33,10 @@ class acceptor_loop {
   acceptor_loop(const acceptor_loop&) = delete;
   acceptor_loop& operator=(const acceptor_loop&) = delete;
 
-  void run();
+  /// Readable while there is something to do.
+  [[nodiscard]] int descriptor() const { return poll_; }
+  /// Does a bounded part of it. False: it has stopped, and all connections have ended.
+  bool turn();
   void order(std::uint32_t what);
   [[nodiscard]] std::shared_ptr<const tls_context> context() const;
 
@@ -66,14 +69,15 @@ class acceptor_loop {
     } seen;
   };
 
-  acceptor_loop(acceptor_options options, std::shared_ptr<const tls_context> context, int listener, int poll, int wake);
+  acceptor_loop(acceptor_options options, std::shared_ptr<const tls_context> context, int listener);
 
   // The loop.
-  void wait_and_dispatch();
+  bool dispatch();
+  void on_basp_ready(connection_id id);
   void on_orders();
   void work_queues();
   void finish_all();
-  [[nodiscard]] int wait_ms() const;
+  void ask_for_turn() const;
   connection* find(connection_id id);
   bool watch(int socket, std::uint64_t key, std::uint32_t events, int operation) const;
   void set_listening(bool is_listening);
@@ -109,6 +113,7 @@ class acceptor_loop {
   int listener_;
   int poll_;
   int wake_;
+  int sweep_timer_;
   std::atomic<std::uint32_t> orders_{0};
   bool is_stopping_ = false;
   bool is_listening_ = true;
@@ -121,7 +126,6 @@ class acceptor_loop {
   std::deque<connection_id> busy_;
   std::uint64_t large_bytes_ = 0;
   clock::time_point now_;
-  clock::time_point next_sweep_;
   std::optional<file_watch> files_;
   log_limit log_limit_;
 };

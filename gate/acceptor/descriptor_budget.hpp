@@ -6,9 +6,6 @@
 
 namespace hive::gate {
 
-/// A connection that is served takes three: its own and the two ends of the pair to BASP. One that has not come so far
-/// takes one.
-constexpr std::uint64_t descriptors_a_connection = 3;
 /// For the node itself: the store, the log, copies and backups, the pages for operators (256 connections), the other
 /// members. With fewer than 1,024 in all, half of them.
 constexpr std::uint64_t own_descriptors = 512;

@@ -1,11 +1,6 @@
 #include "gate/relay/relay.hpp"
 
 #include <array>
-#include <cerrno>
-#include <cstring>
-
-#include <sys/socket.h>
-#include <unistd.h>
 
 namespace hive::gate {
 namespace {
@@ -31,21 +26,15 @@ void byte_queue::take(std::size_t count) {
   start_ = 0;
 }
 
-plain_pair make_plain_pair() {
-  std::array<int, 2> ends{-1, -1};
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0) return {};
-  return {ends[0], ends[1]};
-}
-
 relay::relay(std::unique_ptr<byte_stream> stream, const frame_check::options& check)
     : stream_(std::move(stream)), check_(check) {}
 
-relay::~relay() {
-  stream_->say_goodbye();
-  if (plain_ >= 0) ::close(plain_);
-}
+relay::~relay() { close(); }
 
-void relay::attach(int plain_socket) { plain_ = plain_socket; }
+void relay::close() {
+  stream_->say_goodbye();
+  basp_.reset();
+}
 
 bool relay::answer(std::vector<std::uint8_t> frame) {
   if (splicer_.insert_bytes() + frame.size() > answer_bytes_max) return false;
@@ -71,13 +60,11 @@ relay::outcome relay::step() {
 }
 
 relay::flow relay::flush_to_basp() {
-  while (plain_ >= 0 && !to_basp_.is_empty()) {
-    const auto waiting = to_basp_.waiting();
-    const ssize_t count = ::send(plain_, waiting.data(), waiting.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return flow::blocked;
-    if (count < 0) return flow::ended;
-    to_basp_.take(static_cast<std::size_t>(count));
+  while (basp_ && !to_basp_.is_empty()) {
+    const auto count = basp_->write(to_basp_.waiting());
+    if (!count) return flow::ended;
+    if (*count == 0) break;
+    to_basp_.take(*count);
   }
   return flow::blocked;
 }
@@ -86,7 +73,7 @@ relay::flow relay::move_in() {
   std::array<std::uint8_t, chunk_bytes> chunk;  // NOLINT(cppcoreguidelines-pro-type-member-init): written before read
   for (int round = 0; round < chunks_per_step; ++round) {
     if (flush_to_basp() == flow::ended) return end(refusal::none, "BASP closed the connection");
-    if (to_basp_.size() >= buffer_bytes_max) return flow::blocked;
+    if (is_held_up()) return flow::blocked;
     const auto read = stream_->read(chunk);
     if (read.state == byte_stream::progress::blocked) return flow::blocked;
     if (read.state == byte_stream::progress::closed) return end(refusal::none, "the peer closed the connection");
@@ -95,7 +82,7 @@ relay::flow relay::move_in() {
     const auto fault = check_.feed(std::span(chunk).first(read.bytes), to_basp_.tail());
     if (fault != frame_fault::none) return end(refusal::bad_frame, std::string(to_string(fault)));
     // Not attached yet: the caller looks at the handshake first.
-    if (plain_ < 0) return flow::busy;
+    if (!basp_) return flow::busy;
   }
   return flow::busy;
 }
@@ -116,13 +103,11 @@ relay::flow relay::move_out() {
   for (int round = 0; round < chunks_per_step; ++round) {
     if (to_peer_.size() < buffer_bytes_max) splicer_.pass({}, to_peer_.tail());
     if (flush_to_peer() == flow::ended) return end(refusal::none, stream_->failure().detail);
-    if (plain_ < 0 || to_peer_.size() >= buffer_bytes_max) return flow::blocked;
-    const ssize_t count = ::recv(plain_, chunk.data(), chunk.size(), MSG_DONTWAIT);
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return flow::blocked;
-    if (count < 0) return end(refusal::none, std::strerror(errno));
-    if (count == 0) return end(refusal::none, "BASP closed the connection");
-    splicer_.pass(std::span(chunk).first(static_cast<std::size_t>(count)), to_peer_.tail());
+    if (!basp_ || to_peer_.size() >= buffer_bytes_max) return flow::blocked;
+    const auto count = basp_->read(chunk);
+    if (!count) return end(refusal::none, "BASP closed the connection");
+    if (*count == 0) return flow::blocked;
+    splicer_.pass(std::span(chunk).first(*count), to_peer_.tail());
   }
   return flow::busy;
 }

@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include "gate/basp_host.hpp"
 #include "gate/relay/frame_check.hpp"
 #include "gate/relay/frame_reply.hpp"
 #include "gate/streams/byte_stream.hpp"
@@ -27,23 +28,22 @@ class byte_queue {
   std::size_t start_ = 0;
 };
 
-/// Moves one connection's bytes between its stream and the plain socket that BASP holds the other end of; what comes in
-/// passes the frame check. Both sockets are non-blocking and edge-triggered: after a step each direction waits for its
-/// source or for its sink. A direction whose sink does not take more stops reading its source, so at most
-/// `buffer_bytes_max` and one TLS record wait for each. Not thread-safe.
+/// Moves one connection's bytes between its stream and BASP; what comes in passes the frame check. Both sides are
+/// edge-triggered: after a step each direction waits for its source or for its sink. A direction whose sink does not
+/// take more stops reading its source, so at most `buffer_bytes_max` and one TLS record wait for each. Not thread-safe.
 class relay {
  public:
   static constexpr std::size_t buffer_bytes_max = 256U << 10U;
 
-  /// Owns both. The plain socket may come later: until then what comes in is checked and kept.
+  /// BASP's end may come later: until then what comes in is checked and kept.
   relay(std::unique_ptr<byte_stream> stream, const frame_check::options& check);
   ~relay();
   relay(const relay&) = delete;
   relay& operator=(const relay&) = delete;
 
-  void attach(int plain_socket);
-  [[nodiscard]] int plain_socket() const { return plain_; }
-  [[nodiscard]] byte_stream& stream() { return *stream_; }
+  void attach(std::unique_ptr<basp_end> basp) { basp_ = std::move(basp); }
+  /// Both sides learn that nothing more comes. No step may follow.
+  void close();
 
   enum class outcome : std::uint8_t {
     waiting,  // for a socket
@@ -64,8 +64,8 @@ class relay {
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   [[nodiscard]] std::uint64_t sent_bytes() const { return sent_bytes_; }
   [[nodiscard]] bool has_unsent() const { return !to_peer_.is_empty(); }
-  /// BASP does not take what came in, so nothing more is read from the peer.
-  [[nodiscard]] bool is_held_up() const { return to_basp_.size() >= buffer_bytes_max; }
+  /// BASP does not take what came in, so nothing more is read from the peer, not even its end.
+  [[nodiscard]] bool is_held_up() const { return basp_ ? !to_basp_.is_empty() : to_basp_.size() >= buffer_bytes_max; }
 
  private:
   enum class flow : std::uint8_t { blocked, busy, ended };
@@ -79,19 +79,12 @@ class relay {
   std::unique_ptr<byte_stream> stream_;
   frame_check check_;
   frame_splicer splicer_;
-  int plain_ = -1;
+  std::unique_ptr<basp_end> basp_;
   byte_queue to_basp_;
   byte_queue to_peer_;
   std::uint64_t received_bytes_ = 0;
   std::uint64_t sent_bytes_ = 0;
   ending why_;
 };
-
-/// A pair of connected stream sockets: first ours, non-blocking; second for BASP. {-1, -1} if there is none to be had.
-struct plain_pair {
-  int ours = -1;
-  int theirs = -1;
-};
-plain_pair make_plain_pair();
 
 }  // namespace hive::gate

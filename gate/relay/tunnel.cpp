@@ -114,7 +114,7 @@ tunnel::tunnel(std::unique_ptr<byte_stream> stream, const options& how, plain_pa
       theirs_(pair.theirs),
       poll_(poll),
       wake_(wake) {
-  traffic_.attach(pair.ours);
+  traffic_.attach(std::make_unique<socket_end>(pair.ours));
   thread_ = std::thread([this] { run(); });
 }
 
@@ -150,8 +150,7 @@ void tunnel::run() {
                                                        "; programs connect to node.listen, not to http.listen";
   }
   // CAF sees the end of its socket.
-  traffic_.stream().say_goodbye();
-  ::shutdown(traffic_.plain_socket(), SHUT_RDWR);
+  traffic_.close();
 }
 
 }  // namespace hive::gate

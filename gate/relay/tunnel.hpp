@@ -9,6 +9,7 @@
 
 #include "base/result.hpp"
 #include "gate/relay/relay.hpp"
+#include "gate/relay/socket_end.hpp"
 #include "gate/streams/tls_context.hpp"
 
 namespace hive::gate {

@@ -136,13 +136,12 @@ void test_gate::open(acceptor_options options, const acceptor_limits& limits) {
   options.rules = std::make_shared<access_rules>(node.rules);
   options.own_id = node.own;
   options.observer = &observer;
-  options.join = [this](int socket) -> result<void> {
+  options.host = &host_.emplace([this](int socket) {
     ::fcntl(socket, F_SETFL, 0);  // the tests read it blocking
     const std::lock_guard lock(mutex_);
     joined_.push_back(socket);
     changed_.notify_all();
-    return {};
-  };
+  });
   auto started = acceptor::start(std::move(options));
   if (!started) FAIL(to_string(started.failure()));
   gate = std::move(*started);

@@ -7,11 +7,13 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "gate/acceptor/acceptor.hpp"
 #include "gate/streams/authority.hpp"
 #include "tests/gate/frames.hpp"
+#include "tests/gate/socket_host.hpp"
 
 namespace hive::gate::test {
 
@@ -94,6 +96,7 @@ class test_gate {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<int> joined_;
+  std::optional<socket_host> host_;
 };
 
 /// Everything that was logged so far by this process.

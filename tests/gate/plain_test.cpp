@@ -348,7 +348,7 @@ TEST_CASE("connections leave the node the descriptors that it needs itself") {
     INFO(descriptors);
     CHECK(limits.connections_max >= 1);
     CHECK(limits.pending_max >= 1);
-    const auto taken = descriptors_a_connection * limits.connections_max + limits.pending_max;
+    const auto taken = limits.connections_max + limits.pending_max;
     CHECK(taken + std::min<std::uint64_t>(descriptors / 2, own_descriptors) <= descriptors);
   }
 }
