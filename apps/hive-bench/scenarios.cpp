@@ -20,7 +20,7 @@ const std::vector<scenario>& scenarios() {
        with([](bench_options& made) { made.count = 100'000; }),
        run_lifecycle},
       {"create",
-       "create tasks in batches, then one at a time, without workers",
+       "create tasks in batches, then one at a time, then with a get behind each, without workers",
        {"clients", "payload-bytes", "batch", "coalescing", "count", "warm-up", "nodes", "connect", "folder"},
        with([](bench_options& made) { made.count = 200'000; }),
        run_create},

@@ -52,6 +52,15 @@ figures run_create(const bench_options& options, const progress& tell) {
   }
   taken["create_single_tasks_per_second"] = static_cast<double>(singles) / seconds_since(single_start);
   add_latencies(taken, "create_single_latency", latencies);
+  // A read of what has just been written must not cost another write to the disk.
+  latency_histogram pairs;
+  for (std::uint64_t index = 0; index < singles; ++index) {
+    const auto begun = monotonic_ns();
+    take(connection->get_task(take(connection->create_task(task_of("noop", {}, options.payload_bytes))).id));
+    pairs.add(monotonic_ns() - begun);
+    if (index % 100 == 0) tell(index, singles);
+  }
+  add_latencies(taken, "create_and_get_latency", pairs);
   return taken;
 }
 
