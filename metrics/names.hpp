@@ -104,6 +104,8 @@ inline constexpr metric event_length{"hive_event_log_events", "Events kept in th
 inline constexpr metric storage_map{"hive_storage_map_bytes",
                                     "Size of the LMDB map: the storage cannot grow beyond it."};
 inline constexpr metric storage_used{"hive_storage_used_bytes", "LMDB pages in use, without the free list."};
+inline constexpr metric storage_recent{"hive_storage_recent_bytes",
+                                       "Rows that are committed and wait in memory for the next checkpoint."};
 inline constexpr metric storage_file{"hive_storage_file_bytes", "Disk blocks that the LMDB file takes."};
 inline constexpr metric storage_free{"hive_storage_free_pages", "Pages in the LMDB free list."};
 inline constexpr metric storage_limit{"hive_storage_limit_bytes",

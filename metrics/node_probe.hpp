@@ -22,6 +22,7 @@ struct storage_gauges {
   std::uint64_t limit_bytes = 0;      // more in use: new work is refused
   std::uint64_t disk_free_bytes = 0;  // of the disk that holds the file
   bool is_full = false;               // new work is refused
+  std::uint64_t recent_bytes = 0;     // committed, and not in the file yet
 };
 
 /// How a member of a cluster does. Totals count from the start of the process.

@@ -153,6 +153,7 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   families.push_back(single(names::storage_map, seen.storage.map_bytes));
   families.push_back(single(names::storage_used, seen.storage.used_bytes));
   families.push_back(single(names::storage_file, seen.storage.file_bytes));
+  families.push_back(single(names::storage_recent, seen.storage.recent_bytes));
   families.push_back(single(names::storage_free, seen.storage.free_pages));
   families.push_back(single(names::storage_limit, seen.storage.limit_bytes));
   families.push_back(single(names::storage_disk_free, seen.storage.disk_free_bytes));

@@ -20,8 +20,9 @@ struct store_options {
 
 struct storage_figures {
   std::uint64_t map_bytes = 0;
-  std::uint64_t used_bytes = 0;  // pages in use, and what newer rows will take at most
-  std::uint64_t file_bytes = 0;  // disk blocks that the file takes
+  std::uint64_t used_bytes = 0;    // pages in use, and what newer rows will take at most
+  std::uint64_t recent_bytes = 0;  // the latter alone: how far the data file is behind
+  std::uint64_t file_bytes = 0;    // disk blocks that the file takes
   std::uint64_t free_pages = 0;
   std::uint32_t page_bytes = 0;
   std::uint64_t commits = 0;  // since open; one fsync each

@@ -180,7 +180,8 @@ void collect_on_scrape(metrics::node_probe& probe, const service_context_ptr& co
                         figures.free_pages,
                         figures.limit_bytes,
                         figures.disk_free_bytes,
-                        !context->storage_trouble.get().empty()};
+                        !context->storage_trouble.get().empty(),
+                        figures.recent_bytes};
     return snapshot;
   });
 }

@@ -325,8 +325,7 @@ bool logged_store::has_room(const transaction& changes) const {
 result<void> logged_store::make_room(const transaction& changes) {
   // After a recovery without room the log holds two memtables that the file lacks.
   const auto is_behind = [this] {
-    return recent_.newer.generation - checkpointed_ > 2 ||
-           recent_.newer.rows.growth_bytes + recent_.older.rows.growth_bytes > recent_bytes_max;
+    return recent_.newer.generation - checkpointed_ > 2 || recent_bytes() > recent_bytes_max;
   };
   {
     std::unique_lock lock(mutex_);
@@ -350,9 +349,11 @@ std::uint64_t logged_store::limit_bytes() const {
   return file_->map_bytes() - std::clamp(file_->map_bytes() / 16, reserve_bytes_min, reserve_bytes_limit);
 }
 
-std::uint64_t logged_store::needed_bytes() const {
-  return file_->used_bytes() + recent_.newer.rows.growth_bytes + recent_.older.rows.growth_bytes;
+std::uint64_t logged_store::recent_bytes() const {
+  return recent_.newer.rows.growth_bytes + recent_.older.rows.growth_bytes;
 }
+
+std::uint64_t logged_store::needed_bytes() const { return file_->used_bytes() + recent_bytes(); }
 
 storage_figures logged_store::figures() const {
   const lmdb_context& file = file_->context();
@@ -364,6 +365,7 @@ storage_figures logged_store::figures() const {
   {
     const std::lock_guard lock(mutex_);
     found.used_bytes = needed_bytes();
+    found.recent_bytes = recent_bytes();
   }
   struct stat status {};
   if (::stat(file.file.c_str(), &status) == 0) found.file_bytes = static_cast<std::uint64_t>(status.st_blocks) * 512;

@@ -46,6 +46,8 @@ class logged_store final : public store {
   result<void> begin_log();
   result<void> recover();
   [[nodiscard]] std::uint64_t limit_bytes() const;
+  /// What the rows in memory will add to the data file at most. Under mutex_.
+  [[nodiscard]] std::uint64_t recent_bytes() const;
   /// What the data file will take once it holds everything. Under mutex_.
   [[nodiscard]] std::uint64_t needed_bytes() const;
   [[nodiscard]] bool has_room(const transaction& changes) const;

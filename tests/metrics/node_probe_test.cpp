@@ -109,6 +109,7 @@ TEST_CASE("every metric of names.hpp stands in the text") {
                            names::event_length,
                            names::storage_map,
                            names::storage_used,
+                           names::storage_recent,
                            names::storage_file,
                            names::storage_free,
                            names::storage_limit,

@@ -355,12 +355,14 @@ TEST_CASE("a leader whose data file takes nothing goes on leading, and takes new
       10s));
   CHECK(made.wait_for(0s) == std::future_status::timeout);
   CHECK(metric(members.metrics_port(leader), "hive_storage_used_bytes") < 32 << 20);
+  CHECK(metric(members.metrics_port(leader), "hive_storage_recent_bytes") > 16 << 20);
   faults[leader].clear("hang_data");
   const auto done = made.get();
   if (!done) FAIL(to_string(done.failure()) << members.logs());
   CHECK(std::all_of(done->begin(), done->end(), [](const auto& one) { return one.has_value(); }));
   CHECK(done->size() == task_count);
   members.wait_caught_up({0, 1, 2});
+  CHECK(eventually([&] { return metric(members.metrics_port(leader), "hive_storage_recent_bytes") == 0; }));
 }
 
 TEST_CASE("a limit of open files that is too low for a node ends it with a message") {
