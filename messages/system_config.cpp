@@ -57,6 +57,8 @@ system_config::system_config(std::size_t scheduler_threads) {
   silence(*this);
   set("scheduler.policy", caf::atom("sharing"));
   set("scheduler.max-threads", scheduler_threads);
+  // BASP, too, lets the sockets have their turn, however fast others fill its mailbox.
+  set("scheduler.max-throughput", std::size_t{300});
   set("middleman.workers", std::size_t{0});
   set("middleman.heartbeat-interval", caf::timespan(heartbeat_interval));
   set("middleman.connection-timeout", caf::timespan(connection_timeout));

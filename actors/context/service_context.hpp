@@ -70,6 +70,8 @@ struct service_context {
   /// Who is at the other end of which connection.
   std::shared_ptr<gate::peer_table> processes = std::make_shared<gate::peer_table>();
   mailbox_table mailboxes;
+  /// Of each read_pool, at most. 0: facades read themselves, as they must in virtual time.
+  std::size_t reader_threads = 0;
   /// Called when an actor of the node, or its storage, has ended although the node does not stop: nobody starts it
   /// again. From the thread that noticed it; null: nothing is done. Set before the actors are started.
   std::function<void(const std::string& actor, const std::string& why)> on_actor_ended;

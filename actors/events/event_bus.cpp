@@ -207,9 +207,11 @@ caf::result<v1::ReadEventsResponse> event_bus_state::on_read(const v1::ReadEvent
     return refuse(*context, name,
                   {errc::invalid_argument, "limit must be 1 to " + std::to_string(read_limit_max), "limit"});
   }
-  auto page = core::read_events(*context->store->read(), request);
-  if (!page) return refuse(*context, name, page.failure());
-  return std::move(*page);
+  return reads.answer(*this, request, [probe = context->probe](const auto& tables, const auto& asked) {
+    auto page = core::read_events(tables, asked);
+    if (!page && probe != nullptr) probe->request_refused(name, page.failure().code);
+    return page;
+  });
 }
 
 void event_bus_state::on_tick() {
@@ -252,10 +254,7 @@ event_bus_inner::behavior_type event_bus(event_bus_inner::stateful_pointer<event
       guarded(self, [&state](const v1::PauseWebhookRequest& request) { return pause_webhook(state, request); }),
       guarded(self, [&state](const v1::ResumeWebhookRequest& request) { return resume_webhook(state, request); }),
       guarded(self, [&state](const v1::DeleteWebhookRequest& request) { return delete_webhook(state, request); }),
-      guarded(self,
-              [&state](const v1::ListWebhooksRequest& request) {
-                return to_caf(core::list_webhooks(*state.context->store->read(), request));
-              }),
+      state.reads.handler(state, core::list_webhooks),
       guarded(self, [&state](const v1::ReadEventsRequest& request) { return state.on_read(request); }),
       guarded(self, [&state](const committed_effects& committed) { state.on_committed(committed); }),
       guarded(self, [&state](caf::tick_atom) { state.on_tick(); }),

@@ -9,6 +9,7 @@
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
 #include "actors/events/subscription_table.hpp"
+#include "actors/front/read_pool.hpp"
 
 namespace hive {
 
@@ -67,6 +68,7 @@ struct event_bus_state {
   std::uint64_t round_cursor = 0;         // the last subscriber that had its turn in this round
   std::uint64_t round_head = 0;           // the newest event when the round began
   caf::actor_clock::time_point turn_due;  // the next subscribers have their turn no sooner
+  read_pool reads;
 };
 
 /// Reads the newest event from the store, so spawn it before the ledger writes.

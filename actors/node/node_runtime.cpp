@@ -1,5 +1,6 @@
 #include "actors/node/node_runtime.hpp"
 
+#include <algorithm>
 #include <thread>
 
 #include <caf/actor_cast.hpp>
@@ -55,6 +56,7 @@ Interface spawn_writer(caf::actor_system& system, const service_context_ptr& con
 
 result<std::unique_ptr<node_runtime>> node_runtime::start(caf::actor_system& system, service_context_ptr context,
                                                           bool is_threaded) {
+  if (is_threaded) context->reader_threads = std::clamp(std::thread::hardware_concurrency() / 2, 2U, 8U);
   const bool is_member = context->cluster != nullptr;
   std::unique_ptr<node_runtime> runtime(new node_runtime(system, std::move(context)));
   if (auto started = is_member ? runtime->start_member(is_threaded) : runtime->start_ledger(is_threaded); !started)

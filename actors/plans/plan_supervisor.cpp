@@ -23,6 +23,15 @@ v1::PlanState state_of(persistence::store& store, std::uint64_t plan) {
   return stored ? stored->plan().status().state() : v1::PLAN_STATE_UNSPECIFIED;
 }
 
+result<v1::GetNextStepResponse> get_next_step(const core::table_reader& tables, const v1::GetNextStepRequest& request) {
+  return core::get_next_step(tables, plan_id{request.plan_id()});
+}
+
+result<v1::CheckDependenciesResponse> check_dependencies(const core::table_reader& tables,
+                                                         const v1::CheckDependenciesRequest& request) {
+  return core::check_dependencies(tables, task_id{request.task_id()});
+}
+
 // Hands a whole plan to an intake actor; `to_response` turns its answer into what the caller waits for.
 template <class Response, class Convert>
 caf::result<Response> take_in(plan_supervisor_state& state, v1::CreatePlanRequest&& request, Convert to_response) {
@@ -126,9 +135,12 @@ void plan_supervisor_state::on_exit(const caf::exit_msg& message) {
 }
 
 caf::result<v1::GetPlanStatusResponse> plan_supervisor_state::on_status(const v1::GetPlanStatusRequest& request) {
-  if (!request.with_columns()) return to_caf(core::get_plan_status(*context->store->read(), request));
-  return read_aside<v1::GetPlanStatusResponse>(*this, request, [context = context](const auto& asked) {
-    return core::get_plan_status(*context->store->read(), asked);
+  return (request.with_columns() ? searches : reads).answer(*this, request, core::get_plan_status);
+}
+
+caf::result<v1::ListPlansResponse> plan_supervisor_state::on_list(const v1::ListPlansRequest& request) {
+  return reads.answer(*this, request, [&node = *context](const auto& tables, const auto& asked) {
+    return core::list_plans(tables, asked, log_now_unix_ms(node));
   });
 }
 
@@ -151,29 +163,17 @@ plan_supervisor_service::behavior_type plan_supervisor(
   state.uploads.emplace(limits);
   self->delayed_send(self, tick_interval, caf::tick_atom::value);
   self->set_exit_handler([&state](const caf::exit_msg& message) { state.on_exit(message); });
-  const auto read = [&state] { return state.context->store->read(); };
   return {
       guarded(self, [&state](v1::CreatePlanRequest& request) { return state.on_create(request); }),
       guarded(self, [&state](v1::UploadPlanPartRequest& part) { return state.on_upload(part); }),
       guarded(self, [&state](const v1::GetPlanStatusRequest& request) { return state.on_status(request); }),
-      guarded(self,
-              [&state, read](const v1::ListPlansRequest& request) {
-                return to_caf(core::list_plans(*read(), request, log_now_unix_ms(*state.context)));
-              }),
-      guarded(self,
-              [read](const v1::GetNextStepRequest& request) {
-                return to_caf(core::get_next_step(*read(), plan_id{request.plan_id()}));
-              }),
-      guarded(self,
-              [read](const v1::CheckDependenciesRequest& request) {
-                return to_caf(core::check_dependencies(*read(), task_id{request.task_id()}));
-              }),
+      guarded(self, [&state](const v1::ListPlansRequest& request) { return state.on_list(request); }),
+      state.reads.handler(state, get_next_step),
+      state.reads.handler(state, check_dependencies),
       guarded(self, [&state](v1::ControlPlanRequest& request) { return state.on_control(request); }),
       guarded(self, [&state](v1::SetScheduleRequest& request) { return set_schedule(state, request); }),
       guarded(self, [&state](const v1::GetScheduleRequest& request) { return get_schedule(state, request); }),
-      guarded(
-          self,
-          [read](const v1::ListSchedulesRequest& request) { return to_caf(core::list_schedules(*read(), request)); }),
+      state.reads.handler(state, core::list_schedules),
       guarded(self, [&state](const v1::DeleteScheduleRequest& request) { return delete_schedule(state, request); }),
       guarded(self, [&state](const v1::PauseScheduleRequest& request) { return pause_schedule(state, request); }),
       guarded(self, [&state](const v1::ResumeScheduleRequest& request) { return resume_schedule(state, request); }),

@@ -10,7 +10,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
-#include "actors/front/side_reader.hpp"
+#include "actors/front/read_pool.hpp"
 #include "actors/plans/plan_upload_table.hpp"
 
 namespace hive {
@@ -24,6 +24,7 @@ struct plan_supervisor_state {
   caf::result<v1::CreatePlanResponse> on_create(v1::CreatePlanRequest& request);
   caf::result<v1::UploadPlanPartResponse> on_upload(v1::UploadPlanPartRequest& part);
   caf::result<v1::GetPlanStatusResponse> on_status(const v1::GetPlanStatusRequest& request);
+  caf::result<v1::ListPlansResponse> on_list(const v1::ListPlansRequest& request);
   caf::result<v1::ControlPlanResponse> on_control(v1::ControlPlanRequest& request);
   /// Answers whoever still waits for a plan to be taken in: the node ends now.
   void on_exit(const caf::exit_msg& message);
@@ -37,7 +38,8 @@ struct plan_supervisor_state {
   /// Plans that are being taken in now: how to refuse each.
   std::map<std::uint64_t, std::function<void(caf::error)>> intakes;
   std::uint64_t next_intake = 1;
-  side_readers searches = no_side_readers();
+  read_pool reads;
+  read_pool searches{searches_waiting_max};
 };
 
 plan_supervisor_service::behavior_type plan_supervisor(

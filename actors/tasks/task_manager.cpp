@@ -27,22 +27,37 @@ bool is_settable(v1::TaskState state) {
   }
 }
 
-/// A query of core that needs the tables alone.
-template <class Response, class Request>
-auto aside(task_manager_state& state, result<Response> (*query)(const core::table_reader&, const Request&)) {
-  return [&state, query](const Request& request) {
-    return read_aside<Response>(state, request, [context = state.context, query](const Request& asked) {
-      return query(*context->store->read(), asked);
-    });
-  };
-}
-
 /// Whether most of what it looks at may be left out, so that a short answer takes long.
 bool is_search(const v1::ListTasksRequest& request, std::int64_t now_unix_ms) {
   return !request.type().empty() || !request.queue().empty() || request.labels_size() > 0 ||
          !request.title_contains().empty() || core::views::life_range(request, now_unix_ms).is_bounded() ||
          (request.with_counts() && request.worker_id() != 0) || request.with_error_groups() ||
          !request.error_group().empty();
+}
+
+result<v1::GetTasksResponse> get_tasks(const core::table_reader& tables, const v1::GetTasksRequest& request,
+                                       const core::core_limits& limits) {
+  // Room for one task with payload and result of the largest size.
+  const std::uint64_t bytes_max = message_bytes_max(limits) + limits.payload_bytes_max;
+  std::uint64_t bytes = 0;
+  v1::GetTasksResponse response;
+  for (const std::uint64_t id : request.task_ids()) {
+    auto& item = *response.add_items();
+    if (bytes >= bytes_max) {
+      *item.mutable_status() =
+          to_status({errc::resource_exhausted, "the answer is full: ask for fewer tasks at a time", {}});
+      continue;
+    }
+    auto task = core::get_task(tables, {id}, request.with_payload(), request.with_result());
+    if (!task) {
+      *item.mutable_status() = to_status(task.failure());
+      continue;
+    }
+    if (request.with_item_states()) task->set_item_states(core::views::read_item_states(tables, task->status()));
+    bytes += task->ByteSizeLong();
+    item.mutable_task()->Swap(&*task);
+  }
+  return response;
 }
 
 error missing_id() { return {errc::invalid_argument, "task_id must be set", "task_id"}; }
@@ -168,52 +183,29 @@ caf::result<v1::GetTasksResponse> task_manager_state::on_get(const v1::GetTasksR
   if (auto fits = check_batch_size(request.task_ids_size(), "task_ids"); !fits) {
     return refuse(*context, name, fits.failure());
   }
-  const auto snapshot = context->store->read();
-  // Room for one task with payload and result of the largest size.
-  const std::uint64_t bytes_max = message_bytes_max(context->limits) + context->limits.payload_bytes_max;
-  std::uint64_t bytes = 0;
-  v1::GetTasksResponse response;
-  for (const std::uint64_t id : request.task_ids()) {
-    auto& item = *response.add_items();
-    if (bytes >= bytes_max) {
-      *item.mutable_status() =
-          to_status({errc::resource_exhausted, "the answer is full: ask for fewer tasks at a time", {}});
-      continue;
-    }
-    auto task = core::get_task(*snapshot, {id}, request.with_payload(), request.with_result());
-    if (!task) {
-      *item.mutable_status() = to_status(task.failure());
-      continue;
-    }
-    if (request.with_item_states()) task->set_item_states(core::views::read_item_states(*snapshot, task->status()));
-    bytes += task->ByteSizeLong();
-    item.mutable_task()->Swap(&*task);
-  }
-  return response;
+  return reads.answer(*this, request, [&limits = context->limits](const auto& tables, const auto& asked) {
+    return get_tasks(tables, asked, limits);
+  });
 }
 
 caf::result<v1::ListTasksResponse> task_manager_state::on_list(const v1::ListTasksRequest& request) {
   const std::int64_t now_unix_ms = log_now_unix_ms(*context);
-  if (is_search(request, now_unix_ms)) {
-    return read_aside<v1::ListTasksResponse>(*this, request, [context = context](const v1::ListTasksRequest& asked) {
-      return core::list_tasks(*context->store->read(), asked, log_now_unix_ms(*context));
-    });
-  }
-  return to_caf(core::list_tasks(*context->store->read(), request, now_unix_ms));
-}
-
-caf::result<v1::GetTaskLogsResponse> task_manager_state::on_logs(const v1::GetTaskLogsRequest& request) {
-  return to_caf(core::get_task_logs(*context->store->read(), request));
+  read_pool& pool = is_search(request, now_unix_ms) ? searches : reads;
+  return pool.answer(*this, request, [now_unix_ms](const auto& tables, const auto& asked) {
+    return core::list_tasks(tables, asked, now_unix_ms);
+  });
 }
 
 caf::result<v1::ExplainTaskResponse> task_manager_state::on_explain(const v1::ExplainTaskRequest& request) {
-  const auto liveness = [this](worker_id worker) -> core::worker_liveness {
-    const auto session = context->sessions->find(worker);
+  const auto liveness = [sessions = context->sessions](worker_id worker) -> core::worker_liveness {
+    const auto session = sessions->find(worker);
     if (!session) return {};
     return {.is_connected = session->actor != nullptr,
             .slots_free = session->slots > session->used ? session->slots - session->used : 0};
   };
-  return to_caf(core::explain_task(*context->store->read(), {request.task_id()}, log_now_unix_ms(*context), liveness));
+  return reads.answer(*this, request, [liveness, &node = *context](const auto& tables, const auto& asked) {
+    return core::explain_task(tables, {asked.task_id()}, log_now_unix_ms(node), liveness);
+  });
 }
 
 task_manager_actor::behavior_type task_manager(task_manager_actor::stateful_pointer<task_manager_state> self,
@@ -231,33 +223,27 @@ task_manager_actor::behavior_type task_manager(task_manager_actor::stateful_poin
       guarded(self, [&state](const v1::RetryTasksRequest& request) { return state.on_retry(request); }),
       guarded(self, [&state](const v1::MoveTasksRequest& request) { return state.on_move(request); }),
       guarded(self, [&state](const v1::PurgeTasksRequest& request) { return state.on_purge(request); }),
-      guarded(self, [&state](const v1::GetTaskLogsRequest& request) { return state.on_logs(request); }),
-      guarded(self,
-              [&state](const v1::GetStepInputsRequest& request) {
-                return to_caf(core::get_step_inputs(*state.context->store->read(), request));
-              }),
+      state.reads.handler(state, core::get_task_logs),
+      state.reads.handler(state, core::get_step_inputs),
       guarded(self, [&state](const v1::ExplainTaskRequest& request) { return state.on_explain(request); }),
       guarded(self, [&state](v1::SetLimitRequest& request) { return state.on_set_limit(request); }),
       guarded(self, [&state](const v1::DeleteLimitRequest& request) { return state.on_delete_limit(request); }),
       guarded(self, [&state](const v1::HoldLimitRequest& request) { return state.on_hold_limit(request); }),
-      guarded(self, aside(state, core::list_limits)),
-      guarded(self, aside(state, core::get_limit)),
+      state.searches.handler(state, core::list_limits),
+      state.searches.handler(state, core::get_limit),
       guarded(self, [&state](const v1::SetQueueRequest& request) { return state.on_set_queue(request); }),
       guarded(self, [&state](const v1::PauseQueueRequest& request) { return state.on_pause_queue(request); }),
       guarded(self, [&state](const v1::ResumeQueueRequest& request) { return state.on_resume_queue(request); }),
       guarded(self, [&state](const v1::DeleteQueueRequest& request) { return state.on_delete_queue(request); }),
-      guarded(self, aside(state, core::list_queues)),
+      state.searches.handler(state, core::list_queues),
       guarded(self, [&state](const v1::CreateHoldRequest& request) { return state.on_create_hold(request); }),
       guarded(self, [&state](const v1::ReleaseHoldRequest& request) { return state.on_release_hold(request); }),
-      guarded(self, aside(state, core::list_holds)),
+      state.searches.handler(state, core::list_holds),
       guarded(self,
               [&state](const v1::StartBulkChangeRequest& request) { return state.on_start_bulk_change(request); }),
       guarded(self, [&state](const v1::StopBulkChangeRequest& request) { return state.on_stop_bulk_change(request); }),
-      guarded(self,
-              [&state](const v1::GetBulkChangeRequest& request) {
-                return to_caf(core::get_bulk_change(*state.context->store->read(), request));
-              }),
-      guarded(self, aside(state, core::list_bulk_changes)),
+      state.reads.handler(state, core::get_bulk_change),
+      state.searches.handler(state, core::list_bulk_changes),
   };
 }
 

@@ -5,12 +5,12 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
-#include "actors/front/side_reader.hpp"
+#include "actors/front/read_pool.hpp"
 
 namespace hive {
 
-/// Tasks: changes become commands for the ledger, which answers the caller; reads come from a snapshot and never
-/// wait for writes.
+/// Tasks: changes become commands for the ledger, which answers the caller; reads come from a snapshot, on other
+/// threads: neither waits for the other.
 struct task_manager_state {
   static inline const char* const name = "task_manager";
   using pointer = task_manager_actor::stateful_pointer<task_manager_state>;
@@ -29,7 +29,6 @@ struct task_manager_state {
   caf::result<v1::PurgeTasksResponse> on_purge(const v1::PurgeTasksRequest& request);
   caf::result<v1::GetTasksResponse> on_get(const v1::GetTasksRequest& request);
   caf::result<v1::ListTasksResponse> on_list(const v1::ListTasksRequest& request);
-  caf::result<v1::GetTaskLogsResponse> on_logs(const v1::GetTaskLogsRequest& request);
   caf::result<v1::ExplainTaskResponse> on_explain(const v1::ExplainTaskRequest& request);
 
   // actors/tasks/limit_requests.cpp
@@ -48,7 +47,8 @@ struct task_manager_state {
   pointer self = nullptr;
   service_context_ptr context;
   ledger_actor writer;
-  side_readers searches = no_side_readers();
+  read_pool reads;
+  read_pool searches{searches_waiting_max};
 };
 
 task_manager_actor::behavior_type task_manager(task_manager_actor::stateful_pointer<task_manager_state> self,

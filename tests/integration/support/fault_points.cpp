@@ -8,8 +8,10 @@
 // - late_thread: the next thread is made at once, and begins a second later. The file is gone then.
 // - hang_open, hang_sync: whoever opens the storage, or makes a write durable, waits for as long as the file is there.
 // - hang_data: the same for writes to data.mdb alone. Somebody waits once there is a file hang_data_met.
+// - hang_row: the same for whoever reads the row of data.mdb whose key the file holds, with hang_row_met.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <lmdb.h>
 #include <poll.h>
 #include <pthread.h>
 #include <unistd.h>
@@ -150,6 +152,15 @@ int fdatasync(int file) {
 int fsync(int file) {
   wait_while("hang_sync");
   return next_of<int(int)>("fsync")(file);
+}
+
+int mdb_get(MDB_txn* transaction, MDB_dbi table, MDB_val* key, MDB_val* value) {
+  static auto* const next = next_of<int(MDB_txn*, MDB_dbi, MDB_val*, MDB_val*)>("mdb_get");
+  if (names("hang_row", {static_cast<const char*>(key->mv_data), key->mv_size})) {
+    std::ofstream(fault("hang_row_met")) << '\n';
+    wait_while("hang_row");
+  }
+  return next(transaction, table, key, value);
 }
 
 }  // extern "C"

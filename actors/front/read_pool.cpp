@@ -1,0 +1,64 @@
+#include "actors/front/read_pool.hpp"
+
+#include <system_error>
+
+namespace hive {
+
+void read_pool::job::reply(caf::message content) const {
+  // Not by a promise of CAF: that looks into its actor, which goes on meanwhile.
+  if (asker) attempt_to(facade, [&] { asker->enqueue(nullptr, reply_id, std::move(content), nullptr); });
+}
+
+void read_pool::job::run() const try { reply(read()); } catch (...) {
+  reply(caf::make_message(make_error(describe_exception(facade))));
+}
+
+read_pool::~read_pool() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  changed_.notify_all();
+  for (auto& thread : threads_) thread.join();
+  for (const job& left : waiting_) left.reply(caf::make_message(make_error(node_is_stopping())));
+}
+
+caf::error read_pool::submit(caf::local_actor& facade, const service_context& context,
+                             std::function<caf::message()> read) {
+  job next{facade.name(), facade.current_sender(), facade.current_message_id().response_id(), std::move(read)};
+  std::unique_lock lock(mutex_);
+  if (waiting_.size() >= waiting_max_)
+    return refuse(context, next.facade, {errc::resource_exhausted, "too many reads are waiting: try again soon", {}});
+  if (busy_ + waiting_.size() >= threads_.size() && threads_.size() < context.reader_threads) {
+    try {
+      threads_.emplace_back([this] { work(); });
+    } catch (const std::system_error&) {
+      // The system allows no more: those that there are do it, or the facade itself.
+    }
+  }
+  if (threads_.empty()) {
+    next.run();
+    return {};
+  }
+  waiting_.push_back(std::move(next));
+  lock.unlock();
+  changed_.notify_one();
+  return {};
+}
+
+void read_pool::work() {
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    changed_.wait(lock, [this] { return is_stopping_ || !waiting_.empty(); });
+    if (is_stopping_) return;
+    const job next = std::move(waiting_.front());
+    waiting_.pop_front();
+    ++busy_;
+    lock.unlock();
+    next.run();
+    lock.lock();
+    --busy_;
+  }
+}
+
+}  // namespace hive

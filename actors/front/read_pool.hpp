@@ -1,0 +1,77 @@
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <caf/local_actor.hpp>
+#include <caf/message.hpp>
+
+#include "actors/front/front_actor.hpp"
+#include "actors/front/ledger_facade.hpp"
+
+namespace hive {
+
+/// So many searches may wait at a facade: reads that look at up to 100,000 rows for one answer.
+constexpr std::size_t searches_waiting_max = 64;
+
+/// Threads that answer a facade's reads from snapshots, so that no change waits behind a read in its mailbox. Reads
+/// begin in the order of their coming, and may see changes that came after them. Threads are started as they are
+/// needed, up to service_context::reader_threads. Part of the facade's state, and called by the facade alone.
+class read_pool {
+ public:
+  explicit read_pool(std::size_t waiting_max = front_mailbox_max) : waiting_max_(waiting_max) {}
+  /// Waits for the reads that have begun; the others are answered `unavailable`.
+  ~read_pool();
+  read_pool(const read_pool&) = delete;
+  read_pool& operator=(const read_pool&) = delete;
+
+  /// Answers the request that the facade of `state` has in hand with `query(tables, request)`, a hive::result, or with
+  /// what that throws. resource_exhausted if too many wait. The query may use the context, but nothing else of the
+  /// state.
+  template <class State, class Request, class Query>
+  auto answer(State& state, const Request& request, Query query) {
+    using response = std::remove_cvref_t<decltype(*query(std::declval<const core::table_reader&>(), request))>;
+    auto refusal =
+        submit(*state.self, *state.context, [store = state.context->store, request, query = std::move(query)] {
+          auto found = query(*store->read(), request);
+          return found ? caf::make_message(std::move(*found)) : caf::make_message(make_error(found.failure()));
+        });
+    return refusal ? caf::result<response>(std::move(refusal)) : caf::result<response>(caf::delegated<response>{});
+  }
+
+  /// The handler of requests whose query needs the tables alone.
+  template <class State, class Response, class Request>
+  auto handler(State& state, result<Response> (*query)(const core::table_reader&, const Request&)) {
+    return guarded(state.self, [this, &state, query](const Request& request) { return answer(state, request, query); });
+  }
+
+ private:
+  struct job {
+    void run() const;
+    void reply(caf::message content) const;
+
+    const char* facade;
+    caf::strong_actor_ptr asker;
+    caf::message_id reply_id;
+    std::function<caf::message()> read;
+  };
+
+  caf::error submit(caf::local_actor& facade, const service_context& context, std::function<caf::message()> read);
+  void work();
+
+  const std::size_t waiting_max_;
+  std::vector<std::thread> threads_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<job> waiting_;
+  std::size_t busy_ = 0;  // threads
+  bool is_stopping_ = false;
+};
+
+}  // namespace hive
