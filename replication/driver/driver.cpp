@@ -287,10 +287,7 @@ void driver::apply_change(log_index index, const log_entry& entry) {
         error{errc::data_loss, "entry " + std::to_string(index) + " of the log: " + members.failure().message, {}};
     return;
   }
-  raft_event event{};
-  event.type = RAFT_CONFIGURATION;
-  event.configuration.index = index;
-  event.configuration.conf = to_raft(*members);
+  raft_event event = committed_change(index, *members);
   if (index > applied_.configuration_index) {
     for (const member& one : members->members) {
       if (one.role != member_role::voter || applied_.members.is_voter(one.id)) continue;

@@ -295,6 +295,7 @@ class driver {
   result<void> contradict(node_id from, const std::string& what);
   result<void> check_committed(const append_entries& message) const;
   void lift(append_entries& message);
+  void confirm_change(log_index previous, term_number previous_term);
   void receive_part(node_id from, const append_entries& message, std::size_t begin, std::size_t end);
   int step_message(node_id from, raft_message& message);
   [[nodiscard]] term_number term_at(log_index index) const;

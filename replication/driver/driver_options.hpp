@@ -13,8 +13,11 @@ namespace hive::replication {
 /// prevents.
 struct workarounds {
   /// A change entry that is not the first of a received batch gets the first one's index, so that its commit goes
-  /// unnoticed. Batches are split so that each change stands first, and what is committed is applied between the parts.
+  /// unnoticed. Batches are split so that each change stands first.
   bool splits_change_batches = true;
+  /// The library knows one uncommitted change. If a second one comes before the first is applied, and is then taken
+  /// back, it returns to the members of before the first. It is told that the first is committed when the second comes.
+  bool confirms_earlier_change = true;
   /// A follower that compacted its log beyond the leader's probe point rejects for ever, and a probe from before the
   /// commit index moves that index back. Requests are lifted to our commit index, up to which both logs are the same.
   bool lifts_requests = true;

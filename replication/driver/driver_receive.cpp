@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "replication/driver/driver.hpp"
+#include "replication/members/configuration.hpp"
 #include "replication/raft/raft_convert.hpp"
 
 namespace hive::replication {
@@ -105,6 +106,19 @@ result<void> driver::on(node_id from, append_entries& message) {
   return {};
 }
 
+/// A leader has a change behind this entry. It appends none before the one before it is committed, so that the same
+/// holds of ours, if the logs are the same up to here.
+void driver::confirm_change(log_index previous, term_number previous_term) {
+  const log_index pending = raft_->configuration_uncommitted_index;
+  if (pending == 0 || pending > previous || previous > last_ || term_at(previous) != previous_term) return;
+  const entry_ptr entry = entry_at(pending);
+  if (entry == nullptr) return;
+  const auto members = decode_configuration(entry->payload);
+  if (!members) return;  // apply() says so
+  raft_event event = committed_change(pending, *members);
+  step(event);
+}
+
 void driver::receive_part(node_id from, const append_entries& message, std::size_t begin, std::size_t end) {
   raft_message raw{};
   raw.type = RAFT_APPEND_ENTRIES;
@@ -113,6 +127,9 @@ void driver::receive_part(node_id from, const append_entries& message, std::size
   body.prev_log_index = message.previous_index + begin;
   body.prev_log_term = begin == 0 ? message.previous_term : message.entries[begin - 1]->term;
   body.leader_commit = message.commit_index;
+  const bool has_change = end > begin && message.entries[begin]->type == entry_type::change;
+  if (has_change && message.term >= raft_current_term(raft_.get()) && options_.quirks.confirms_earlier_change)
+    confirm_change(body.prev_log_index, body.prev_log_term);
   // The library frees it, unless it hands entries back.
   void* batch = end > begin ? raft_malloc(1) : nullptr;
   std::vector<raft_entry> entries;

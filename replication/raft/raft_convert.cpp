@@ -37,6 +37,14 @@ raft_snapshot_metadata to_raft(const state_point& point) {
   return raw;
 }
 
+raft_event committed_change(log_index index, const configuration& members) {
+  raft_event event{};
+  event.type = RAFT_CONFIGURATION;
+  event.configuration.index = index;
+  event.configuration.conf = to_raft(members);
+  return event;
+}
+
 configuration from_raft(const raft_configuration& members) {
   configuration found;
   for (unsigned i = 0; i < members.n; ++i) {

@@ -14,6 +14,8 @@ raft_entry to_raft(const log_entry& entry, void* batch);
 raft_configuration to_raft(const configuration& members);
 /// As above, for its configuration.
 raft_snapshot_metadata to_raft(const state_point& point);
+/// Tells the library that the change at `index` is committed. It must be given to it, which then owns the members.
+raft_event committed_change(log_index index, const configuration& members);
 configuration from_raft(const raft_configuration& members);
 
 }  // namespace hive::replication

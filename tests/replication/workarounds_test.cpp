@@ -85,6 +85,23 @@ TEST_CASE("the commit of a change that came behind a command is noticed") {
   CHECK(node.engine->status().is_change_pending == !is_on);  // for ever: such a node can never change members
 }
 
+TEST_CASE("a change that is taken back leaves the one before it, also if that was not applied when it came") {
+  const bool is_on = GENERATE(true, false);
+  lone_node node{2, 3, options_without(&workarounds::confirms_earlier_change, is_on)};
+  const std::string first = with_stand_by(node.members, 4);
+  const std::string second = with_stand_by(*decode_configuration(first), 5);
+  node.hear(1, append_entries{
+                   2,
+                   2,
+                   1,
+                   3,
+                   {lone_node::entry(2, entry_type::change, first), lone_node::entry(2, entry_type::change, second)}});
+  REQUIRE(node.engine->status().members.members.size() == 5);
+  node.hear(3, lone_node::commands(3, 3, 2, 1, 4));
+  REQUIRE(node.engine->status().applied == 4);
+  CHECK(node.engine->status().members.members.size() == (is_on ? 4 : 3));
+}
+
 TEST_CASE("a follower answers a leader that probes before its compacted log") {
   const bool is_on = GENERATE(true, false);
   lone_node node{2, 3, options_without(&workarounds::lifts_requests, is_on)};
