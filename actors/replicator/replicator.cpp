@@ -251,8 +251,7 @@ void replicator_state::arm_timer() {
   const auto now = static_cast<std::int64_t>(now_ms());
   std::int64_t deadline = now + failure_pause.count();
   if (driver) {
-    const bool is_waiting = is_serving && requests->has_pending() && context->store->is_behind();
-    const auto pause = is_waiting ? behind_pause : view_interval;
+    const auto pause = waits_for_store ? behind_pause : view_interval;
     deadline = std::min(static_cast<std::int64_t>(driver->next_deadline_ms()), now + pause.count());
     deadline = std::max(deadline, now + 1);
   }

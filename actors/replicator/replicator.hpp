@@ -155,7 +155,8 @@ struct replicator_state : ordering, replication::state_machine {
   std::optional<replication::table_log_store> log;  // of the cycle's transaction
   replication::effects leaving;                     // of the cycle
   std::chrono::steady_clock::time_point applies_until;
-  bool has_submitted = false;  // in this cycle
+  bool has_submitted = false;    // in this cycle
+  bool waits_for_store = false;  // the last one left work, since the data file is behind
   std::uint64_t last_ticket = 0;
   std::uint64_t entry_ticket = 0;
   std::map<std::uint64_t, caf::typed_response_promise<v1::ReadBarrierResponse>> barriers;   // by ticket

@@ -56,8 +56,9 @@ void replicator_state::follow_up() {
   if (leaving.is_role_changed || (driver && driver->is_leader() && !is_serving) || now >= view_due_ms) refresh_view();
   // What was applied may have made tasks ready, or slots free.
   const bool has_work = requests->machine().applied_commands() > 0 || requests->has_work();
-  const bool may_propose = is_serving && !requests->machine().has_entry() && !context->store->is_behind();
-  if (leaving.is_another_cycle_due || (has_work && may_propose)) requests->request_cycle();
+  const bool may_propose = is_serving && !requests->machine().has_entry();
+  waits_for_store = has_work && may_propose && context->store->is_behind();
+  if (leaving.is_another_cycle_due || (has_work && may_propose && !waits_for_store)) requests->request_cycle();
 }
 
 void replicator_state::complete(const replication::completion& one) {

@@ -261,13 +261,14 @@ result<void> logged_store::write_ahead(transaction& changes) {
     log_failure_ = log_.failure();
     return written;
   }
-  later_.clear();
+  forget_later();
   publish(changes.newest());
   return {};
 }
 
 result<void> logged_store::write_later(transaction& changes) {
   if (log_.failure()) return *log_.failure();
+  if (later_.is_empty()) logged_ = recent_.newer;
   later_.add(changes.record());
   publish(changes.newest());
   return {};
@@ -291,7 +292,7 @@ result<void> logged_store::write_through(const layer& newest) {
     if (written.failure().code != errc::resource_exhausted) failure_ = written.failure();
     return written;
   }
-  later_.clear();  // it is older than what the data file holds now
+  forget_later();  // it is older than what the data file holds now
   checkpointed_ = newest.generation;
   recent_.newer = {std::make_shared<memtable>(), {}, newest.generation + 1};
   changed_.notify_all();
@@ -396,7 +397,8 @@ shortage logged_store::lacks() const {
 
 bool logged_store::is_behind() const {
   const std::lock_guard lock(mutex_);
-  return recent_.older.table != nullptr && recent_.newer.rows.growth_bytes > braked_bytes;
+  // After a failure no waiting helps, and what makes room must get through.
+  return !failure_ && recent_.older.table != nullptr && recent_.newer.rows.growth_bytes > braked_bytes;
 }
 
 std::optional<error> logged_store::broken() const {

@@ -63,6 +63,8 @@ class logged_store final : public store {
   result<void> write_rows(const layer& rows);
   void wait_for_work(std::unique_lock<std::mutex>& lock);
   result<void> log_later();
+  void forget_later();
+  layer logged_rows();
   result<void> freeze();
 
   file_descriptor lock_;  // released last
@@ -72,6 +74,7 @@ class logged_store final : public store {
   std::optional<lmdb_snapshot> reader_;  // of the write transaction
   gap_memory gaps_;                      // the same
   redo_record later_;                    // the same: committed, and in the log with what is committed next
+  layer logged_;                         // while that has changes: the newer rows as they were before the first of them
   std::atomic<bool> is_writing_ = false;
   std::atomic<std::uint64_t> commits_ = 0;
   std::atomic<bool> has_failed_for_room_ = false;  // the last commit found the disk full

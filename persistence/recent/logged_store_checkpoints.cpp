@@ -1,4 +1,5 @@
 // The thread of a logged_store: it brings the rows in memory into the data file.
+#include <tuple>
 #include <utility>
 
 #include "persistence/recent/checkpoint.hpp"
@@ -31,15 +32,23 @@ result<void> logged_store::copy_to(const std::filesystem::path& target) {
   return file_->copy_to(target);
 }
 
+/// The newer rows as far as a crash leaves them. What only memory has must not reach the data file: a part of a commit
+/// would be there without the rest.
+layer logged_store::logged_rows() {
+  const std::lock_guard turn(commit_mutex_);
+  return later_.is_empty() ? recent_.newer : logged_;
+}
+
+void logged_store::forget_later() {
+  later_.clear();
+  logged_ = {};
+}
+
 result<void> logged_store::write_rows(const layer& rows) {
   checkpoint_span span{{id_, checkpointed_, false}, {id_, rows.generation, has_erased_ahead_}};
   auto written = write_checkpoint(file_->context(), rows.rows, span);
   if (!written && written.failure().code == errc::resource_exhausted) {
-    layer later;  // keeps the rows
-    {
-      const std::lock_guard lock(mutex_);
-      later = recent_.newer;
-    }
+    const layer later = logged_rows();
     has_erased_ahead_ = has_erased_ahead_ || later.rows.changes > 0;
     span.after.is_partial = has_erased_ahead_;
     written = write_checkpoint_in_steps(file_->context(), rows.rows, later.rows, span);
@@ -66,7 +75,7 @@ void logged_store::wait_for_work(std::unique_lock<std::mutex>& lock) {
 result<void> logged_store::log_later() {
   if (later_.is_empty()) return {};
   auto written = log_.append(recent_.newer.generation, later_);
-  if (written) later_.clear();
+  if (written) forget_later();
   const std::lock_guard lock(mutex_);
   log_failure_ = log_.failure();
   return written;
@@ -77,6 +86,11 @@ result<void> logged_store::log_later() {
 /// them.
 result<void> logged_store::freeze() {
   const std::lock_guard turn(commit_mutex_);
+  // A checkpoint that is tried again goes on without room for what came after it: it may be what makes some.
+  if (recent_.older.table != nullptr && logged_.generation > recent_.older.generation) {
+    std::ignore = log_later();
+    return {};
+  }
   // None may be left out between two others.
   if (!log_.has_begun(recent_.newer.generation)) {
     if (auto written = log_later(); !written) return written;

@@ -69,7 +69,9 @@ class redo_log {
   /// there. After any other failure every further call fails.
   result<void> append(std::uint64_t generation, redo_record& record);
   /// Whether there are batches of this memtable, the newest one.
-  [[nodiscard]] bool has_begun(std::uint64_t generation) const { return generation == generation_; }
+  [[nodiscard]] bool has_begun(std::uint64_t generation) const {
+    return generation == generation_ && files_[generation % files_.size()].end > 0;
+  }
   /// That failure.
   [[nodiscard]] const std::optional<error>& failure() const { return failure_; }
 
