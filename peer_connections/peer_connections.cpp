@@ -52,6 +52,8 @@ std::optional<peer_connections::slot> peer_connections::open(const peer& to) con
 
 void peer_connections::retire(slot old) {
   old.direction->close();
+  // BASP would drop a new connection to the same process for this one, and then have none.
+  old.connection->hang_up();
   std::erase_if(endings_,
                 [](const auto& one) { return one.wait_for(std::chrono::seconds(0)) == std::future_status::ready; });
   endings_.push_back(

@@ -143,6 +143,12 @@ link::~link() {
   requester_.close(closed);
 }
 
+void link::hang_up() {
+  const std::lock_guard lock(mutex_);
+  stopping_ = true;
+  if (socket_ >= 0) ::shutdown(socket_, SHUT_RDWR);
+}
+
 void link::observe(std::weak_ptr<link_observer> observer) {
   std::lock_guard lock(mutex_);
   if (observers_.size() == observers_.capacity())  // not each time: there may be thousands

@@ -82,6 +82,8 @@ class link {
   link(const link&) = delete;
   link& operator=(const link&) = delete;
 
+  /// Ends the connection at once, and makes no other. Does not wait for the link's thread, as the destructor does.
+  void hang_up();
   void observe(std::weak_ptr<link_observer> observer);
   /// nullptr: not connected.
   [[nodiscard]] link_session_ptr current() const;
