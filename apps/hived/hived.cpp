@@ -72,6 +72,7 @@ struct options {
   std::string config_file;
   std::vector<config::setting_override> overrides;
   bool is_printing_config = false;
+  bool is_upgrading_in_place = false;
 };
 
 int fail(const error& failure) {
@@ -307,6 +308,8 @@ result<options> parse_arguments(int argc, char** argv, std::optional<int>& exit_
       ->allow_extra_args(false);
   app.add_option("--log-level", log_level, "trace, debug, info, warn, error or off")->type_name("LEVEL");
   app.add_option("--log-format", log_format, "text or json")->type_name("FORMAT");
+  app.add_flag("--upgrade-in-place", parsed.is_upgrading_in_place,
+               "convert data of the former storage format without first copying it to DATA_DIR/format-1");
   app.add_flag("--print-config", parsed.is_printing_config, "print the configuration in force and end");
   command_line::refuse_nonsense(app, {"--metrics-listen", "--http-listen"});
   if (const std::string bad = command_line::find_bad_argument(argc, argv); !bad.empty()) {
@@ -358,6 +361,13 @@ int run(int argc, char** argv) {
   storage.folder = settings->node.data_dir;
   storage.map_bytes_max = settings->storage.map_bytes_max;
   storage.readers_max = settings->storage.readers_max;
+  if (!parsed->is_upgrading_in_place) {
+    storage.on_conversion_copy = [](const std::filesystem::path& copy) {
+      config::logger("node")->info(
+          "the data are copied before they are converted copy=\"{}\": remove it once you will not go back",
+          copy.string());
+    };
+  }
   // A member may get the whole state of another one.
   auto store =
       settings->cluster.is_on() ? persistence::store::open_replaceable(storage) : persistence::store::open(storage);

@@ -26,6 +26,7 @@ constexpr std::string_view creator_row = "created_by";
 constexpr const char* data_file_name = "data.mdb";
 constexpr const char* lmdb_lock_file_name = "lock.mdb";
 constexpr const char* staging_folder_name = "creating";
+constexpr const char* former_folder_name = "format-1";
 /// Of a copy, so much goes to the disk at a time.
 constexpr std::size_t synced_bytes = 4UL << 20;
 /// The store's own: the pages' counter, and what a writer reads.
@@ -145,7 +146,8 @@ result<void> create_file(const store_options& options) {
   return sync_folder(options.folder);
 }
 
-result<void> check_version(MDB_txn* transaction, MDB_dbi& handle, const std::filesystem::path& file) {
+/// The format, if this program reads it.
+result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const std::filesystem::path& file) {
   try {
     lmdb::dbi_open(transaction, version_table_name, 0, &handle);
   } catch (const lmdb::not_found_error&) {
@@ -154,13 +156,25 @@ result<void> check_version(MDB_txn* transaction, MDB_dbi& handle, const std::fil
   const std::string row = get_row(transaction, handle, format_row);
   if (row.size() != 4) return error{errc::data_loss, file.string() + " has no format version; restore a backup", {}};
   const std::uint32_t found = core::read_u32(row, 0);
-  if (found == format_version || found == format_version_with_log) return {};
+  if (found == format_version || found == former_format_version) return found;
   return error{errc::failed_precondition,
                file.string() + " has storage format " + std::to_string(found) + " (created by hive " +
                    get_row(transaction, handle, creator_row) + "); hive " HIVE_VERSION " reads formats " +
-                   std::to_string(format_version) + " and " + std::to_string(format_version_with_log) +
+                   std::to_string(former_format_version) + " and " + std::to_string(format_version) +
                    (found > format_version ? ": use a newer hive" : ": use the hive that wrote it"),
                {}};
+}
+
+std::filesystem::path part_in(const std::filesystem::path& target) {
+  return target / (std::string{data_file_name} + ".part");
+}
+
+/// A copy has its final name only when it is complete and on disk.
+result<void> publish_copy(const std::filesystem::path& target) {
+  const auto part = part_in(target);
+  if (std::rename(part.c_str(), (target / data_file_name).c_str()) != 0)
+    return to_failure(errno, "cannot create the copy", part);
+  return sync_folder(target);
 }
 
 /// The copy stands alone. False: it shows a checkpoint that was half done.
@@ -206,7 +220,7 @@ result<std::unique_ptr<lmdb_file>> lmdb_file::open(const store_options& options)
   try {
     env_handle env = open_env(options.folder, options.map_bytes_max, options.readers_max);
     std::unique_ptr<lmdb_file> opened{new lmdb_file(env.release(), file)};
-    if (auto good = opened->start(); !good) return good.failure();
+    if (auto good = opened->start(options); !good) return good.failure();
     return opened;
   } catch (const lmdb::error& problem) {
     return to_failure(problem.code(), "cannot open the storage", file);
@@ -234,17 +248,31 @@ void lmdb_file::add_tables() {
   transaction.commit();
 }
 
-result<void> lmdb_file::start() {
+/// The file keeps its format until the copy is durable, so that a start that was killed begins anew.
+result<void> lmdb_file::keep_former_format(const std::filesystem::path& target) {
+  auto copied = create_folder(target);
+  if (copied) copied = write_copy(part_in(target));
+  if (copied) return publish_copy(target);
+  std::error_code ignored;
+  std::filesystem::remove(part_in(target), ignored);
+  error why = copied.failure();
+  why.message += "; nothing was converted: make room for this copy, or start hived with --upgrade-in-place";
+  return why;
+}
+
+result<void> lmdb_file::start(const store_options& options) {
   int stale = 0;
   ::mdb_reader_check(context_.env, &stale);  // of a process that was killed
-  {
-    MDB_dbi ignored = 0;
-    scoped_transaction transaction{context_.env, MDB_RDONLY};
-    if (auto good = check_version(transaction.get(), ignored, context_.file); !good) return good;
+  const auto format =
+      check_version(scoped_transaction{context_.env, MDB_RDONLY}.get(), context_.version_table, context_.file);
+  if (!format) return format.failure();
+  if (*format == former_format_version && options.on_conversion_copy) {
+    options.on_conversion_copy(options.folder / former_folder_name);
+    if (auto kept = keep_former_format(options.folder / former_folder_name); !kept) return kept;
   }
   add_tables();
   scoped_transaction transaction{context_.env, MDB_RDONLY};
-  if (auto good = check_version(transaction.get(), context_.version_table, context_.file); !good) return good;
+  if (auto good = check_version(transaction.get(), context_.version_table, context_.file); !good) return good.failure();
   for (std::size_t i = 0; i < core::table_count; ++i) {
     try {
       lmdb::dbi_open(transaction.get(), std::string{core::table_names[i]}.c_str(), 0, &context_.tables[i]);
@@ -292,7 +320,7 @@ result<void> lmdb_file::copy_to(const std::filesystem::path& target) {
     return error{errc::already_exists, target.string() + " exists and is not an empty folder", "target"};
   }
   if (auto made = create_folder(target); !made) return made;
-  const auto part = target / (std::string{data_file_name} + ".part");
+  const auto part = part_in(target);
   bool is_whole = false;
   for (int i = 0; i < copies_max && !is_whole; ++i) {
     auto copied = write_copy(part);
@@ -306,10 +334,7 @@ result<void> lmdb_file::copy_to(const std::filesystem::path& target) {
     std::filesystem::remove(part, failure);
     return error{errc::unavailable, "the storage is nearly full and no moment was found to copy it; try again", {}};
   }
-  // Under its final name only when it is complete and on disk.
-  if (std::rename(part.c_str(), (target / data_file_name).c_str()) != 0)
-    return to_failure(errno, "cannot create the copy", part);
-  return sync_folder(target);
+  return publish_copy(target);
 }
 
 result<void> lmdb_file::finish(const std::filesystem::path& part, bool& is_whole) {

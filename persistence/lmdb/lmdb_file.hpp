@@ -45,7 +45,8 @@ class lmdb_file {
   };
 
   explicit lmdb_file(MDB_env* env, const std::filesystem::path& file);
-  result<void> start();
+  result<void> start(const store_options& options);
+  result<void> keep_former_format(const std::filesystem::path& target);
   void add_tables();
   result<void> write_copy(const std::filesystem::path& part);
   result<void> finish(const std::filesystem::path& part, bool& is_whole);

@@ -99,8 +99,7 @@ void put_row(MDB_txn* transaction, MDB_dbi handle, std::string_view name, std::s
 }
 
 void write_redo(MDB_txn* transaction, MDB_dbi version_table, const redo_point& point) {
-  put_row(transaction, version_table, format_row,
-          core::key{}.u32(point.id == 0 ? format_version : format_version_with_log));
+  put_row(transaction, version_table, format_row, core::key{}.u32(format_version));
   put_row(transaction, version_table, redo_row,
           core::key{}.u64(point.id).u64(point.generation).u8(point.is_partial ? 1 : 0));
 }

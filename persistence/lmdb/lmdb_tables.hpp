@@ -22,9 +22,9 @@ struct redo_point {
   bool is_partial = false;       // a part of the next one does, too
 };
 
-/// Version of the format while the file holds everything, and while what it lacks stands in a redo log.
-constexpr std::uint32_t format_version = 1;
-constexpr std::uint32_t format_version_with_log = 2;
+constexpr std::uint32_t format_version = 2;
+/// Of programs that know neither the redo log nor levels of the rules. It has the same tables.
+constexpr std::uint32_t former_format_version = 1;
 // Rows of the table `hive`.
 constexpr std::string_view format_row = "format_version";
 constexpr std::string_view redo_row = "redo";

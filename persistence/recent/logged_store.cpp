@@ -203,7 +203,7 @@ result<void> logged_store::close() {
   thread_.join();
   reader_.reset();
   if (failure_) return *failure_;
-  // From now on data.mdb may be copied and read without the log, by programs of before there was one, too.
+  // From now on data.mdb may be copied and read without the log.
   return file_->write_redo({0, checkpointed_, false});
 }
 

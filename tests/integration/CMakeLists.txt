@@ -46,6 +46,7 @@ foreach(name IN ITEMS programs/bad_commands programs/bad_input programs/debug_lo
   hive_test(${test}_integration SOURCES ${name}_test.cpp LINKS hive_test_node TIMEOUT 900 LABELS integration)
 endforeach()
 
+hive_test(conversion_integration SOURCES programs/conversion_test.cpp LINKS hive_test_node LMDB::LMDB LABELS integration)
 hive_test(webhooks_integration SOURCES work/webhooks_test.cpp LINKS hive_test_node hive::http TIMEOUT 300 LABELS integration)
 hive_test(backup_integration SOURCES work/backup_test.cpp LINKS hive_test_node hive::core hive::persistence TIMEOUT 300
           LABELS integration)

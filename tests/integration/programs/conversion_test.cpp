@@ -1,0 +1,72 @@
+// The first start on data of the former format. scripts/test-conversion does it with the programs of that time.
+#include <lmdb++.h>
+
+#include <catch2/catch.hpp>
+
+#include "tests/integration/support/node_fixture.hpp"
+
+using namespace hive;
+using namespace hive::test;
+namespace fs = std::filesystem;
+
+namespace {
+
+/// The format of a folder that nobody uses, after it was set to `wanted` if that is not 0.
+int format_of(const fs::path& folder, char wanted = 0) {
+  auto env = lmdb::env::create();
+  env.set_max_dbs(1).open(folder.c_str(), 0, 0600);
+  auto transaction = lmdb::txn::begin(env);
+  auto versions = lmdb::dbi::open(transaction, "hive");
+  const lmdb::val row{"format_version"};
+  const std::string bytes{0, 0, 0, wanted};
+  lmdb::val value{bytes};
+  REQUIRE((wanted != 0 ? versions.put(transaction, row, value) : versions.get(transaction, row, value)));
+  const int found = value.data()[3];
+  transaction.commit();
+  return found;
+}
+
+/// Stops the node; its folder has the former format then, and this task.
+task_id leave_former_data(node& server) {
+  const auto made = server.connect()->create_task(task_of("noop"));
+  REQUIRE(made);
+  REQUIRE(server.stop() == 0);
+  format_of(server.data_folder(), 1);
+  return made->id;
+}
+
+}  // namespace
+
+TEST_CASE("data of the former format are copied once, and are not of that format again") {
+  node server;
+  const task_id before = leave_former_data(server);
+  const auto copy = server.data_folder() / "format-1";
+  REQUIRE_FALSE(fs::exists(copy));
+  server.start();
+  CHECK_THAT(server.hived().output(), Catch::Contains(copy.string()));
+  const auto after = server.connect()->create_task(task_of("noop"));
+  REQUIRE(after);
+  REQUIRE(server.stop() == 0);
+  server.start();
+  REQUIRE(server.stop() == 0);
+  CHECK(format_of(server.data_folder()) == 2);
+  CHECK(format_of(copy) == 1);
+
+  fs::rename(copy / "data.mdb", server.data_folder() / "data.mdb");
+  server.start();
+  CHECK(server.connect()->get_task(before));
+  CHECK_FALSE(server.connect()->get_task(after->id));
+}
+
+TEST_CASE("without room for the copy nothing is converted, unless it is asked for in place") {
+  node server({"--upgrade-in-place"});
+  const task_id before = leave_former_data(server);
+  const auto refused =
+      run({"/bin/sh", "-c", R"(ulimit -f 16 && exec "$0" --data-dir "$1")", program("hived"), server.data_folder()});
+  CHECK(refused.status == exit_status(errc::resource_exhausted));
+  CHECK_THAT(refused.output, Catch::Contains("--upgrade-in-place"));
+  CHECK(format_of(server.data_folder()) == 1);
+  server.start();
+  CHECK(server.connect()->get_task(before));
+  CHECK(fs::is_empty(server.data_folder() / "format-1"));
+}
