@@ -38,6 +38,10 @@ constexpr auto first_added_table = static_cast<std::size_t>(core::table::log);
 constexpr std::uint64_t checked_leaf_pages_max = 16384;
 /// A copy that was begun while a checkpoint was half done is made again.
 constexpr int copies_max = 5;
+/// What must be free to make a store: LMDB maps its lock file, and a page of it without room ends the process.
+constexpr std::uint64_t creation_bytes_min = 128ULL << 10;
+/// And to convert one, after which the former program does not run any more: this one must have room for its redo log.
+constexpr std::uint64_t conversion_bytes_min = 4ULL << 20;
 
 /// All that comes out of `source`, to disk piece by piece. Answers errno, or 0.
 int write_steadily(int source, int target, const std::function<bool()>& is_stopped) {
@@ -122,6 +126,8 @@ result<void> create_file(const store_options& options) {
   const auto file = options.folder / data_file_name;
   std::error_code ignored;
   std::filesystem::remove_all(staging, ignored);
+  if (disk_bytes_available(options.folder) < creation_bytes_min)
+    return to_failure(ENOSPC, "cannot create the storage", file);
   if (auto made = create_folder(staging); !made) return made;
   try {
     const env_handle env = open_env(staging, options.map_bytes_max, options.readers_max);
@@ -255,6 +261,7 @@ result<void> lmdb_file::keep_former_format(const std::filesystem::path& target) 
   if (copied) return publish_copy(target);
   std::error_code ignored;
   std::filesystem::remove(part_in(target), ignored);
+  std::filesystem::remove(target, ignored);  // if it is empty
   error why = copied.failure();
   why.message += "; nothing was converted: make room for this copy, or start hived with --upgrade-in-place";
   return why;
@@ -270,6 +277,8 @@ result<void> lmdb_file::start(const store_options& options) {
     options.on_conversion_copy(options.folder / former_folder_name);
     if (auto kept = keep_former_format(options.folder / former_folder_name); !kept) return kept;
   }
+  if (*format == former_format_version && disk_bytes_available(context_.file) < conversion_bytes_min)
+    return to_failure(ENOSPC, "cannot convert the storage without 4 MiB of room", context_.file);
   add_tables();
   scoped_transaction transaction{context_.env, MDB_RDONLY};
   if (auto good = check_version(transaction.get(), context_.version_table, context_.file); !good) return good.failure();

@@ -68,5 +68,5 @@ TEST_CASE("without room for the copy nothing is converted, unless it is asked fo
   CHECK(format_of(server.data_folder()) == 1);
   server.start();
   CHECK(server.connect()->get_task(before));
-  CHECK(fs::is_empty(server.data_folder() / "format-1"));
+  CHECK_FALSE(fs::exists(server.data_folder() / "format-1"));
 }
