@@ -1,6 +1,8 @@
 #include "actors/writer/entry_machine.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <iterator>
 #include <span>
 
@@ -53,6 +55,12 @@ void note_broken_rule(const service_context& context, const v1::Command& command
                                   kind == nullptr ? "none" : kind->name(), command.time_unix_ms(), command.by(),
                                   outcome.status().message());
   if (context.probe != nullptr) context.probe->rule_broken();
+  // For the report. Not in the log, which more people read than may see payloads.
+  const auto path = std::filesystem::path(context.config.node.data_dir) / "refused-command.txt";
+  std::ofstream kept(path);
+  std::error_code failure;
+  std::filesystem::permissions(path, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write, failure);
+  if (!failure) kept << command.DebugString();
 }
 
 v1::Outcome refuse_work(const service_context& context, const error& why) {

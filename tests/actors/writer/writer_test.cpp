@@ -7,6 +7,7 @@
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
 #include "tests/actors/writer/writing_node.hpp"
+#include "tests/scenario_files.hpp"
 
 namespace hive {
 namespace {
@@ -26,6 +27,7 @@ TEST_CASE_METHOD(writer_fixture,
   CHECK(is_ok(found[0]));
   CHECK(found[1].code() == v1::ERROR_CODE_INTERNAL);
   CHECK(found[1].message().find("thrown by the test") != std::string::npos);
+  CHECK_THAT(test::text_of(folder.path() / "refused-command.txt"), Catch::Contains("title: \"poison\""));
   CHECK(is_ok(found[2]));
   CHECK(store.commits() == before + 1);
   CHECK(is_ok(create_together({"four"})[0]));
