@@ -1,7 +1,7 @@
 # hive::expr: the language of conditions and templates in plans, evaluated the same on every machine.
 hive_library(expr PRECOMPILED rules SOURCES budget.cpp evaluator.cpp expression.cpp json.cpp json_template.cpp text_template.cpp value.cpp
   functions/functions.cpp functions/operators.cpp functions/text_functions.cpp
-  language/lexer.cpp language/parser.cpp language/string_literal.cpp language/syntax.cpp
+  language/lexer.cpp language/parser.cpp language/string_literal.cpp language/syntax.cpp language/types.cpp
   notation/characters.cpp notation/json_scanner.cpp notation/number_text.cpp
   regex/regex.cpp regex/regex_classes.cpp regex/regex_parser.cpp regex/regex_program.cpp
   LINKS hive::base)

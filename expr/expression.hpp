@@ -18,6 +18,8 @@ struct syntax_tree;
 
 /// What is wrong with a path that an expression asks a scope for; "" if nothing is.
 using reference_check = std::function<std::string(const std::vector<std::string>&)>;
+/// Any value of the type that a path has where it is not null; null if that is not known before.
+using type_lookup = std::function<value(const std::vector<std::string>&)>;
 
 /// An expression of plans, filters and templates (docs/expressions.md): the core of CEL without clock and random
 /// source, so that the same input gives the same bytes on every machine. Immutable; copies share the tree, and threads
@@ -38,6 +40,13 @@ class expression {
   /// invalid_argument with the place of the first reference that `check` finds wrong, and how to write the name if it
   /// was cut at a '-'.
   [[nodiscard]] result<void> check_references(const reference_check& check) const;
+
+  /// Its own type in the same way. invalid_argument with the place of the first operation that can never take its
+  /// operands, or compares what can never be equal.
+  [[nodiscard]] result<value> check_types(const type_lookup& types) const;
+
+  /// Those of references() whose text can stand in the value without having passed quote().
+  [[nodiscard]] std::vector<std::vector<std::string>> unquoted_references() const;
 
   /// In one way for each meaning: parse(to_text()) is the same expression, if that is not longer than 4 KiB.
   [[nodiscard]] std::string to_text() const;

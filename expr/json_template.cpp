@@ -144,11 +144,12 @@ bool may_have_templates(std::string_view json) {
 
 }  // namespace
 
-result<std::vector<std::vector<std::string>>> check_json_template(std::string_view json, const reference_check& check) {
+result<std::vector<std::vector<std::string>>> check_json_template(std::string_view json, const reference_check& check,
+                                                                  const type_lookup& types) {
   if (!is_utf8(json)) return error{errc::invalid_argument, "the JSON is not UTF-8", {}};
   reference_list paths;
   const replace_string collect = [&](const text_template& found) -> result<replacement> {
-    const auto checked = check ? found.check_references(check) : result<void>{};
+    const auto checked = check ? found.check_references(check, types) : result<void>{};
     if (!checked) return checked.failure();
     for (const auto& path : found.references()) paths.add(path);
     return replacement{};

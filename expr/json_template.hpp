@@ -13,9 +13,10 @@ namespace hive::expr {
 /// {"argv": ["make", "${{ params.target }}"]}. A string that is one expression becomes its value, of any type.
 
 /// The references of all templates, each once. invalid_argument names the place: "argv[1]: column 5: ..."; so does what
-/// `check` finds wrong, if it is given.
+/// `check` finds wrong, if it is given, and with `types` what does not fit those.
 result<std::vector<std::vector<std::string>>> check_json_template(std::string_view json,
-                                                                  const reference_check& check = {});
+                                                                  const reference_check& check = {},
+                                                                  const type_lookup& types = {});
 
 /// The document with its templates filled in; all else stays as it is written. An object's member that is one
 /// expression and comes out null is left out. A document without templates comes back byte for byte, and is not even

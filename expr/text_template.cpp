@@ -49,20 +49,28 @@ const expression* text_template::only_expression() const {
   return is_alone ? &parts_.front().embedded.front() : nullptr;
 }
 
-std::vector<std::vector<std::string>> text_template::references() const {
+std::vector<std::vector<std::string>> text_template::references() const { return collect(&expression::references); }
+
+std::vector<std::vector<std::string>> text_template::unquoted_references() const {
+  return collect(&expression::unquoted_references);
+}
+
+text_template::path_list text_template::collect(path_list (expression::*paths_of)() const) const {
   reference_list paths;
   for (const part& each : parts_) {
     for (const expression& embedded : each.embedded) {
-      for (const auto& path : embedded.references()) paths.add(path);
+      for (const auto& path : (embedded.*paths_of)()) paths.add(path);
     }
   }
   return std::move(paths).take();
 }
 
-result<void> text_template::check_references(const reference_check& check) const {
+result<void> text_template::check_references(const reference_check& check, const type_lookup& types) const {
   for (const part& each : parts_) {
     for (const expression& embedded : each.embedded) {
       if (auto checked = embedded.check_references(check); !checked) return checked;
+      if (!types) continue;
+      if (const auto type = embedded.check_types(types); !type) return type.failure();
     }
   }
   return {};

@@ -24,7 +24,9 @@ class text_template {
 
   /// As those of expression, over all that stand in the text.
   [[nodiscard]] std::vector<std::vector<std::string>> references() const;
-  [[nodiscard]] result<void> check_references(const reference_check& check) const;
+  [[nodiscard]] std::vector<std::vector<std::string>> unquoted_references() const;
+  /// With `types` those are checked, too.
+  [[nodiscard]] result<void> check_references(const reference_check& check, const type_lookup& types = {}) const;
 
   /// If the text is one expression and nothing else its value, else a string of at most 1 MiB in which each value
   /// stands as to_text() writes it. Errors as expression::evaluate().
@@ -35,6 +37,9 @@ class text_template {
     std::string text;                  // before the expression
     std::vector<expression> embedded;  // one, or none at the end
   };
+
+  using path_list = std::vector<std::vector<std::string>>;
+  [[nodiscard]] path_list collect(path_list (expression::*paths_of)() const) const;
 
   std::vector<part> parts_;
 };

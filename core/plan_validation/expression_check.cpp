@@ -67,7 +67,8 @@ class ancestry {
 
 class expression_checker {
  public:
-  explicit expression_checker(const plan_graph& graph) : graph_(graph), ancestry_(graph) {
+  explicit expression_checker(const plan_graph& graph)
+      : graph_(graph), ancestry_(graph), types_(types_of_names(graph.steps.head())) {
     for (const auto& parameter : graph.steps.head().parameters()) {
       if (parameter.is_secret()) secrets_.insert(parameter.name());
     }
@@ -104,19 +105,19 @@ class expression_checker {
     if (auto checked = check_requirements(step.task(), check, "task."); !checked) return checked;
     if (step.task().payload().empty()) return {};
     const std::string payload = secrets_.empty() ? step.task().payload() : without_variables(step);
-    const auto checked = expr::check_json_template(payload, check);
+    const auto checked = expr::check_json_template(payload, check, types_);
     return checked ? result<void>{} : invalid("task.payload", checked.failure().message);
   }
 
-  static result<void> check_text(const std::string& text, const expr::reference_check& check, const std::string& path) {
+  result<void> check_text(const std::string& text, const expr::reference_check& check, const std::string& path) {
     const auto parsed = expr::text_template::parse(text);
     if (!parsed) return invalid(path, parsed.failure().message);
-    const auto checked = parsed->check_references(check);
+    const auto checked = parsed->check_references(check, types_);
     return checked ? result<void>{} : invalid(path, checked.failure().message);
   }
 
-  static result<void> check_requirements(const v1::TaskSpec& task, const expr::reference_check& check,
-                                         const std::string& path) {
+  result<void> check_requirements(const v1::TaskSpec& task, const expr::reference_check& check,
+                                  const std::string& path) {
     if (!has_requirement_templates(task)) return {};
     for (int i = 0; i < task.required_capabilities_size(); ++i) {
       const std::string& name = task.required_capabilities(i);
@@ -144,7 +145,7 @@ class expression_checker {
     const auto check = [this, &at](const auto& reference) { return fault_of(reference, &at); };
     const auto check_one = [&](const std::string& json, const std::string& field) -> result<void> {
       if (json.empty()) return {};
-      const auto checked = expr::check_json_template(json, check);
+      const auto checked = expr::check_json_template(json, check, types_);
       return checked ? result<void>{} : invalid(path + field, checked.failure().message);
     };
     if (auto checked = check_one(fan_out.items(), "items"); !checked) return checked;
@@ -156,13 +157,17 @@ class expression_checker {
     return check_one(fan_out.include(), "include");
   }
 
-  /// `step`: whose expression it is; nullptr: it may name all.
+  /// `step`: whose condition it is; nullptr: it is the result, which may name all.
   result<void> check_expression(const std::string& text, const position* step, const std::string& path) {
     if (text.empty()) return {};
     const auto parsed = expr::expression::parse(text);
     if (!parsed) return invalid(path, parsed.failure().message);
     const auto checked = parsed->check_references([&](const auto& reference) { return fault_of(reference, step); });
-    return checked ? result<void>{} : invalid(path, checked.failure().message);
+    if (!checked) return invalid(path, checked.failure().message);
+    const auto type = parsed->check_types(types_);
+    if (!type) return invalid(path, type.failure().message);
+    if (step == nullptr || type->is_null() || type->is_bool()) return {};
+    return invalid(path, "must be true or false, is " + std::string{type->type_name()});
   }
 
   std::string fault_of(const std::vector<std::string>& reference, const position* step) {
@@ -228,6 +233,7 @@ class expression_checker {
 
   const plan_graph& graph_;
   ancestry ancestry_;
+  expr::type_lookup types_;
   std::vector<std::string_view> own_names_;  // of the step itself, where it has some
   bool followed_too_much_ = false;
   std::set<std::string> secrets_;  // names of parameters

@@ -4,6 +4,9 @@
 #include <span>
 #include <string_view>
 
+#include "expr/expression.hpp"
+#include "hive/v1/plan.pb.h"
+
 namespace hive::core {
 
 // What the expressions of a plan can name besides its parameters; docs/expressions.md says what each is.
@@ -25,5 +28,8 @@ inline constexpr std::array<std::string_view, 5> attempt_names = {"output", "jso
 inline constexpr std::array<std::string_view, 2> round_names = {"round", "last"};
 inline constexpr std::array<std::string_view, 7> plan_fields = {"id",           "name",       "state", "failed_steps",
                                                                 "failed_count", "started_ms", "now_ms"};
+
+/// The types of these names and of the parameters of `head`, as far as they are known before the plan runs.
+expr::type_lookup types_of_names(const v1::PlanDocument& head);
 
 }  // namespace hive::core

@@ -5,5 +5,5 @@ steps:
     run: if [ $(($(date +%N | sed 's/^0*//') % 2)) = 0 ]; then echo heads; else echo tails; fi
   - {name: heads, needs: flip, if: steps.flip.output == 'heads', run: echo it was heads}
   - {name: tails, needs: flip, if: steps.flip.output == 'tails', run: echo it was tails}
-  - {name: join, needs: [heads, tails], run: cat "$HIVE_INPUTS_DIR"/*}
+  - {name: join, needs: [heads, tails], when: completed, run: cat "$HIVE_INPUTS_DIR"/*}
 result: steps.join.output

@@ -14,6 +14,7 @@ steps:
     run: echo "12 pages"
   - name: publish_docs                    # passed over with the branch that it is on
     needs: docs
+    when: completed
     argv: [echo, "published ${{ steps.docs.output }}"]
   - name: lint
     allow_failure: true                   # a failure here does not matter to others

@@ -15,6 +15,7 @@
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/plan_files/argo.hpp"
 #include "apps/plan_files/plan_files.hpp"
+#include "apps/plan_files/plan_warnings.hpp"
 #include "base/duration.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
@@ -126,6 +127,10 @@ result<int> watch_and_print(const session& context, client& connection, plan_id 
 int submit(session& context, const submit_options& options) {
   auto document = read_document(options);
   if (!document) return fail(context, document.failure());
+  if (options.from == "hive") {
+    for (const std::string& line : plan_files::find_warnings(*document))
+      std::cerr << "warning: " << one_line(line) << "\n";
+  }
   const bool has_values = !options.is_dry_run || !options.parameters.empty();
   if (const auto set = has_values ? set_parameters(options.parameters, document->head()) : result<void>{}; !set) {
     return fail(context, set.failure());

@@ -1,0 +1,13 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/packed_plan.hpp"
+
+namespace hive::plan_files {
+
+/// What a valid plan says and most likely does not mean, one line each: ten at most, and one that there are more.
+std::vector<std::string> find_warnings(const packed_plan& plan);
+
+}  // namespace hive::plan_files
