@@ -70,7 +70,7 @@ using key_names = std::vector<std::pair<std::string, std::vector<const char*>>>;
 const key_names step_field_names = {{".condition", {"if"}},
                                     {".repeat.until", {"repeat"}},
                                     {".retry_condition", {"retry"}},
-                                    {".title", {"title", "wait"}},
+                                    {".title", {"title", "wait", "message"}},
                                     {".payload", {"run", "argv", "script", "payload", "env", "stdin", "cwd"}},
                                     {".required_capabilities", {"requires"}},
                                     {".worker_selector", {"worker_labels"}},
@@ -119,8 +119,8 @@ class plan_reader {
   static constexpr std::string_view extension = "x-";
 
   static std::vector<std::string> keys() {
-    return {"name",   "failure_policy", "deadline", "max_parallel", "limits",
-            "params", "defaults",       "steps",    "finally",      "result"};
+    return {"name",  "failure_policy", "deadline", "max_parallel",    "limits",      "params", "defaults",
+            "steps", "finally",        "result",   "finally_timeout", "description", "labels"};
   }
 
   static std::string path_of(std::size_t step) { return "steps[" + std::to_string(step) + "]"; }
@@ -162,6 +162,9 @@ class plan_reader {
       head.set_max_parallel(static_cast<std::uint32_t>(read_integer(*most, 1, limits.plan_steps_max)));
     }
     if (const auto held = map.find("limits")) read_held(*held, head);
+    if (const auto text = map.find("description"))
+      head.set_description(read_bounded(*text, core::description_bytes_max));
+    if (const auto labels = map.find("labels")) read_labels(*labels, *head.mutable_labels(), false);
     const auto defaults = map.find("defaults");
     late_defaults_ = defaults && !has_defaults_;
     if (late_defaults_) defaults_ = read_defaults(*defaults);
@@ -173,6 +176,10 @@ class plan_reader {
     if (const auto params = map.find("params")) read_parameters(*params, head);
     if (const auto result = map.find("result")) head.set_result(read_expression(*result));
     const auto last = map.find("finally");
+    if (const auto timeout = map.find("finally_timeout")) {
+      if (!last) refuse(*timeout, "needs steps under 'finally'");
+      head.set_finally_timeout_ms(read_duration_ms(*timeout));
+    }
     if (last && !late_defaults_ && !refused_) add_finally(*last);
   }
 

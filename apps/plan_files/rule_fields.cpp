@@ -144,8 +144,8 @@ void read_long_parameter(const field& where, v1::PlanParameter& parameter) {
 
 }  // namespace
 
-const std::vector<std::string> rule_keys = {"if",     "when",    "allow_failure", "wait",
-                                            "repeat", "on_exit", "end_plan",      "fails_plan"};
+const std::vector<std::string> rule_keys = {"if",      "when",     "allow_failure", "wait",   "repeat",
+                                            "on_exit", "end_plan", "fails_plan",    "message"};
 
 const std::vector<std::string> parameter_keys = {"type", "default", "required",    "enum",  "min",
                                                  "max",  "pattern", "description", "secret"};
@@ -170,6 +170,11 @@ void read_rules(const map_reader& map, v1::PlanStepSpec& step) {
   if (const auto codes = map.find("on_exit")) read_exit_rules(*codes, step);
   if (const auto fails = map.find("fails_plan")) step.set_fails_plan(read_boolean(*fails));
   if (const auto end = map.find("end_plan")) step.set_ends_plan(read_word(*end, plan_ends));
+  if (const auto message = map.find("message")) {
+    if (!map.find("end_plan") || map.find("title"))
+      refuse(*message, "is for a step with 'end_plan', in place of a title");
+    step.mutable_task()->set_title(read_bounded(*message, limits.title_bytes_max));
+  }
 }
 
 bool is_no_work(const v1::PlanStepSpec& step) {

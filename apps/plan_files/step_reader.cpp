@@ -30,31 +30,6 @@ void refuse_expression(const field& where, const std::string& text) {
          "can");
 }
 
-/// Labels given later win over those that stand there already.
-void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Label>& labels, bool may_be_template) {
-  for (const auto& [key, value] : read_entries(where)) {
-    if (key.empty() || key.size() > limits.name_bytes_max) {
-      refuse(value, "a label's key has 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
-    }
-    if (has_control_character(key)) refuse(value, "has a control character");
-    const std::string text = read_text(value);
-    if (!may_be_template) refuse_expression(value, text);
-    if (text.size() > limits.label_value_bytes_max) {
-      refuse(value, "has " + std::to_string(text.size()) + " bytes; at most " +
-                        std::to_string(limits.label_value_bytes_max) + " are allowed");
-    }
-    const auto same =
-        std::find_if(labels.begin(), labels.end(), [&, &name = key](const auto& label) { return label.key() == name; });
-    v1::Label* label = same == labels.end() ? labels.Add() : &*same;
-    label->set_key(key);
-    label->set_value(text);
-  }
-  if (labels.size() > static_cast<int>(limits.labels_max)) {
-    refuse(where, "gives " + std::to_string(labels.size()) + " labels; at most " + std::to_string(limits.labels_max) +
-                      " are allowed");
-  }
-}
-
 /// A node takes 0 for its default.
 std::int64_t read_pause_ms(const field& where) {
   const std::int64_t pause_ms = read_duration_ms(where);
@@ -213,6 +188,30 @@ void read_limits(const field& where, google::protobuf::RepeatedPtrField<v1::Limi
     if (const auto key = map.find("key")) use.set_key(read_name(*key, limits.label_value_bytes_max));
     if (const auto units = map.find("units"))
       use.set_units(static_cast<std::uint32_t>(read_integer(*units, 1, units_max)));
+  }
+}
+
+void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Label>& labels, bool may_be_template) {
+  for (const auto& [key, value] : read_entries(where)) {
+    if (key.empty() || key.size() > limits.name_bytes_max) {
+      refuse(value, "a label's key has 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
+    }
+    if (has_control_character(key)) refuse(value, "has a control character");
+    const std::string text = read_text(value);
+    if (!may_be_template) refuse_expression(value, text);
+    if (text.size() > limits.label_value_bytes_max) {
+      refuse(value, "has " + std::to_string(text.size()) + " bytes; at most " +
+                        std::to_string(limits.label_value_bytes_max) + " are allowed");
+    }
+    const auto same =
+        std::find_if(labels.begin(), labels.end(), [&, &name = key](const auto& label) { return label.key() == name; });
+    v1::Label* label = same == labels.end() ? labels.Add() : &*same;
+    label->set_key(key);
+    label->set_value(text);
+  }
+  if (labels.size() > static_cast<int>(limits.labels_max)) {
+    refuse(where, "gives " + std::to_string(labels.size()) + " labels; at most " + std::to_string(limits.labels_max) +
+                      " are allowed");
   }
 }
 

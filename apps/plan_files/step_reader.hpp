@@ -20,6 +20,9 @@ step_defaults read_defaults(const field& where);
 /// Reads one item of `steps:`. Names of needs are not resolved here.
 v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults);
 
+/// Labels given later win over those that stand there already.
+void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Label>& labels, bool may_be_template);
+
 /// Reads `limits:`: each NAME:KEY=UNITS, or a mapping, whose key can be an expression.
 void read_limits(const field& where, google::protobuf::RepeatedPtrField<v1::LimitUse>& uses);
 

@@ -1,4 +1,5 @@
-// Every kind of command, in one table: the rule that applies it, whether it needs room, and what it is about.
+// Every kind of command, in one table: the rule that applies it, the level that knows it, whether it needs room, and
+// what it is about.
 #include "core/machine/commands.hpp"
 
 #include <algorithm>
@@ -29,6 +30,7 @@ struct subject {
 struct command_kind {
   body number = body::BODY_NOT_SET;
   v1::Outcome (*apply)(context&, const v1::Command&) = nullptr;
+  std::uint32_t (&level)(const v1::Command&);  // the first one that knows all that it says
   bool needs_room = false;
   subject about = {};
 };
@@ -47,60 +49,121 @@ v1::Outcome apply_report_of_worker(context& on, const v1::Command& command) {
   return apply_report(on, worker_id{command.reporting_worker_id()}, command.report());
 }
 
+bool asks_for_limits(const v1::TaskSpec& spec) {
+  return !spec.limits().empty() || !spec.queue().empty() || spec.has_fairness() || spec.has_unique();
+}
+
+template <std::uint32_t Level>
+std::uint32_t since(const v1::Command&) {
+  return Level;
+}
+std::uint32_t always(const v1::Command&) { return rules_level_min; }
+
+std::uint32_t level_for(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
+  std::uint32_t level = rules_level_min;
+  for (const v1::PlannedStep& one : steps) {
+    if (asks_for_limits(one.task())) return scheduling_level;
+    if (needs_array_level(one)) level = arrays_level;
+    if (level != arrays_level && is_ruled(one.step())) level = step_rules_level;
+  }
+  return level;
+}
+std::uint32_t level_for(const v1::BeginPlan& begin) {
+  const v1::PlanDocument& head = begin.document();
+  if (head.finally_timeout_ms() != 0 || !head.description().empty() || !head.labels().empty()) return plan_head_level;
+  if (asks_for_limits(begin.parent_spec()) || !head.limits().empty()) return scheduling_level;
+  const bool has_rules = !head.arguments().empty() || !head.result().empty() || head.max_parallel() != 0;
+  return has_rules ? step_rules_level : rules_level_min;
+}
+std::uint32_t level_for(const v1::AppendSteps& part) { return level_for(part.steps()); }
+std::uint32_t level_for(const v1::CreatePlan& plan) {
+  return std::max(level_for(plan.begin()), level_for(plan.steps()));
+}
+std::uint32_t level_for(const v1::SetSchedule& schedule) {
+  return std::max(scheduling_level, level_for(schedule.plan()));
+}
+std::uint32_t level_for(const v1::ControlPlan& control) {
+  return control.action() == v1::ControlPlan::ACTION_CANCEL_ALL ? step_rules_level : rules_level_min;
+}
+std::uint32_t level_for(const v1::CreateTask& task) {
+  if (asks_for_limits(task.spec())) return scheduling_level;
+  return task.spec().has_fan_out() ? arrays_level : rules_level_min;
+}
+std::uint32_t level_for(const v1::RegisterWorker& worker) {
+  return worker.spec().queues().empty() ? rules_level_min : scheduling_level;
+}
+std::uint32_t level_for(const v1::StartBulkChange& start) {
+  return start.change().filter().error_group().empty() ? scheduling_level : history_level;
+}
+template <auto Part>
+std::uint32_t by_content(const v1::Command& command) {
+  return level_for((command.*Part)());
+}
+
 using c = v1::Command;
 constexpr bool is_new_work = true;
 
 constexpr std::array kinds{
-    command_kind{body::kCreateTask, apply_part<&c::create_task, apply_create_task>, is_new_work},
-    command_kind{body::kUpdateTaskStatus, apply_part<&c::update_task_status, apply_update_task_status>, false,
+    command_kind{body::kCreateTask, apply_part<&c::create_task, apply_create_task>, by_content<&c::create_task>,
+                 is_new_work},
+    command_kind{body::kUpdateTaskStatus, apply_part<&c::update_task_status, apply_update_task_status>, always, false,
                  about<&c::update_task_status, &v1::UpdateTaskStatus::task_id>(table::task_status)},
-    command_kind{body::kReport, apply_report_of_worker},
-    command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, false,
+    command_kind{body::kReport, apply_report_of_worker, always},
+    command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, always, false,
                  about<&c::cancel_task, &v1::CancelTask::task_id>(table::task_status)},
-    command_kind{body::kRetryTask, apply_part<&c::retry_task, apply_retry_task>, false,
+    command_kind{body::kRetryTask, apply_part<&c::retry_task, apply_retry_task>, always, false,
                  about<&c::retry_task, &v1::RetryTask::task_id>(table::task_status)},
-    command_kind{body::kPurgeTask, apply_part<&c::purge_task, apply_purge_task>, false,
+    command_kind{body::kPurgeTask, apply_part<&c::purge_task, apply_purge_task>, always, false,
                  about<&c::purge_task, &v1::PurgeTask::task_id>(table::task_status)},
-    command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>},
-    command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, false,
+    command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>,
+                 by_content<&c::register_worker>},
+    command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, always, false,
                  about<&c::drain_worker, &v1::DrainWorker::worker_id>(table::worker)},
-    command_kind{body::kEndWorker, apply_part<&c::end_worker, apply_end_worker>, false,
+    command_kind{body::kEndWorker, apply_part<&c::end_worker, apply_end_worker>, always, false,
                  about<&c::end_worker, &v1::EndWorker::worker_id>(table::worker)},
-    command_kind{body::kReclaimLeases, apply_part<&c::reclaim_leases, apply_reclaim_leases>},
-    command_kind{body::kOfferSlots, apply_part<&c::offer_slots, apply_offer_slots>},
-    command_kind{body::kBeginPlan, apply_part<&c::begin_plan, apply_begin_plan>, is_new_work},
-    command_kind{body::kAppendSteps, apply_part<&c::append_steps, apply_append_steps>, is_new_work},
-    command_kind{body::kCommitPlan, apply_part<&c::commit_plan, apply_commit_plan>, is_new_work},
-    command_kind{body::kCreatePlan, apply_part<&c::create_plan, apply_create_plan>, is_new_work},
-    command_kind{body::kControlPlan, apply_part<&c::control_plan, apply_control_plan>, false,
-                 about<&c::control_plan, &v1::ControlPlan::plan_id>(table::plan_status)},
-    command_kind{body::kDropPlan, apply_part<&c::drop_plan, apply_drop_plan>},
-    command_kind{body::kPublishEvent, apply_part<&c::publish_event, apply_publish_event>, is_new_work},
-    command_kind{body::kTick, apply_part<&c::tick, apply_tick>},
-    command_kind{body::kSetLimits, apply_part<&c::set_limits, apply_set_limits>},
-    command_kind{body::kNoteGap, apply_part<&c::note_gap, apply_note_gap>},
-    command_kind{body::kRaiseRules, apply_part<&c::raise_rules, apply_raise_rules>},
-    command_kind{body::kCreateToken, apply_part<&c::create_token, apply_create_token>},
-    command_kind{body::kRevokeToken, apply_part<&c::revoke_token, apply_revoke_token>},
-    command_kind{body::kSetLimit, apply_part<&c::set_limit, apply_set_limit>},
-    command_kind{body::kDeleteLimit, apply_part<&c::delete_limit, apply_delete_limit>},
-    command_kind{body::kHoldLimit, apply_part<&c::hold_limit, apply_hold_limit>},
-    command_kind{body::kSetQueue, apply_part<&c::set_queue, apply_set_queue>},
-    command_kind{body::kPauseQueue, apply_part<&c::pause_queue, apply_pause_queue>},
-    command_kind{body::kDeleteQueue, apply_part<&c::delete_queue, apply_delete_queue>},
-    command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>},
-    command_kind{body::kMoveTask, apply_part<&c::move_task, apply_move_task>, false,
+    command_kind{body::kReclaimLeases, apply_part<&c::reclaim_leases, apply_reclaim_leases>, always},
+    command_kind{body::kOfferSlots, apply_part<&c::offer_slots, apply_offer_slots>, always},
+    command_kind{body::kBeginPlan, apply_part<&c::begin_plan, apply_begin_plan>, by_content<&c::begin_plan>,
+                 is_new_work},
+    command_kind{body::kAppendSteps, apply_part<&c::append_steps, apply_append_steps>, by_content<&c::append_steps>,
+                 is_new_work},
+    command_kind{body::kCommitPlan, apply_part<&c::commit_plan, apply_commit_plan>, always, is_new_work},
+    command_kind{body::kCreatePlan, apply_part<&c::create_plan, apply_create_plan>, by_content<&c::create_plan>,
+                 is_new_work},
+    command_kind{body::kControlPlan, apply_part<&c::control_plan, apply_control_plan>, by_content<&c::control_plan>,
+                 false, about<&c::control_plan, &v1::ControlPlan::plan_id>(table::plan_status)},
+    command_kind{body::kDropPlan, apply_part<&c::drop_plan, apply_drop_plan>, always},
+    command_kind{body::kPublishEvent, apply_part<&c::publish_event, apply_publish_event>, always, is_new_work},
+    command_kind{body::kTick, apply_part<&c::tick, apply_tick>, always},
+    command_kind{body::kSetLimits, apply_part<&c::set_limits, apply_set_limits>, always},
+    command_kind{body::kNoteGap, apply_part<&c::note_gap, apply_note_gap>, always},
+    command_kind{body::kRaiseRules, apply_part<&c::raise_rules, apply_raise_rules>, always},
+    command_kind{body::kCreateToken, apply_part<&c::create_token, apply_create_token>, always},
+    command_kind{body::kRevokeToken, apply_part<&c::revoke_token, apply_revoke_token>, always},
+    command_kind{body::kSetLimit, apply_part<&c::set_limit, apply_set_limit>, since<scheduling_level>},
+    command_kind{body::kDeleteLimit, apply_part<&c::delete_limit, apply_delete_limit>, since<scheduling_level>},
+    command_kind{body::kHoldLimit, apply_part<&c::hold_limit, apply_hold_limit>, since<scheduling_level>},
+    command_kind{body::kSetQueue, apply_part<&c::set_queue, apply_set_queue>, since<scheduling_level>},
+    command_kind{body::kPauseQueue, apply_part<&c::pause_queue, apply_pause_queue>, since<scheduling_level>},
+    command_kind{body::kDeleteQueue, apply_part<&c::delete_queue, apply_delete_queue>, since<scheduling_level>},
+    command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>, since<scheduling_level>},
+    command_kind{body::kMoveTask, apply_part<&c::move_task, apply_move_task>, since<scheduling_level>, false,
                  about<&c::move_task, &v1::MoveTask::task_id>(table::task_status)},
-    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>},
-    command_kind{body::kStopBulkChange, apply_part<&c::stop_bulk_change, apply_stop_bulk_change>},
-    command_kind{body::kSetWebhook, apply_part<&c::set_webhook, apply_set_webhook>},
-    command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>},
-    command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>},
-    command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>},
-    command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, is_new_work},
-    command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>},
-    command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>},
-    command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, is_new_work},
+    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>,
+                 by_content<&c::start_bulk_change>},
+    command_kind{body::kStopBulkChange, apply_part<&c::stop_bulk_change, apply_stop_bulk_change>,
+                 since<scheduling_level>},
+    command_kind{body::kSetWebhook, apply_part<&c::set_webhook, apply_set_webhook>, since<history_level>},
+    command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since<history_level>},
+    command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>, since<history_level>},
+    command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>, since<history_level>},
+    command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, by_content<&c::set_schedule>,
+                 is_new_work},
+    command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>,
+                 since<scheduling_level>},
+    command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>, since<scheduling_level>},
+    command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, since<scheduling_level>,
+                 is_new_work},
 };
 
 const command_kind* find_kind(const v1::Command& command) {
@@ -121,10 +184,6 @@ std::optional<error> check_revision(const table_reader& tables, const v1::Comman
                "expected_revision"};
 }
 
-bool asks_for_limits(const v1::TaskSpec& spec) {
-  return !spec.limits().empty() || !spec.queue().empty() || spec.has_fairness() || spec.has_unique();
-}
-
 }  // namespace
 
 bool needs_room(const v1::Command& command) {
@@ -133,61 +192,8 @@ bool needs_room(const v1::Command& command) {
 }
 
 std::uint32_t level_of(const v1::Command& command) {
-  const auto level_of_steps = [](const auto& steps) {
-    std::uint32_t level = rules_level_min;
-    for (const v1::PlannedStep& one : steps) {
-      if (asks_for_limits(one.task())) return scheduling_level;
-      if (needs_array_level(one)) level = arrays_level;
-      if (level == arrays_level) continue;
-      if (is_ruled(one.step())) level = step_rules_level;
-    }
-    return level;
-  };
-  const auto level_if = [](bool is_needed) { return is_needed ? step_rules_level : rules_level_min; };
-  const auto level_of_begin = [&](const v1::BeginPlan& begin) {
-    const v1::PlanDocument& head = begin.document();
-    if (asks_for_limits(begin.parent_spec()) || !head.limits().empty()) return scheduling_level;
-    return level_if(!head.arguments().empty() || !head.result().empty() || head.max_parallel() != 0);
-  };
-  switch (command.body_case()) {
-    case body::kSetLimit:
-    case body::kDeleteLimit:
-    case body::kHoldLimit:
-    case body::kSetQueue:
-    case body::kPauseQueue:
-    case body::kDeleteQueue:
-    case body::kHoldTasks:
-    case body::kMoveTask:
-    case body::kStopBulkChange:
-      return scheduling_level;
-    case body::kSetWebhook:
-    case body::kDeleteWebhook:
-    case body::kPauseWebhook:
-    case body::kNotePost:
-      return history_level;
-    case body::kStartBulkChange:
-      return command.start_bulk_change().change().filter().error_group().empty() ? scheduling_level : history_level;
-    case body::kRegisterWorker:
-      return command.register_worker().spec().queues().empty() ? rules_level_min : scheduling_level;
-    case body::kCreateTask:
-      if (asks_for_limits(command.create_task().spec())) return scheduling_level;
-      return command.create_task().spec().has_fan_out() ? arrays_level : rules_level_min;
-    case body::kBeginPlan:
-      return level_of_begin(command.begin_plan());
-    case body::kAppendSteps:
-      return level_of_steps(command.append_steps().steps());
-    case body::kCreatePlan:
-      return std::max(level_of_begin(command.create_plan().begin()), level_of_steps(command.create_plan().steps()));
-    case body::kControlPlan:
-      return level_if(command.control_plan().action() == v1::ControlPlan::ACTION_CANCEL_ALL);
-    case body::kSetSchedule:
-    case body::kDeleteSchedule:
-    case body::kPauseSchedule:
-    case body::kFireSchedule:
-      return scheduling_level;
-    default:
-      return rules_level_min;
-  }
+  const auto* kind = find_kind(command);
+  return kind == nullptr ? rules_level_min : kind->level(command);
 }
 
 v1::Outcome apply_command(context& on, const v1::Command& command) {

@@ -174,6 +174,9 @@ class expression_checker {
     const std::string& root = reference.front();
     if (root == "params") return parameter_fault(reference);
     if (root == "steps") return step_fault(reference, step);
+    // Only a plan that has labels waits for the level of the rules that knows the name.
+    if (root == "plan" && reference.size() > 1 && reference[1] == "labels" && graph_.steps.head().labels().empty())
+      return "the plan has no labels";
     if (root == "plan") return field_fault(reference, 1, plan_fields, "plan");
     if (std::find(own_names_.begin(), own_names_.end(), root) != own_names_.end()) return {};
     std::vector<std::string> names = to_strings(expression_roots);
@@ -213,6 +216,7 @@ class expression_checker {
                  ? "to name '" + name + "' the step must need it: add it to needs"
                  : "the step does not need '" + name + "', and may not know what became of it: add it to needs";
     }
+    if (reference.size() > 3 && reference[2] == "output") return "output is a string; json has its fields";
     const bool is_array = graph_.index.has_items[found->second];
     return field_fault(reference, 2, fields_of_step(is_array), "steps." + name);
   }

@@ -26,8 +26,8 @@ inline constexpr std::array<std::string_view, 2> item_names = {"item", "item_ind
 inline constexpr std::array<std::string_view, 5> attempt_names = {"output", "json", "exit_code", "attempt", "round"};
 /// In the fields of a step that is repeated.
 inline constexpr std::array<std::string_view, 2> round_names = {"round", "last"};
-inline constexpr std::array<std::string_view, 7> plan_fields = {"id",           "name",       "state", "failed_steps",
-                                                                "failed_count", "started_ms", "now_ms"};
+inline constexpr std::array<std::string_view, 8> plan_fields = {"id",           "name",       "state",  "failed_steps",
+                                                                "failed_count", "started_ms", "now_ms", "labels"};
 
 /// The types of these names and of the parameters of `head`, as far as they are known before the plan runs.
 expr::type_lookup types_of_names(const v1::PlanDocument& head);

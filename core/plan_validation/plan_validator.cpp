@@ -260,7 +260,12 @@ result<void> check_head(const v1::PlanDocument& document, const core_limits& lim
   }
   v1::TaskSpec held;
   *held.mutable_limits() = document.limits();
-  if (auto checked = normalize_limit_uses(held, limits, {}); !checked) return checked;
+  *held.mutable_labels() = document.labels();
+  held.set_type("plan");
+  if (auto checked = normalize_spec(held, limits, {}); !checked) return checked;
+  if (document.description().size() > description_bytes_max)
+    return invalid("description", "is longer than " + std::to_string(description_bytes_max) + " bytes");
+  if (auto checked = check_duration(document.finally_timeout_ms(), "finally_timeout_ms"); !checked) return checked;
   return check_duration(document.deadline_ms(), "deadline_ms");
 }
 

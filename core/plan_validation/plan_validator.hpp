@@ -10,6 +10,8 @@
 
 namespace hive::core {
 
+inline constexpr std::size_t description_bytes_max = 4096;
+
 /// A plan document, checked and sorted: every need points to a smaller index.
 struct validated_plan {
   std::vector<v1::PlannedStep> steps;

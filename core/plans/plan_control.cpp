@@ -69,6 +69,7 @@ v1::Outcome retry(context& on, plan_record& plan, std::string_view message) {
   plan.status.clear_finished_unix_ms();
   if (obstacle == v1::REASON_UNSPECIFIED) plan.status.clear_early_end();  // else it stands until the plan begins
   plan.status.clear_is_finishing();
+  plan.status.clear_finally_due_unix_ms();
   plan.status.clear_is_cut_short();
   arm_deadline(on, plan);
   emit_plan(on, "plan.retried", plan, cut_text(message, on.state.limits.reason_text_bytes_max));
@@ -253,6 +254,11 @@ void cancel_plan_of_parent(context& on, plan_id id, v1::Reason reason, std::stri
   begin_canceling(on, *plan, reason, text);
   settle(on, *plan);
   store_plan(on, *plan);
+}
+
+bool is_finally_overdue(const context& on, const v1::TaskStatus& step) {
+  const auto plan = step.plan_id() == 0 ? std::nullopt : load_plan(on, plan_id{step.plan_id()});
+  return plan && plan->status.finally_due_unix_ms() != 0 && plan->status.finally_due_unix_ms() <= on.now;
 }
 
 void on_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::string_view value) {

@@ -54,6 +54,8 @@ std::optional<error> check_head(const v1::BeginPlan& command, const core_limits&
     return invalid("document.failure_policy", "unknown value");
   }
   if (auto checked = check_duration(document.deadline_ms(), "document.deadline_ms"); !checked) return checked.failure();
+  if (auto checked = check_duration(document.finally_timeout_ms(), "document.finally_timeout_ms"); !checked)
+    return checked.failure();
   if (document.result().size() > limits.payload_bytes_max || document.arguments().size() > limits.payload_bytes_max) {
     return invalid("document.arguments", "is longer than " + std::to_string(limits.payload_bytes_max) + " bytes");
   }
@@ -94,6 +96,11 @@ result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command
   if (spec.type().empty()) spec.set_type(parent_type_default);
   if (spec.title().empty()) spec.set_title(command.document().name());
   if (on.has_limits()) *spec.mutable_limits() = command.document().limits();
+  for (const v1::Label& label : command.document().labels()) {
+    const auto& own = command.parent_spec().labels();
+    if (std::none_of(own.begin(), own.end(), [&](const v1::Label& one) { return one.key() == label.key(); }))
+      *spec.add_labels() = label;
+  }
   // What these rules do not know yet is kept as it came, as programs keep it that know it less.
   const v1::TaskSpec later = on.has_limits() ? v1::TaskSpec{} : take_newer_fields(spec);
   if (auto normal = normalize_spec(spec, on.state.limits, "parent_spec."); !normal) return normal.failure();
@@ -129,6 +136,8 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   } else {
     if (on.has_limits() && !command.document().limits().empty())
       return invalid("document.limits", "a plan for a task that is there already has none");
+    if (!command.document().labels().empty())
+      return invalid("document.labels", "a plan for a task that is there already has those of the task");
     plan.id = plan_id{command.parent_task_id()};
     if (auto wrong = check_parent(on, plan.id)) return *wrong;
     if (on.tables.get(table::plan_status, plan_key(plan.id))) {
@@ -145,6 +154,8 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_arguments(document.arguments());
   plan.spec.set_result(document.result());
   plan.spec.set_max_parallel(document.max_parallel());
+  plan.spec.set_finally_timeout_ms(document.finally_timeout_ms());
+  plan.spec.set_description(document.description());
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());
   return plan;

@@ -35,6 +35,8 @@ bool finish(context& on, plan_record& plan) {
   if (status.finally_steps_final() < status.finally_steps() && !status.is_finishing()) {
     if (status.state() == v1::PLAN_STATE_PAUSED) return false;
     status.set_is_finishing(true);
+    if (plan.spec.finally_timeout_ms() != 0)
+      status.set_finally_due_unix_ms(due_after(on.now, plan.spec.finally_timeout_ms()));
     start_sweep(on, plan, v1::PlanStatus::SWEEP_FINISH);
   }
   return !is_under_way(plan) && status.steps_final() == plan.spec.step_count();

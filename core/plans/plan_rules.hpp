@@ -53,6 +53,9 @@ std::optional<error> check_plan_has_begun(const context& on, const v1::TaskStatu
 /// True if the step's plan is still staged: clients must not see it (not_found).
 bool is_staged_step(const context& on, const v1::TaskStatus& status);
 
+/// Whether the finally_timeout of its plan is over. Each `finally` step has a timer total_timeout for that.
+bool is_finally_overdue(const context& on, const v1::TaskStatus& step);
+
 /// Timers plan_deadline, plan_sweep, plan_upload (id: plan) and release (id: task). The timer's row is gone already.
 void on_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::string_view value);
 

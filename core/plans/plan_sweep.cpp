@@ -101,6 +101,8 @@ void finish_step(context& on, plan_record& plan, std::uint32_t index, std::deque
   v1::TaskStatus status = require_step(on, id);
   if (status.state() != v1::TASK_STATE_BLOCKED || status.reason() != v1::REASON_DEPENDENCIES) return;
   arm_if_unarmed(on, id, status);
+  if (const auto due = plan.status.finally_due_unix_ms(); due != 0)
+    arm_timer(on, due, timer_kind::total_timeout, id.value);
   status.set_unmet_needs(status.unmet_needs() - 1);
   if (status.unmet_needs() > 0) return store_status(on, id, status);
   decide_step(on, plan, index, status, ended);

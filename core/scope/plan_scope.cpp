@@ -157,6 +157,13 @@ result<expr::scope::found> plan_scope::find_plan(std::span<const std::string> pa
   if (name == "failed_count") return found{std::int64_t{bad_steps(plan_.status)}, 2};
   if (name == "started_ms") return found{std::int64_t{status.created_unix_ms()}, 2};
   if (name == "now_ms") return found{std::int64_t{now_unix_ms_}, 2};
+  if (name == "labels") {
+    if (!cost.spend(work_a_name)) return expr::out_of_work(cost);
+    const v1::TaskSpec parent = views::read_spec(tables_, plan_.id.value).value_or(v1::TaskSpec{});
+    expr::map labels;
+    for (const v1::Label& label : parent.labels()) labels[label.key()] = label.value();
+    return found{std::move(labels), 2};
+  }
   return no_such_name(path.first(2));
 }
 

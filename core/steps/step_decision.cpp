@@ -189,7 +189,9 @@ void begin_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
     if (step.needs_no_worker()) {
       end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
       if (step.ends_plan() != v1::PLAN_END_UNSPECIFIED) {
-        strike_plan(plan, {step.ends_plan(), "step " + step.name() + " has ended the plan"});
+        const std::string why = on.level() < plan_head_level ? "" : require_spec(on, step_task(plan, index)).title();
+        strike_plan(
+            plan, {step.ends_plan(), "step " + step.name() + " has ended the plan" + (why.empty() ? "" : ": " + why)});
       }
       return;
     }

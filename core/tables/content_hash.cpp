@@ -98,6 +98,11 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   rest.set_arguments(document.arguments());
   rest.set_result(document.result());
   rest.set_max_parallel(document.max_parallel());
+  rest.set_finally_timeout_ms(document.finally_timeout_ms());
+  rest.set_description(document.description());
+  *rest.mutable_labels() = document.labels();
+  *rest.mutable_targets() = document.targets();
+  *rest.mutable_limits() = document.limits();
   if (rest.ByteSizeLong() > 0) add_message(hash, rest, scratch);  // plans without these keep the hash that they had
   return hash.value();
 }

@@ -57,8 +57,17 @@ void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
   fail_out_of_time(on, id, status, /*is_revoked=*/true);
 }
 
+void end_overdue(context& on, task_id id, v1::TaskStatus& status, std::string_view text, bool is_revoked) {
+  if (status.is_plan_parent()) return cancel_plan_of_parent(on, id, v1::REASON_TOTAL_TIMEOUT, text);
+  const ending how{v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_revoked};
+  if (status.is_array() && is_held(status.state())) return cancel_array(on, id, status, {how, /*is_canceling=*/true});
+  finish_task(on, id, status, how);
+}
+
 void on_total_timeout(context& on, task_id id, v1::TaskStatus& status) {
   if (is_final(status.state())) return;
+  if (is_finally_overdue(on, status))
+    return end_overdue(on, id, status, "it was not done within the plan's finally_timeout", /*is_revoked=*/true);
   if (!is_over(on, id, total_since(status), &v1::Timeouts::total_ms)) return;  // armed anew since
   end_out_of_time(on, id, status, /*is_revoked=*/true);
 }
@@ -166,11 +175,7 @@ void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_r
 }
 
 void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  constexpr std::string_view text = "it was not done within timeouts.total_ms";
-  if (status.is_plan_parent()) return cancel_plan_of_parent(on, id, v1::REASON_TOTAL_TIMEOUT, text);
-  const ending how{v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_revoked};
-  if (status.is_array() && is_held(status.state())) return cancel_array(on, id, status, {how, /*is_canceling=*/true});
-  finish_task(on, id, status, how);
+  end_overdue(on, id, status, "it was not done within timeouts.total_ms", is_revoked);
 }
 
 v1::Outcome apply_tick(context& on, const v1::Tick& command) {

@@ -78,3 +78,16 @@ def test_what_is_no_array_is_refused(wrong: Any, field: str, hive_server: Server
     with pytest.raises(InvalidArgumentError) as refused:
         create_task("tell", **wrong)
     assert refused.value.field == field
+
+
+def test_a_built_plan_has_parameters_targets_and_a_result(worker: Worker) -> None:  # noqa: ARG001
+    plan = PlanBuilder(
+        parameters=[{"name": "word", "default_value": "a"}],
+        arguments={"word": "b"},
+        targets=["tell"],
+        labels={"team": "search"},
+        result="[params.word, plan.labels.team, steps.tell.count, steps.other.state]",
+    )
+    plan.step("tell", "tell", items=["a", "b"])
+    plan.step("other", "tell")
+    assert get_task(plan.submit().plan_id, wait=10).result == ["b", "search", 2, "skipped"]

@@ -173,6 +173,7 @@ void print_plan(const output& out, const v1::Plan& plan) {
   const v1::PlanStatus& status = plan.status();
   out.print_fields({{"id", to_string(task_id{plan.id()})},
                     {"name", plan.spec().name()},
+                    {"description", plan.spec().description()},
                     {"state", name_of(status.state())},
                     {"reason", status.reason_text()},
                     {"steps", describe_counts(plan)},

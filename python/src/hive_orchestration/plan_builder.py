@@ -30,13 +30,18 @@ class PlanBuilder:
     The node checks it as a whole, runs each step as soon as all that it needs has completed, and keeps it over crashes.
     """
 
-    def __init__(self, name: str = "", *, failure_policy: str = "fail_fast", deadline: float = 0.0) -> None:
+    def __init__(
+        self, name: str = "", *, failure_policy: str = "fail_fast", deadline: float = 0.0, **document: Any
+    ) -> None:
         """``failure_policy``: ``fail_fast``, or ``continue``, with which only what needs a failed step is skipped.
-        ``deadline``: seconds from the submission to the end; 0: none."""
+        ``deadline``: seconds from the submission to the end; 0: none. ``document``: further fields as the API has
+        them: ``parameters``, ``arguments``, ``targets``, ``result``, ``max_parallel``, ``finally_timeout_ms``,
+        ``description``, ``labels``."""
         self._head: Dict[str, Any] = {
             "name": name,
             "failure_policy": failure_policy,
             "deadline_ms": milliseconds(deadline, "deadline"),
+            **document,
         }
         self._steps: List[Dict[str, Any]] = []
         self._names: Dict[str, int] = {}

@@ -27,7 +27,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {"step: []\n", "p.yaml:1: step: unknown key; did you mean 'steps'?", "step"},
     {"zzzzzz: 1\n",
      "p.yaml:1: zzzzzz: unknown key; known here: name, failure_policy, deadline, max_parallel, limits, params, "
-     "defaults, steps, finally, result",
+     "defaults, steps, finally, result, finally_timeout, description, labels",
      "zzzzzz"},
     {"name: a\nname: b\nsteps: []\n", "p.yaml:2: name: is given twice", "name"},
     {"name: [a]\nsteps: []\n", "p.yaml:1: name: must be text, is a list", "name"},
@@ -169,7 +169,8 @@ const std::vector<malformed_plan> malformed_plans = {
     {"jobs: []\n", "p.yaml:1: jobs: unknown key; did you mean 'steps'?", "jobs"},
     {with("x-mine: 1"),
      "p.yaml:3: steps[0].x-mine: unknown key; known here: name, needs, if, when, allow_failure, wait, repeat, "
-     "on_exit, end_plan, fails_plan, foreach, array, exclude, include, max_parallel, max_failures, title, payload, "
+     "on_exit, end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, title, "
+     "payload, "
      "type, priority, requires, labels, worker_labels, queue, limits, fairness, retry, timeouts, run, argv, "
      "script, interpreter, env, cwd, stdin, time_limit, output_bytes_max, retry_exit_codes",
      "steps[0].x-mine"},

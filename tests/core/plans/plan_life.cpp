@@ -34,11 +34,11 @@ v1::PlanEnd plan_end_of(v1::ExitRule::Action action) {
 
 }  // namespace
 
-plan_life::plan_life(random_source& random, const random_plan& plan, bool is_disturbed)
+plan_life::plan_life(random_source& random, const random_plan& plan, bool is_disturbed, std::uint32_t level)
     : random_(random), plan_(plan), is_disturbed_(is_disturbed), on_(small_limits(random)) {
   on_.is_checking = random.is_one_in(4);
   v1::Command command;
-  command.mutable_raise_rules()->set_level(core::rules_level_max);
+  command.mutable_raise_rules()->set_level(level);
   on_.applied(std::move(command));
   story_.steps.resize(plan.steps.size());
   begun_ms_ = on_.now;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "core/machine/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 #include "tests/core/plans/rules_model.hpp"
 
@@ -13,11 +14,14 @@ namespace hive::test {
 class plan_life {
  public:
   /// `is_disturbed`: there are cancels, pauses, lost workers, crashes and retries, too, and not only failures.
-  plan_life(random_source& random, const random_plan& plan, bool is_disturbed);
+  plan_life(random_source& random, const random_plan& plan, bool is_disturbed,
+            std::uint32_t level = core::rules_level_max);
   /// Until the plan has ended.
   const plan_story& run();
   /// After that. `before`: what remains of the story.
   void retry(plan_story before);
+  /// Of all that its commands have written.
+  [[nodiscard]] std::uint64_t digest() const { return on_.rules.digest(); }
 
  private:
   void act();

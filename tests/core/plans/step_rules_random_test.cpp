@@ -1,6 +1,7 @@
 // Random plans, to which everything happens that may, against a page of plain code that says what the documentation
 // says (rules_model.cpp).
 #include <cstdlib>
+#include <map>
 #include <string>
 
 #include "tests/core/plans/plan_life.hpp"
@@ -38,5 +39,22 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
       if (story.state == v1::PLAN_STATE_COMPLETED || !is_disturbed) break;
       life.retry(model.retried());
     }
+  }
+}
+
+TEST_CASE("conditions, waits and arrays write at each level what they always did") {
+  // If one differs: CONTRIBUTING.md, "When the digest of the rules changes".
+  const std::map<std::uint32_t, std::uint64_t> known{{13, 0x37b0fdff1ed0232}, {14, 0x37b0fdff1ed0232}};
+  for (std::uint32_t level = core::digest_level; level <= core::rules_level_max; ++level) {
+    std::uint64_t sum = 0;
+    for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+      random_source random{seed};
+      const random_plan plan{random};
+      plan_life life{random, plan, true, level};
+      life.run();
+      sum += life.digest();
+    }
+    CAPTURE(level);
+    CHECK(sum == known.at(level));
   }
 }

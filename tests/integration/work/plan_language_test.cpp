@@ -326,3 +326,82 @@ steps:
   clock.shift(-24h);
   CHECK(eventually([&] { return states(server, next) == "cool completed\nask blocked\n"; }, 30s));
 }
+
+TEST_CASE("a machine is given back after a cancel and after the deadline") {
+  const bool is_canceled = GENERATE(true, false);
+  const node server;
+  const auto worker = server.start_process_worker("runner", 2);
+  const auto plan = submitted(server, {example("clean_up")});
+  REQUIRE(eventually([&] { return states(server, plan).find("ask skipped") != std::string::npos; }));
+  if (is_canceled) CHECK(server.ctl({"plan", "cancel", plan}).status == 0);
+  const std::string end = is_canceled ? "canceled" : "failed";
+  CHECK(end_of(server, plan) == end);
+  CHECK(output_of(server, plan, "give_back") == "search gives machine-7 back: " + end + "\n");
+  CHECK_THAT(server.ctl({"plan", "status", plan}).output, Catch::Contains("rented by the minute"));
+  CHECK(ask(server, {"task", "list", "--label", "team=search"}).at("tasks").at(0).at("id") == plan);
+}
+
+TEST_CASE("finally_timeout ends a process that hangs, also if the node was killed meanwhile") {
+  node server;
+  const auto worker = server.start_process_worker("runner", 1);
+  const auto plan = submitted(server, {plan_file(server,
+                                                 "steps: [{name: stop, end_plan: failed, message: 'no ${{ 1 + 1 }}'}]\n"
+                                                 "finally: [{name: hangs, run: sleep 3600}]\nfinally_timeout: 3s\n")});
+  server.kill();
+  server.start();
+  CHECK(end_of(server, plan) == "failed");
+  CHECK_THAT(server.ctl({"plan", "status", "--steps", plan}).output,
+             Catch::Contains("has ended the plan: no 2") && Catch::Contains("finally_timeout"));
+  CHECK(server.ctl({"task", "create", "--wait", "--", "true"}).status == 0);  // the slot is free
+}
+
+TEST_CASE("of two approvals one is given, and the other one still waits when node and worker were killed") {
+  node server;
+  auto first = server.start_process_worker("runner", 2);
+  const auto plan =
+      submitted(server, {plan_file(server,
+                                   "steps:\n- {name: left, wait: {approval: true}}\n"
+                                   "- {name: right, wait: {approval: true}}\n"
+                                   "- {name: a, needs: left, run: 'true'}\n- {name: b, needs: right, run: 'true'}\n")});
+  const auto unclear = server.ctl({"plan", "approve", plan});
+  CHECK(unclear.status != 0);
+  CHECK_THAT(unclear.output, Catch::Contains("left") && Catch::Contains("right"));
+  answered(server, {"plan", "approve", plan, "left"});
+  first.kill();
+  server.kill();
+  server.start();
+  const auto second = server.start_process_worker("runner", 2);
+  REQUIRE(eventually([&] { return states(server, plan).find("a completed") != std::string::npos; }));
+  CHECK(states(server, plan) == "left completed\nright blocked\na completed\nb blocked\n");
+  CHECK(server.ctl({"plan", "approve", plan, "left"}).status != 0);
+  answered(server, {"plan", "approve", plan});
+  CHECK(end_of(server, plan) == "completed");
+}
+
+TEST_CASE("a plan is warned of, or refused for its types, before it is sent, and the examples are neither") {
+  const node server;
+  const auto told = [&](const std::string& second) {
+    return server.ctl(
+        {"plan", "submit", plan_file(server, "steps:\n- {name: a, run: a}\n- {name: b, needs: a, " + second + "}\n")});
+  };
+  const auto warned = told("run: 'rm ${{ steps.a.output }}'");
+  CHECK(warned.status == 0);
+  CHECK_THAT(warned.output, Catch::Contains("warning: step b: the shell would run commands that steps.a.output holds"));
+  const auto refused = told("if: steps.a.exit_code == '0'");
+  CHECK(refused.status == exit_status(errc::invalid_argument));
+  CHECK_THAT(refused.output, Catch::Contains("plan.yaml:3") && Catch::Contains("never equal"));
+  for (const auto& file : std::filesystem::directory_iterator(HIVE_SOURCE_FOLDER "/examples/plans")) {
+    if (file.path().extension() != ".yaml") continue;
+    CHECK_THAT(server.ctl({"plan", "submit", "--dry-run", file.path()}).output,
+               Catch::Contains("fine") && !Catch::Contains("warning"));
+  }
+}
+
+TEST_CASE("the key of a plan is not taken for the same plan with another target") {
+  const node server;
+  const auto file = plan_file(server, "steps: [{name: a}, {name: b}]\n");
+  const auto plan = submitted(server, {"--key", "k", "--target", "a", file});
+  CHECK(submitted(server, {"--key", "k", "--target", "a", file}) == plan);
+  CHECK(server.ctl({"plan", "submit", "--key", "k", "--target", "b", file}).status ==
+        exit_status(errc::already_exists));
+}
