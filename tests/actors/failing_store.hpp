@@ -2,12 +2,14 @@
 
 #include <functional>
 #include <memory>
+#include <stdexcept>
 
 #include "persistence/store.hpp"
 
 namespace hive::test {
 
-/// Another store, with a test between: while `fails`, nothing can be read or written.
+/// Another store, with a test between: while `fails`, nothing can be read or written. A rule that writes a task with
+/// the title `poison` throws.
 class failing_store final : public persistence::store {
  public:
   explicit failing_store(persistence::store& inner) : inner_(inner) {}
@@ -18,7 +20,7 @@ class failing_store final : public persistence::store {
   }
   std::unique_ptr<persistence::write_transaction> write() override {
     refuse_if_failing();
-    return inner_.write();
+    return std::make_unique<transaction>(inner_.write());
   }
   [[nodiscard]] persistence::storage_figures figures() const override { return inner_.figures(); }
   [[nodiscard]] persistence::shortage lacks() const override {
@@ -35,6 +37,29 @@ class failing_store final : public persistence::store {
   std::function<void(const std::filesystem::path& folder)> before_replace;
 
  private:
+  struct transaction final : persistence::write_transaction {
+    explicit transaction(std::unique_ptr<write_transaction> real) : inner(std::move(real)) {}
+    [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
+      return inner->get(where, key);
+    }
+    void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
+      inner->scan(where, from, visit);
+    }
+    void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
+      inner->scan_back(where, before, visit);
+    }
+    [[nodiscard]] std::uint64_t size(core::table where) const override { return inner->size(where); }
+    void put(core::table where, std::string_view key, std::string_view value) override {
+      if (where == core::table::task_spec && value.find("poison") != std::string_view::npos)
+        throw std::logic_error("thrown by the test");
+      inner->put(where, key, value);
+    }
+    bool erase(core::table where, std::string_view key) override { return inner->erase(where, key); }
+    result<void> commit() override { return inner->commit(); }
+    result<void> commit_later() override { return inner->commit_later(); }
+    std::unique_ptr<write_transaction> inner;
+  };
+
   void refuse_if_failing() const {
     if (fails) throw core::table_error{errc::unavailable, "the disk does not answer"};
   }

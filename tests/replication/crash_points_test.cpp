@@ -88,3 +88,29 @@ void crash_everywhere(std::uint64_t remainder) {
 
 TEST_CASE("a crash at any point of any odd cycle loses nothing") { crash_everywhere(0); }
 TEST_CASE("a crash at any point of any even cycle loses nothing") { crash_everywhere(1); }
+
+TEST_CASE("a voter whose disk is emptied at any moment takes nothing with it") {
+  constexpr time_ms span_ms = 200;
+  for (std::uint32_t emptied = 1; emptied <= 3; ++emptied) {
+    for (time_ms at = 0; at < span_ms; ++at) {
+      simulation_knobs knobs;
+      knobs.options = small_options();
+      simulated_cluster cluster{7, knobs};
+      cluster.run_for(5'000, [&] { return cluster.leader() != 0; });
+      for (time_ms now = 0; now < span_ms; ++now) {
+        if (cluster.leader() != 0 && now % 10 == 0) cluster.write(cluster.leader(), 3);
+        if (cluster.leader() != 0 && now == span_ms / 2) cluster.transfer(cluster.leader(), 0);
+        if (now == at) {
+          cluster.wipe(emptied);
+          cluster.restart(emptied);
+        }
+        cluster.run_until(cluster.now() + 1);
+      }
+      CAPTURE(emptied, at);
+      REQUIRE(cluster.run_for(30'000, [&] { return cluster.leader() != 0; }));
+      write_some(cluster, 3);
+      cluster.check_end();
+      REQUIRE(cluster.violation() == "");
+    }
+  }
+}

@@ -72,12 +72,19 @@ TEST_CASE("an array loses no item when its nodes are killed while they start ite
   many.mutable_task()->set_type("noop");
   many.mutable_task()->mutable_fan_out()->set_range_first(1);
   many.mutable_task()->mutable_fan_out()->set_range_last(20'000);
+  // Items that ask for workers of their own become tasks ahead, some thousands a tick.
+  if (GENERATE(false, true)) {
+    many.set_has_templates(true);
+    many.mutable_task()->add_required_capabilities("${{ item > 0 ? null : 'never' }}");
+  }
+  const std::size_t first_leader = members.wait_leader();
   add_step(document, "join", {"many"}).mutable_task()->set_type("noop");
   const auto created = connection->submit_plan(std::move(document));
   if (!created) FAIL(to_string(created.failure()));
   const plan_id plan{created->plan_id()};
   for (int i = 0; i < 2; ++i) {
-    const std::size_t leader = members.wait_leader();
+    const std::size_t leader = i == 0 ? first_leader : members.wait_leader();
+    if (i == 0) CHECK(connection->get_execution_plan_status(plan)->steps(0).items().completed() < 10'000);
     members.kill(leader);
     members.wait_leader();
     members.start(leader);

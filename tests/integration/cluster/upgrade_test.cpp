@@ -1,6 +1,7 @@
 // A cluster whose nodes are replaced by another version, one by one, under load.
 #include <catch2/catch.hpp>
 
+#include "core/machine/rules_level.hpp"
 #include "tests/integration/cluster/cluster_load.hpp"
 
 using namespace hive;
@@ -21,6 +22,16 @@ bool is_seen_as_next(cluster& members, std::size_t i) {
   return true;
 }
 
+/// That of a new cluster, which the status shows a moment after its first entry.
+std::uint32_t first_level(cluster& members) {
+  std::uint32_t level = 0;
+  REQUIRE(eventually([&] {
+    const auto told = members.status(members.wait_leader());
+    return told && (level = told->rules_level()) > core::rules_level_min;
+  }));
+  return level;
+}
+
 }  // namespace
 
 TEST_CASE("nodes are replaced by another version with other rules and limits, one by one, and no client notices") {
@@ -39,8 +50,7 @@ TEST_CASE("nodes are replaced by another version with other rules and limits, on
     const auto told = members.status(members.wait_leader());
     return told ? told->rules_level() : 0;
   };
-  const auto level_before = rules_level();
-  REQUIRE(level_before > 0);
+  const auto level_before = first_level(members);
 
   // The leader last, as operations.md says.
   const std::size_t leader = members.wait_leader();
@@ -75,6 +85,34 @@ TEST_CASE("nodes are replaced by another version with other rules and limits, on
   if (!wrong.empty()) UNSCOPED_INFO(members.logs());
   for (const auto& line : wrong) UNSCOPED_INFO(line);
   CHECK(wrong.empty());
+}
+
+TEST_CASE("a node can go back until the rules are raised, and a kill of all around that moment loses nothing") {
+  cluster members(3);
+  const auto worker = members.start_worker("w1", 8);
+  cluster_load load(members);
+  REQUIRE(load.wait_for_more(20));
+  const auto level_before = first_level(members);
+  const auto restart_as = [&](std::size_t i, const std::string& version) {
+    members.kill(i);
+    members.replace_program(i, version, {});
+    members.start(i);
+  };
+  for (const std::string& version : {std::string{HIVE_NEXT_HIVED}, program("hived"), std::string{HIVE_NEXT_HIVED}}) {
+    for (const std::size_t i : {0U, 1U}) restart_as(i, version);
+    REQUIRE(load.wait_for_more(20));
+  }
+  restart_as(2, HIVE_NEXT_HIVED);
+  REQUIRE(eventually([&] {
+    return members.logs().find("level " + std::to_string(level_before + 1) + " from here on") != std::string::npos;
+  }));
+  for (const std::size_t i : {0U, 1U, 2U}) members.kill(i);
+  for (const std::size_t i : {0U, 1U, 2U}) members.start(i);
+  REQUIRE(load.wait_for_more(20));
+  CHECK(load.finish() == std::vector<std::string>{});
+  for (const std::size_t i : {0U, 1U, 2U})
+    CHECK(eventually(
+        [&] { return members.status(i).value_or(v1::ClusterStatusResponse{}).rules_level() == level_before + 1; }));
 }
 
 TEST_CASE("a program does not open data whose rules it does not know, and says so") {

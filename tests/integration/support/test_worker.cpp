@@ -2,6 +2,7 @@
 //   noop   answers its payload
 //   nap    sleeps the milliseconds that its payload says, and stops when it is canceled
 //   fail   fails; payload "final" is not retryable
+//   flaky  every twentieth item of an array fails its first two attempts
 //   hang   runs until it is canceled; payload: a file that it makes then
 //   busy   fails, since what it calls wants it to come back in an hour
 //   guard  naps 20 ms with a lock of its own among so many that its payload names ("FILE 2"), or tells that it got none
@@ -65,6 +66,10 @@ int main(int argument_count, char** arguments) {
   });
   worker.on("fail", [](hive::task_context& task) -> hive::task_outcome {
     return hive::task_failure{"it was asked to fail", task.payload() != "\"final\"", "{\"exit_code\":1}"};
+  });
+  worker.on("flaky", [](hive::task_context& task) -> hive::task_outcome {
+    if (task.item_index() % 20 == 0 && task.attempt().value <= 2) return hive::task_failure{"not yet", true, {}};
+    return "1";
   });
   worker.on("busy", [](hive::task_context&) -> hive::task_outcome {
     return hive::task_failure{"429 Too Many Requests", false, {}, {}, std::chrono::hours{1}};

@@ -64,12 +64,12 @@ TEST_CASE("a step with more than 10,000 needs gets the result of each, as a proc
   CHECK(result_of(*client, *plan, width + 1).payload() == "[" + std::to_string(width) + "," + bytes + "]");
 }
 
-TEST_CASE("a process lists what 20,000 steps left, and what 20,000 items left") {
+TEST_CASE("a process lists what 20,000 steps left, and what 20,000 items left, although all were killed") {
   constexpr std::uint32_t width = 20'000;
   node server;
   auto client = server.connect();
-  const auto worker = server.start_worker("handlers", 64);
-  const auto executor = server.start_process_worker("processes", 2);
+  auto worker = server.start_worker("handlers", 64);
+  auto executor = server.start_process_worker("processes", 2);
   v1::PlanDocument document;
   std::vector<std::string> names;
   for (std::uint32_t i = 0; i < width; ++i) {
@@ -85,6 +85,14 @@ TEST_CASE("a process lists what 20,000 steps left, and what 20,000 items left") 
   add_step(document, "join_items", {"many"}, process_of("cut -d, -f4 $HIVE_INPUTS_DIR/many.jsonl"));
   const auto plan = client->submit_plan(std::move(document));
   REQUIRE(plan);
+  const task_id join{plan->first_step_task_id() + width + 1};
+  REQUIRE(eventually([&] { return client->get_task(join)->status().attempt() > 0; }, 60s));
+  executor.kill();
+  worker.kill();
+  server.kill();
+  server.start();
+  const auto next_worker = server.start_worker("handlers", 64);
+  const auto next_executor = server.start_process_worker("processes", 2);
   const auto ended = client->wait_plan(plan_id{plan->plan_id()}, 120s);
   REQUIRE(ended);
   REQUIRE(ended->status().state() == v1::PLAN_STATE_COMPLETED);
