@@ -10,6 +10,7 @@
 #include "core/machine/machine.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/tables/memory_tables.hpp"
+#include "expr/expression.hpp"
 
 namespace hive::core {
 namespace {
@@ -167,6 +168,21 @@ void plan_counters_fan_in(benchmark::State& state) {
   state.SetItemsProcessed(state.iterations());
 }
 BENCHMARK(plan_counters_fan_in)->Arg(10'000)->Iterations(10'000);
+
+// From its text to its value, as the rules do it for each step.
+void plan_condition(benchmark::State& state) {
+  struct printed final : expr::scope {
+    result<found> find(std::span<const std::string> path, expr::budget&) override {
+      return found{"heads", path.size()};
+    }
+  } names;
+  for ([[maybe_unused]] auto _ : state) {
+    expr::budget cost;
+    benchmark::DoNotOptimize(
+        expr::expression::parse("steps.flip.output == 'heads' && params.side != 'tails'")->evaluate(names, cost));
+  }
+}
+BENCHMARK(plan_condition);
 
 }  // namespace
 }  // namespace hive::core

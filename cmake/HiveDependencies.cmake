@@ -23,7 +23,7 @@ find_package(Catch2 2 REQUIRED)
 include(Catch)
 
 # The sanitizers bring an allocator of their own.
-if(HIVE_JEMALLOC AND NOT HIVE_SANITIZE)
+if(HIVE_JEMALLOC AND NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)
   find_library(JEMALLOC_LIBRARY jemalloc)
   if(NOT JEMALLOC_LIBRARY)
     message(FATAL_ERROR "jemalloc is missing: install libjemalloc-dev, or configure with -DHIVE_JEMALLOC=OFF")

@@ -12,6 +12,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set_property(GLOBAL PROPERTY USE_FOLDERS ON)
 
 option(HIVE_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+option(HIVE_SANITIZE_THREADS "Build with ThreadSanitizer" OFF)
 option(HIVE_QUICK "Build without optimisation, for the next try of a change" OFF)
 # Not for who only wants to use it: every version of a compiler has warnings of its own. scripts/build --quick turns it on, so that CI sees them.
 option(HIVE_WERROR "Warnings are errors" OFF)
@@ -30,10 +31,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-fno-semantic-interposition)
 endif()
 
-if(HIVE_QUICK)
-  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O0 -g0")
-endif()
-
 if(HIVE_SANITIZE)
   # -O2 costs half as much again to compile instrumented code, and hides no less.
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
@@ -41,6 +38,15 @@ if(HIVE_SANITIZE)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize=null,vptr -fno-sanitize-recover=undefined
                       -fno-omit-frame-pointer)
   add_link_options(-fsanitize=address,undefined)
+endif()
+
+if(HIVE_SANITIZE_THREADS)
+  add_compile_options(-fsanitize=thread)
+  add_link_options(-fsanitize=thread)
+endif()
+
+if(HIVE_QUICK)
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O0 -g0")
 endif()
 
 find_program(LLD_PROGRAM ld.lld)
