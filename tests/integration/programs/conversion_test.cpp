@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/integration/support/small_disk.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -69,4 +70,27 @@ TEST_CASE("without room for the copy nothing is converted, unless it is asked fo
   server.start();
   CHECK(server.connect()->get_task(before));
   CHECK_FALSE(fs::exists(server.data_folder() / "format-1"));
+}
+
+TEST_CASE("on a full disk a store is neither made nor converted") {
+  const temporary_folder place;
+  const last_will will;
+  small_disk disk;
+  const auto folder = place.path() / "disk";
+  if (!disk.mount(folder, "8m", will)) {
+    WARN("skipped: mounting a file system is not permitted here");
+    return;
+  }
+  node server;
+  leave_former_data(server);
+  fs::create_directory(folder / "former");
+  fs::copy(server.data_folder() / "data.mdb", folder / "former");
+  const auto start_on = [&](const char* name) {
+    return run({program("hived"), "--upgrade-in-place", "--data-dir", folder / name}).status;
+  };
+  disk.fill(500'000);
+  CHECK(start_on("former") == exit_status(errc::resource_exhausted));
+  CHECK(format_of(folder / "former") == 1);
+  disk.fill(0);
+  CHECK(start_on("new") == exit_status(errc::resource_exhausted));
 }
