@@ -64,7 +64,7 @@ void simulated_cluster::wipe(std::uint32_t number) {
 
 void simulated_cluster::take_image(std::uint32_t number) {
   const simulated_node& one = nodes_[number];
-  if (one.waits_since_ms != 0) commit(number);
+  if (one.waits_since_ms != 0 && !one.is_busy) commit(number);  // a cycle under way has its own, and its effects
   if (!one.is_busy && !one.has_pending_changes) images_.insert_or_assign(number, one.disk.image());
 }
 

@@ -99,6 +99,11 @@ TEST_CASE("who lost its disk is judged only once the leader has seen it") {
   }
 }
 
+TEST_CASE("an image that is taken during a commit leaves that cycle its effects") {
+  // Without them a node waited for ever for a write of its snapshot.
+  CHECK(run_chaos(60'102'593, chaos_profile::lost_disks).violation.empty());
+}
+
 // The checks of the simulation must be able to fail.
 
 TEST_CASE("nodes that speak before their commit are found out") {
