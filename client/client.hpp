@@ -78,6 +78,8 @@ class async_client {
   future<v1::PlanState> cancel_plan(plan_id id, std::string message = {}, std::string expected_revision = {});
   future<v1::PlanState> cancel_whole_plan(plan_id id, std::string message = {}, std::string expected_revision = {});
   future<v1::PlanState> retry_plan(plan_id id, std::string message = {}, std::string expected_revision = {});
+  future<v1::AnswerStepResponse> answer_step(v1::AnswerStepRequest request);
+  future<v1::ExplainTaskResponse> explain_step(plan_id plan, std::string step);
   future<v1::Plan> wait_plan(plan_id id, milliseconds timeout);
 
   future<event_seq> publish(v1::TaskEvent event);
@@ -240,6 +242,11 @@ class client {
   result<v1::PlanState> cancel_whole_plan(plan_id id, std::string message = {}, std::string expected_revision = {});
   /// Restarts the failed steps of a failed or canceled plan; completed steps keep their results.
   result<v1::PlanState> retry_plan(plan_id id, std::string message = {}, std::string expected_revision = {});
+  /// Approves or rejects. not_found: no such step; failed_precondition: it is no approval, does not wait yet, or has
+  /// been answered; permission_denied: others have to answer. Not sent again after a lost connection.
+  result<v1::AnswerStepResponse> answer_step(v1::AnswerStepRequest request);
+  /// explain_task by the name of a step; NAME[INDEX] is an item.
+  result<v1::ExplainTaskResponse> explain_step(plan_id plan, std::string step);
   /// Blocks until the plan is final; deadline_exceeded after `timeout`.
   result<v1::Plan> wait_plan(plan_id id, milliseconds timeout);
 

@@ -1,3 +1,3 @@
 # hive::core: the orchestration rules. No CAF, LMDB, clock, thread or logger.
 file(GLOB core_sources CONFIGURE_DEPENDS */*.cpp)
-hive_library(core PRECOMPILED rules SOURCES ${core_sources} LINKS hive::base hive::expr)
+hive_library(core PRECOMPILED rules SOURCES ${core_sources} LINKS hive::base hive::expr hive::cron)

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/result.hpp"
@@ -24,6 +25,7 @@ class calendar {
  public:
   /// What `cron`, `time_zone`, `every_ms`, `offset_ms` and `end_unix_ms` say. invalid_argument names the field.
   static result<calendar> make(const v1::ScheduleSpec& spec);
+  calendar(const cron_line& line, time_zone zone) : lines_{line}, zone_(std::move(zone)) {}
 
   /// The first time after this one, in ms since 1970; nothing if there is none any more. Takes microseconds.
   [[nodiscard]] std::optional<std::int64_t> next(std::int64_t after_unix_ms) const;

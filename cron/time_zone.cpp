@@ -1,5 +1,6 @@
 #include "cron/time_zone.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <cstdlib>
@@ -46,17 +47,28 @@ result<time_zone> time_zone::find(std::string_view name) {
   }
 }
 
+time_zone time_zone::of(std::vector<zone_span> spans) {
+  spans.front().begin = std::numeric_limits<std::int64_t>::min();
+  for (std::size_t i = 0; i < spans.size(); ++i)
+    spans[i].end = i + 1 < spans.size() ? spans[i + 1].begin : std::numeric_limits<std::int64_t>::max();
+  time_zone made;
+  made.spans_ = std::make_shared<const std::vector<zone_span>>(std::move(spans));
+  return made;
+}
+
 zone_span time_zone::at(std::int64_t unix_s) const {
+  if (spans_)
+    return *std::find_if(spans_->rbegin(), spans_->rend(), [&](const zone_span& one) { return one.begin <= unix_s; });
   if (data_ == nullptr) return {std::numeric_limits<std::int64_t>::min(), std::numeric_limits<std::int64_t>::max(), 0};
   const auto found = data_->get_info(date::sys_seconds{std::chrono::seconds{unix_s}});
   return {found.begin.time_since_epoch().count(), found.end.time_since_epoch().count(), found.offset.count()};
 }
 
 std::int64_t time_zone::first_moment(std::int64_t local_s) const {
-  if (data_ == nullptr) return local_s;
-  const auto found = data_->get_info(date::local_seconds{std::chrono::seconds{local_s}});
-  if (found.result == date::local_info::nonexistent) return found.first.end.time_since_epoch().count();
-  return local_s - found.first.offset.count();
+  constexpr std::int64_t offset_s_max = 86'400;
+  zone_span span = at(local_s - offset_s_max);
+  while (local_s - span.offset >= span.end) span = at(span.end);
+  return std::max(local_s - span.offset, span.begin);
 }
 
 std::string time_zone::text_of(std::int64_t unix_ms) const {
@@ -79,7 +91,7 @@ std::string time_zone::text_of(std::int64_t unix_ms) const {
     size = std::snprintf(text.data(), text.size(), ".%03d", static_cast<int>(ms));
     written.append(text.data(), static_cast<std::size_t>(size));
   }
-  if (data_ == nullptr) return written + "Z";
+  if (data_ == nullptr && !spans_) return written + "Z";
   const auto minutes = static_cast<int>(std::abs(offset) / 60);
   size = std::snprintf(text.data(), text.size(), "%c%02d:%02d", offset < 0 ? '-' : '+', minutes / 60, minutes % 60);
   return written.append(text.data(), static_cast<std::size_t>(size));

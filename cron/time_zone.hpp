@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,9 @@ class time_zone {
   /// "Europe/Berlin"; empty is UTC. invalid_argument: there is no such zone; failed_precondition: this machine has no
   /// time zone data (package tzdata).
   static result<time_zone> find(std::string_view name);
+  /// One that needs no data of this machine. `spans`: not empty, ascending; their ends are not read. The first one
+  /// holds before its beginning too, and the last one for ever.
+  static time_zone of(std::vector<zone_span> spans);
 
   [[nodiscard]] zone_span at(std::int64_t unix_s) const;
   /// When the clock shows this: the first time if it does so twice; if it never does, the first moment after the gap.
@@ -35,7 +39,8 @@ class time_zone {
   [[nodiscard]] std::string text_of(std::int64_t unix_ms) const;
 
  private:
-  const date::time_zone* data_ = nullptr;  // nullptr: UTC
+  const date::time_zone* data_ = nullptr;  // neither of them: UTC
+  std::shared_ptr<const std::vector<zone_span>> spans_;
 };
 
 }  // namespace hive::cron

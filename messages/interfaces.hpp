@@ -110,6 +110,7 @@ using plan_supervisor_actor =
                      caf::replies_to<v1::ListPlansRequest>::with<v1::ListPlansResponse>,
                      caf::replies_to<v1::GetNextStepRequest>::with<v1::GetNextStepResponse>,
                      caf::replies_to<v1::CheckDependenciesRequest>::with<v1::CheckDependenciesResponse>,
+                     caf::replies_to<v1::AnswerStepRequest>::with<v1::AnswerStepResponse>,
                      // Pause, resume, cancel, retry from failed.
                      caf::replies_to<v1::ControlPlanRequest>::with<v1::ControlPlanResponse>,
                      // Schedules.

@@ -50,7 +50,8 @@ using wire_types = wire_type_list<
     v1::StopBulkChangeResponse, v1::GetBulkChangeRequest, v1::GetBulkChangeResponse, v1::ListBulkChangesRequest,
     v1::ListBulkChangesResponse, v1::SetWebhookRequest, v1::SetWebhookResponse, v1::PauseWebhookRequest,
     v1::PauseWebhookResponse, v1::ResumeWebhookRequest, v1::ResumeWebhookResponse, v1::DeleteWebhookRequest,
-    v1::DeleteWebhookResponse, v1::ListWebhooksRequest, v1::ListWebhooksResponse>;
+    v1::DeleteWebhookResponse, v1::ListWebhooksRequest, v1::ListWebhooksResponse, v1::AnswerStepRequest,
+    v1::AnswerStepResponse>;
 
 /// Registers every wire type under its protobuf name ("hive.v1.HelloRequest"), node_directory and the error
 /// category. Names go over the wire: never rename one.

@@ -128,6 +128,31 @@ caf::result<v1::ControlPlanResponse> plan_supervisor_state::on_control(v1::Contr
   return promise;
 }
 
+caf::result<v1::AnswerStepResponse> plan_supervisor_state::on_answer(const v1::AnswerStepRequest& request) {
+  const auto step = core::find_approval(*context->store->read(), {request.plan_id()}, request.step());
+  if (!step) return refuse(*context, name, step.failure());
+  auto change = change_asked_by({self, *context, request});
+  auto& update = *change->commands.front().mutable_update_task_status();
+  update.set_task_id(step->value);
+  update.set_state(request.is_rejected() ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED);
+  update.set_result(request.data());
+  update.set_message(request.message());
+  update.set_answered_as(request.answered_as());
+  if (auto admitted = admit(*context, *change, request.ByteSizeLong(), true); !admitted) {
+    return refuse(*context, name, admitted.failure());
+  }
+  change->respond = [](std::vector<v1::Outcome>&& outcomes) {
+    v1::Outcome& outcome = outcomes.front();
+    if (outcome.status().field() == "result") outcome.mutable_status()->set_field("data");
+    if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
+    v1::AnswerStepResponse response;
+    response.set_task_id(outcome.id());
+    response.set_state(outcome.state());
+    return caf::make_message(std::move(response));
+  };
+  return delegate_to<v1::AnswerStepResponse>(self, writer, std::move(change));
+}
+
 void plan_supervisor_state::on_exit(const caf::exit_msg& message) {
   for (auto& [number, refuse_plan] : intakes) refuse_plan(make_error(node_is_stopping()));
   intakes.clear();
@@ -170,6 +195,7 @@ plan_supervisor_service::behavior_type plan_supervisor(
       guarded(self, [&state](const v1::ListPlansRequest& request) { return state.on_list(request); }),
       state.reads.handler(state, get_next_step),
       state.reads.handler(state, check_dependencies),
+      guarded(self, [&state](const v1::AnswerStepRequest& request) { return state.on_answer(request); }),
       guarded(self, [&state](v1::ControlPlanRequest& request) { return state.on_control(request); }),
       guarded(self, [&state](v1::SetScheduleRequest& request) { return set_schedule(state, request); }),
       guarded(self, [&state](const v1::GetScheduleRequest& request) { return get_schedule(state, request); }),

@@ -26,6 +26,7 @@ struct plan_supervisor_state {
   caf::result<v1::GetPlanStatusResponse> on_status(const v1::GetPlanStatusRequest& request);
   caf::result<v1::ListPlansResponse> on_list(const v1::ListPlansRequest& request);
   caf::result<v1::ControlPlanResponse> on_control(v1::ControlPlanRequest& request);
+  caf::result<v1::AnswerStepResponse> on_answer(const v1::AnswerStepRequest& request);
   /// Answers whoever still waits for a plan to be taken in: the node ends now.
   void on_exit(const caf::exit_msg& message);
   /// Drops uploads whose client went silent.

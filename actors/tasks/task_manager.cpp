@@ -204,7 +204,11 @@ caf::result<v1::ExplainTaskResponse> task_manager_state::on_explain(const v1::Ex
             .slots_free = session->slots > session->used ? session->slots - session->used : 0};
   };
   return reads.answer(*this, request, [liveness, &node = *context](const auto& tables, const auto& asked) {
-    return core::explain_task(tables, {asked.task_id()}, log_now_unix_ms(node), liveness);
+    if (asked.step().empty()) return core::explain_task(tables, {asked.task_id()}, log_now_unix_ms(node), liveness);
+    const auto step = core::find_step(tables, {asked.task_id()}, asked.step());
+    auto why = step ? core::explain_task(tables, *step, log_now_unix_ms(node), liveness) : step.failure();
+    if (why) why->set_task_id(step->value);
+    return why;
   });
 }
 

@@ -69,8 +69,9 @@ void read_approval(const field& where, v1::PlanStepSpec& step) {
   step.mutable_wait()->set_is_approval(true);
   // `true`, or what is asked.
   if (where.node.is_text() && where.node.is_plain() && where.node.text() == "true") return;
-  const map_reader map{where, {"prompt", "by"}};
+  const map_reader map{where, {"prompt", "by", "early"}};
   step.mutable_task()->set_title(read_bounded(map.require("prompt"), limits.title_bytes_max));
+  if (const auto early = map.find("early")) step.mutable_wait()->set_allows_early_answer(read_boolean(*early));
   if (const auto by = map.find("by")) {
     for (const auto& name : read_texts(*by, approvers_max, limits.name_bytes_max))
       step.mutable_wait()->add_approvers(name);
@@ -86,7 +87,11 @@ void read_wait(const field& where, v1::PlanStepSpec& step) {
   if (until.has_value() == approval.has_value()) {
     refuse(where, "must be a duration, or have one of 'until' and 'approval'");
   }
-  if (until) {
+  if (until && until->node.is_mapping()) {
+    const map_reader time{*until, {"next", "time_zone"}};
+    wait.set_until_cron(read_bounded(time.require("next"), limits.title_bytes_max));
+    if (const auto zone = time.find("time_zone")) wait.set_time_zone(read_name(*zone, limits.name_bytes_max));
+  } else if (until) {
     const auto time = parse_time(read_text(*until));
     if (!time || *time <= 0) refuse(*until, "must be a time such as 2027-01-01T08:00:00Z");
     wait.set_until_unix_ms(*time);
@@ -150,6 +155,10 @@ const std::vector<std::string> rule_keys = {"if",      "when",     "allow_failur
 const std::vector<std::string> parameter_keys = {"type", "default", "required",    "enum",  "min",
                                                  "max",  "pattern", "description", "secret"};
 
+bool is_template(const field& where) {
+  return where.node.is_text() && where.node.text().find(opening) != std::string::npos;
+}
+
 std::string read_expression(const field& where) {
   std::string text = read_bounded(where, expression_bytes_max);
   const std::size_t first = text.find_first_not_of(" \t\r\n");
@@ -164,7 +173,13 @@ std::string read_expression(const field& where) {
 void read_rules(const map_reader& map, v1::PlanStepSpec& step) {
   if (const auto condition = map.find("if")) step.set_condition(read_expression(*condition));
   if (const auto trigger = map.find("when")) step.set_trigger(read_word(*trigger, triggers));
-  if (const auto allowed = map.find("allow_failure")) step.set_allow_failure(read_boolean(*allowed));
+  if (const auto allowed = map.find("allow_failure")) {
+    if (is_template(*allowed)) {
+      step.set_failure_condition(read_expression(*allowed));
+    } else {
+      step.set_allow_failure(read_boolean(*allowed));
+    }
+  }
   if (const auto wait = map.find("wait")) read_wait(*wait, step);
   if (const auto repeat = map.find("repeat")) read_repeat(*repeat, *step.mutable_repeat());
   if (const auto codes = map.find("on_exit")) read_exit_rules(*codes, step);

@@ -26,4 +26,7 @@ extern const std::vector<std::string> parameter_keys;
 /// The mapping `params`: what the plan can be given.
 void read_parameters(const field& where, v1::PlanDocument& head);
 
+/// Whether it is a text with `${{`.
+bool is_template(const field& where);
+
 }  // namespace hive::plan_files

@@ -22,12 +22,15 @@ std::vector<std::string> concatenated(std::vector<std::string> keys, const std::
   return keys;
 }
 
-/// What handles a task, or finds it, is known when the plan is submitted.
 void refuse_expression(const field& where, const std::string& text) {
-  if (text.find("${{") == std::string::npos) return;
-  refuse(where,
-         "cannot hold an expression; title, payload, requires, worker_labels, keys of limits and what a process gets "
-         "can");
+  if (text.find("${{") != std::string::npos)
+    refuse(where, "cannot hold an expression: labels and the names of limits are known when the plan is submitted");
+}
+
+/// Keeps the field in `kept` if it is a template. If it is none, a template of the defaults does not hold either.
+bool read_template(const field& where, std::string& kept) {
+  kept = is_template(where) ? read_text(where) : std::string{};
+  return !kept.empty();
 }
 
 /// A node takes 0 for its default.
@@ -37,12 +40,13 @@ std::int64_t read_pause_ms(const field& where) {
   return pause_ms;
 }
 
-/// `condition`: takes the expression `when`, which defaults cannot have.
-void read_retry(const field& where, v1::RetryPolicy& retry, std::string* condition) {
-  std::vector<std::string> keys{"max_attempts", "backoff", "backoff_max", "multiplier", "jitter"};
-  if (condition != nullptr) keys.emplace_back("when");
+void read_retry(const field& where, v1::PlanStepSpec& step) {
+  v1::RetryPolicy& retry = *step.mutable_task()->mutable_retry();
+  std::vector<std::string> keys{"max_attempts", "backoff", "backoff_max", "multiplier", "jitter", "max_time"};
+  if (!step.name().empty()) keys.emplace_back("when");  // not of the defaults
   const map_reader map{where, keys};
-  if (const auto when = map.find("when")) *condition = read_expression(*when);
+  if (const auto when = map.find("when")) step.set_retry_condition(read_expression(*when));
+  if (const auto time = map.find("max_time")) step.set_retry_time_ms(read_duration_ms(*time));
   if (const auto attempts = map.find("max_attempts")) {
     retry.set_max_attempts(static_cast<std::uint32_t>(read_integer(*attempts, 1, limits.attempts_max)));
   }
@@ -65,31 +69,41 @@ void read_timeouts(const field& where, v1::Timeouts& timeouts) {
 }
 
 /// A key, or a mapping with its weight.
-void read_fairness(const field& where, v1::Fairness& fairness) {
-  fairness.Clear();
-  if (!where.node.is_mapping()) {
-    fairness.set_key(read_name(where, limits.name_bytes_max));
-  } else {
+void read_fairness(const field& where, v1::TaskSpec& task, v1::StepPlacement& placement) {
+  field key = where;
+  std::uint32_t weight = 0;
+  if (where.node.is_mapping()) {
     const map_reader map{where, {"key", "weight"}};
-    fairness.set_key(read_name(map.require("key"), limits.name_bytes_max));
-    if (const auto weight = map.find("weight"))
-      fairness.set_weight(static_cast<std::uint32_t>(read_integer(*weight, 1, weight_max)));
+    key = map.require("key");
+    if (const auto given = map.find("weight")) weight = static_cast<std::uint32_t>(read_integer(*given, 1, weight_max));
   }
-  refuse_expression(where, fairness.key());
+  if (read_template(key, *placement.mutable_fairness_key())) return placement.set_fairness_weight(weight);
+  placement.clear_fairness_weight();
+  task.mutable_fairness()->set_key(read_name(key, limits.name_bytes_max));
+  task.mutable_fairness()->set_weight(weight);
+}
+
+/// The keys that are either the task's, or templates.
+void read_placement(const map_reader& map, v1::PlanStepSpec& step) {
+  v1::TaskSpec& task = *step.mutable_task();
+  v1::StepPlacement& placement = *step.mutable_placement();
+  if (const auto type = map.find("type"); type && !read_template(*type, *placement.mutable_type()))
+    task.set_type(read_name(*type, limits.name_bytes_max));
+  if (const auto priority = map.find("priority"); priority && !read_template(*priority, *placement.mutable_priority()))
+    task.set_priority(static_cast<std::int32_t>(read_integer(*priority, INT32_MIN, INT32_MAX)));
+  if (const auto queue = map.find("queue"); queue && !read_template(*queue, *placement.mutable_queue()))
+    task.set_queue(read_name(*queue, limits.name_bytes_max));
+  if (const auto fairness = map.find("fairness")) read_fairness(*fairness, task, placement);
+  if (placement.ByteSizeLong() == 0) step.clear_placement();
 }
 
 const std::vector<std::string> shared_keys = {"type",  "priority", "requires", "labels", "worker_labels",
                                               "queue", "limits",   "fairness", "retry",  "timeouts"};
 
 /// The keys that steps and defaults have in common.
-void read_shared_fields(const map_reader& map, v1::TaskSpec& task, std::string* retry_condition) {
-  if (const auto type = map.find("type")) {
-    task.set_type(read_name(*type, limits.name_bytes_max));
-    refuse_expression(*type, task.type());
-  }
-  if (const auto priority = map.find("priority")) {
-    task.set_priority(static_cast<std::int32_t>(read_integer(*priority, INT32_MIN, INT32_MAX)));
-  }
+void read_shared_fields(const map_reader& map, v1::PlanStepSpec& step) {
+  read_placement(map, step);
+  v1::TaskSpec& task = *step.mutable_task();
   if (const auto required = map.find("requires")) {
     task.clear_required_capabilities();
     for (const auto& name : read_texts(*required, limits.capabilities_max, limits.name_bytes_max)) {
@@ -98,13 +112,8 @@ void read_shared_fields(const map_reader& map, v1::TaskSpec& task, std::string* 
   }
   if (const auto labels = map.find("labels")) read_labels(*labels, *task.mutable_labels(), false);
   if (const auto selector = map.find("worker_labels")) read_labels(*selector, *task.mutable_worker_selector(), true);
-  if (const auto queue = map.find("queue")) {
-    task.set_queue(read_name(*queue, limits.name_bytes_max));
-    refuse_expression(*queue, task.queue());
-  }
   if (const auto wanted = map.find("limits")) read_limits(*wanted, *task.mutable_limits());
-  if (const auto fairness = map.find("fairness")) read_fairness(*fairness, *task.mutable_fairness());
-  if (const auto retry = map.find("retry")) read_retry(*retry, *task.mutable_retry(), retry_condition);
+  if (const auto retry = map.find("retry")) read_retry(*retry, step);
   if (const auto timeouts = map.find("timeouts")) read_timeouts(*timeouts, *task.mutable_timeouts());
 }
 
@@ -117,14 +126,21 @@ std::string serialized(const field& where, const json& payload) {
   return text;
 }
 
+/// As it is written.
+const std::string& type_of(const v1::PlanStepSpec& step) {
+  return step.placement().type().empty() ? step.task().type() : step.placement().type();
+}
+
 /// The payload from `payload:`, or from the keys that describe a process.
-void read_payload(const map_reader& map, const step_defaults& defaults, v1::TaskSpec& task) {
+void read_payload(const map_reader& map, const step_defaults& defaults, v1::PlanStepSpec& step) {
+  v1::TaskSpec& task = *step.mutable_task();
+  const std::string given = type_of(step);
   const auto payload = map.find("payload");
   if (has_program(map)) {
     if (payload) refuse(*payload, "stands beside run, argv or script, which make the payload themselves");
-    if (!task.type().empty() && task.type() != process_type) {
+    if (!given.empty() && given != process_type) {
       const auto type = map.find("type");
-      refuse(type ? *type : map.where(), "is '" + task.type() + "', but run, argv and script need type process");
+      refuse(type ? *type : map.where(), "is '" + given + "', but run, argv and script need type process");
     }
     task.set_type(process_type);
     json process = defaults.process;
@@ -139,13 +155,13 @@ void read_payload(const map_reader& map, const step_defaults& defaults, v1::Task
   for (const std::string& key : process_keys) {
     if (const auto stray = map.find(key)) refuse(*stray, "needs one of run, argv, script");
   }
-  if (payload && task.type().empty()) refuse(*payload, "needs a type beside it, which says who takes it");
+  if (payload && given.empty()) refuse(*payload, "needs a type beside it, which says who takes it");
   if (payload) task.set_payload(serialized(*payload, to_json(*payload)));
 }
 
 /// A step that waits or ends the plan has nothing to run.
 void refuse_work(const map_reader& map) {
-  for (const char* key : {"type", "payload", "run", "argv", "script", "repeat", "on_exit", "foreach", "array"}) {
+  for (const char* key : {"type", "payload", "run", "argv", "script", "repeat", "on_exit"}) {
     if (const auto found = map.find(key)) refuse(*found, "stands beside 'wait' or 'end_plan', which are no work");
   }
 }
@@ -218,16 +234,15 @@ void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Labe
 step_defaults read_defaults(const field& where) {
   const map_reader map{where, concatenated(shared_keys, process_default_keys)};
   step_defaults defaults;
-  read_shared_fields(map, defaults.task, nullptr);
+  read_shared_fields(map, defaults.step);
   read_process_fields(map, defaults.process);
   return defaults;
 }
 
 v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
   const map_reader map{where, step_keys()};
-  v1::PlanStepSpec step;
+  v1::PlanStepSpec step = defaults.step;
   step.set_name(read_name(map.require("name"), limits.name_bytes_max));
-  *step.mutable_task() = defaults.task;
   if (const auto needs = map.find("needs")) {
     for (const auto& need : read_texts(*needs, limits.step_needs_max, limits.name_bytes_max)) step.add_needs(need);
   }
@@ -236,10 +251,12 @@ v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
   read_rules(map, step);
   if (is_no_work(step)) {
     step.mutable_task()->clear_type();
+    step.clear_placement();
     refuse_work(map);
   }
-  read_shared_fields(map, *step.mutable_task(), step.mutable_retry_condition());
-  if (!is_no_work(step)) read_payload(map, defaults, *step.mutable_task());
+  read_shared_fields(map, step);
+  if (!is_no_work(step)) read_payload(map, defaults, step);
+  if (type_of(step).empty()) step.clear_placement();  // no worker gets it
   read_fan_out(map, *step.mutable_task());
   if (step.task().has_fan_out()) check_array(map, *step.mutable_task());
   find_templates(step);

@@ -7,7 +7,7 @@ namespace hive::plan_files {
 
 /// What `defaults:` gives to every step that does not say otherwise.
 struct step_defaults {
-  v1::TaskSpec task;
+  v1::PlanStepSpec step;
   json process = json::object();  // keys of a process payload; used by process steps only
 };
 

@@ -141,6 +141,12 @@ result<v1::PlanState> client::cancel_whole_plan(plan_id id, std::string message,
 result<v1::PlanState> client::retry_plan(plan_id id, std::string message, std::string expected_revision) {
   return async().retry_plan(id, std::move(message), std::move(expected_revision)).get();
 }
+result<v1::AnswerStepResponse> client::answer_step(v1::AnswerStepRequest request) {
+  return async().answer_step(std::move(request)).get();
+}
+result<v1::ExplainTaskResponse> client::explain_step(plan_id plan, std::string step) {
+  return async().explain_step(plan, std::move(step)).get();
+}
 result<v1::Plan> client::wait_plan(plan_id id, milliseconds timeout) { return async().wait_plan(id, timeout).get(); }
 result<event_seq> client::publish(v1::TaskEvent event) { return async().publish(std::move(event)).get(); }
 result<event_seq> client::publish(v1::WorkflowEvent event) { return async().publish(std::move(event)).get(); }

@@ -121,6 +121,17 @@ async_client::future<v1::PlanState> async_client::retry_plan(plan_id id, std::st
                  repeat::never);
 }
 
+async_client::future<v1::AnswerStepResponse> async_client::answer_step(v1::AnswerStepRequest request) {
+  return ask<v1::AnswerStepResponse>(*channel_, front::plan_supervisor, std::move(request), repeat::never);
+}
+
+async_client::future<v1::ExplainTaskResponse> async_client::explain_step(plan_id plan, std::string step) {
+  v1::ExplainTaskRequest request;
+  request.set_task_id(plan.value);
+  request.set_step(std::move(step));
+  return ask<v1::ExplainTaskResponse>(*channel_, front::task_manager, std::move(request));
+}
+
 async_client::future<v1::Plan> async_client::wait_plan(plan_id id, milliseconds timeout) {
   answer<v1::Plan> made;
   wait_for_plan(channel_, id, timeout,

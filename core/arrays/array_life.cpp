@@ -34,6 +34,10 @@ void set_ending(context& on, v1::Array& row, const v1::TaskStatus& one, const en
   kept.set_text(std::string{how.text});
 }
 
+bool has_lost_too_many(const v1::Array& row) {
+  return row.failed() - row.failures_allowed() + row.canceled() > row.failures_max();
+}
+
 bool has_items_left(const v1::Array& row) { return row.under_way() != 0 || row.set_aside() != 0; }
 
 /// One of its items has just ended the plan (ExitRule), and the plan does not know yet.
@@ -73,7 +77,7 @@ void end_array(context& on, const v1::Array& row) {
     const v1::Array::Ending how = row.ending();
     return finish_task(on, id, status, {how.state(), how.reason(), how.text()});
   }
-  const bool has_failed = row.failed() + row.canceled() > row.failures_max();
+  const bool has_failed = has_lost_too_many(row);
   const std::string text = describe_losses(row);
   finish_task(on, id, status,
               {has_failed ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED,
@@ -110,6 +114,7 @@ void open_array(context& on, task_id id, v1::TaskStatus& status) {
   row.set_again_left(row.again_left() + row.failed() + row.canceled());
   row.set_again_next(0);
   row.set_failed(0);
+  row.set_failures_allowed(0);
   row.set_canceled(0);
   row.clear_ending();
   row.set_sweep(v1::Array::SWEEP_UNSPECIFIED);
@@ -192,13 +197,15 @@ void on_item_ended(context& on, task_id id, const v1::TaskStatus& status) {
     row.set_under_way(row.under_way() - 1);
   }
   count_ended(row, status.state());
+  if (status.state() == v1::TASK_STATE_FAILED && status.allows_failure())
+    row.set_failures_allowed(row.failures_allowed() + 1);
   const bool is_bad = status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
   if (is_bad) on.tables.put(table::array_item, item_key(array.id, item_kind::bad, index), {});
   const bool ends_plan = has_ended_plan(on, status);
   if (ends_plan) {
     set_ending(on, row, status, {status.state(), v1::REASON_EXIT_RULE, status.reason_text()});
     if (has_items_left(row)) start_array_sweep(on, array, v1::Array::SWEEP_CANCEL);
-  } else if (!row.has_ending() && !row.goes_on() && row.failed() + row.canceled() > row.failures_max()) {
+  } else if (!row.has_ending() && !row.goes_on() && has_lost_too_many(row)) {
     const std::string text = describe_losses(row);
     set_ending(on, row, status, {v1::TASK_STATE_FAILED, v1::REASON_ITEMS_FAILED, text});
     if (has_items_left(row)) start_array_sweep(on, array, v1::Array::SWEEP_STOP);

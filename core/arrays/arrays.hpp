@@ -55,7 +55,7 @@ bool admit_array(context& on, task_id id, const v1::TaskStatus& status);
 /// [stores] An item that waits for another attempt does not get it: it ends with the error of its last one.
 void end_item_undone(context& on, task_id id, v1::TaskStatus& status, const v1::Array& array);
 
-/// Items that ask for workers of their own become tasks that wait for them: as many as one command may.
+/// Items that ask for workers of their own, or are waits, become tasks that wait: as many as one command may.
 void queue_items(context& on, const array_record& array);
 
 /// [stores] The pause between two rounds of an item is over.
@@ -91,6 +91,8 @@ class item_source {
   std::optional<started_item> start_next();
   /// When the last one has been started.
   void store();
+  /// Empty of an array without a plan.
+  [[nodiscard]] const v1::PlanStep& step() const { return step_; }
 
  private:
   struct taken {
@@ -104,7 +106,7 @@ class item_source {
   array_record array_;
   item_reader values_{on_.tables, array_.id, array_.row};
   v1::TaskAssignment common_;
-  bool has_templates_ = false;
+  v1::PlanStep step_;
   bool has_attempt_rules_ = false;  // what becomes of an item is asked of its step
 };
 

@@ -6,6 +6,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/step_values.hpp"
+#include "core/steps/waits.hpp"
 #include "expr/json.hpp"
 
 namespace hive::core {
@@ -43,16 +44,21 @@ void forget_attempts(context& on, task_id id, v1::TaskStatus& status) {
   status.set_round(0);
 }
 
+bool has_item_values(const v1::PlanStep& step) {
+  return step.has_templates() || step.has_placement() || !step.failure_condition().empty();
+}
+
 /// `spec`: the array's, whose templates get the values that they have for this item.
-result<void> fill_item(context& on, const v1::Array& array, task_id id, v1::TaskStatus& status, const expr::value& item,
-                       std::uint32_t index, v1::TaskSpec& spec) {
+result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::TaskStatus& status,
+                       const item_of_array& item, v1::TaskSpec& spec) {
   auto plan = load_plan(on, plan_id{status.plan_id()});
   if (!plan) throw table_error{errc::data_loss, "step " + to_string(id) + " has no plan"};
   step_values values{on, *plan, status, id};
-  values.name_item(item, index);
-  if (auto filled = values.fill(spec); !filled) return filled;
-  if (array.are_items_queued()) {
-    if (auto failure = change_signature(on, status, spec)) return *failure;
+  values.name_item(item.value, item.index);
+  if (auto decided = values.decide_failure(step, status); !decided) return decided;
+  if (auto filled = values.fill(step, spec); !filled) return filled;
+  if (item.array.are_items_queued()) {
+    if (auto failure = place_task(on, step, status, spec)) return *failure;
   }
   replace_message(on, table::task_spec, key{}.u64(id.value), spec);
   return {};
@@ -80,10 +86,10 @@ void name_item(const v1::Array& array, const expr::value& item, std::uint32_t in
 }
 
 void begin_item_round(context& on, task_id id, v1::TaskStatus& status) {
-  if (require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_templates()) {
+  const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+  if (has_item_values(step)) {
     v1::TaskSpec spec = require_shared_spec(on, status.array_id());
-    const item_of_array item = read_item(on, id, status);
-    if (const auto made = fill_item(on, item.array, id, status, item.value, item.index, spec); !made) {
+    if (const auto made = fill_item(on, step, id, status, read_item(on, id, status), spec); !made) {
       const std::string text = made.failure().field + ": " + made.failure().message;
       return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text});
     }
@@ -95,9 +101,9 @@ item_source::item_source(context& on, const v1::TaskStatus& head)
     : on_(on), head_(head), array_(require_array(on, head.array_id())) {
   *common_.mutable_spec() = require_shared_spec(on, array_.id);
   if (head.plan_id() == 0) return;
-  const v1::PlanStep step = require_plan_step(on, plan_id{head.plan_id()}, head.step_index());
-  has_templates_ = step.has_templates();
-  has_attempt_rules_ = !step.on_exit().empty() || step.has_repeat() || !step.retry_condition().empty();
+  step_ = require_plan_step(on, plan_id{head.plan_id()}, head.step_index());
+  has_attempt_rules_ = !step_.on_exit().empty() || step_.has_repeat() || !step_.retry_condition().empty() ||
+                       step_.has_wait() || step_.retry_time_ms() != 0;
   fill_step_inputs(on, task_id{array_.row.task_id()}, head, common_);
 }
 
@@ -137,8 +143,8 @@ std::optional<started_item> item_source::start_next() {
     result<void> made;
     if (was == item_kind::set_aside) {  // it has its values, for all attempts
       spec = require_spec(on_, id);
-    } else if (has_templates_) {
-      made = fill_item(on_, array_.row, id, started.status, item, index, spec);
+    } else if (has_item_values(step_)) {
+      made = fill_item(on_, step_, id, started.status, {item, index, array_.row}, spec);
     }
     if (was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, nullptr);
     if (made) return started;
@@ -162,6 +168,11 @@ void queue_items(context& on, const array_record& array) {
   for (std::uint32_t count = 0; count < queued_at_once_max && on.work_done < work_max; ++count) {
     auto item = items.start_next();
     if (!item) break;
+    if (items.step().has_wait()) {
+      transition(on, item->id, item->status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
+      begin_wait(on, item->id, item->status, items.step());
+      continue;
+    }
     if (item->status.state() == v1::TASK_STATE_UNSPECIFIED) {
       enter_ready(on, item->id, item->status, v1::REASON_WAITS_FOR_WORKER, {}, &item->message.spec());
     }

@@ -15,6 +15,7 @@ struct array_walk {
   std::uint32_t by_state[v1::TaskState_ARRAYSIZE] = {};
   std::uint32_t set_aside = 0;
   std::uint32_t bad = 0;
+  std::uint32_t failures_allowed = 0;
 
   void expect(bool holds, const char* what) const { run.expect(holds, name, what); }
   void compare(std::uint64_t says, std::uint64_t counted, const char* what) const {
@@ -39,6 +40,8 @@ void check_item(array_walk& on, std::uint32_t index) {
   const bool is_aside = !is_over && has_row(on, item_kind::set_aside, index);
   if (is_aside) ++on.set_aside;
   if (is_bad) ++on.bad;
+  const bool starts_again = on.row.again_left() != 0 && index >= on.row.again_next();
+  if (status->state() == v1::TASK_STATE_FAILED && status->allows_failure() && !starts_again) ++on.failures_allowed;
   on.run.expect(is_aside || !is_over == has_row(on, item_kind::under_way, index), subject,
                 "its state and its row of those under way contradict each other");
   on.run.expect(is_bad == has_row(on, item_kind::bad, index), subject,
@@ -72,6 +75,7 @@ void check_array(check_run& run, std::uint64_t id, const v1::Array& row) {
   on.compare(row.completed(), on.by_state[v1::TASK_STATE_COMPLETED], "completed");
   on.compare(row.skipped(), on.by_state[v1::TASK_STATE_SKIPPED], "skipped");
   on.compare(row.failed() + row.canceled() + row.again_left(), on.bad, "failed or canceled");
+  on.compare(row.failures_allowed(), on.failures_allowed, "failed that might");
   on.compare(row.set_aside(), on.set_aside, "set aside");
   const std::uint32_t over = row.completed() + row.skipped() + on.bad;
   on.compare(row.under_way(), row.next() - over - on.set_aside, "under way");

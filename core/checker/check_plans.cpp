@@ -64,7 +64,8 @@ bool is_harmless(const plan_walk& on, std::uint32_t index, const v1::TaskStatus&
 // What the plan has copied into the step's status, and what it has noted of its end.
 void check_rules(const plan_walk& on, std::uint32_t index, const v1::PlanStep& step, const v1::TaskStatus& status,
                  const std::string& subject) {
-  on.run.expect(status.trigger() == step.trigger() && status.allows_failure() == step.allow_failure() &&
+  on.run.expect(status.trigger() == step.trigger() &&
+                    (status.allows_failure() == step.allow_failure() || !step.failure_condition().empty()) &&
                     status.has_rules() == (has_step_rules(step) || status.is_array()),
                 subject, "its task and its record say different rules");
   on.run.expect(!is_ruled(step) || on.status.has_rules(), subject, "has rules, but its plan does not know");

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/utf8.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/plan_scope.hpp"
@@ -138,6 +139,10 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
     const auto array = read_record<v1::Array>(tables, table::array, key{}.u64(status.array_id()));
     const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
     if (array) scope.name_item(item_reader{tables, status.array_id(), *array}.at(index), index);
+  }
+  if (!status.is_array()) {
+    to.add_expression("allow_failure", step->failure_condition());
+    for (const auto& [name, text] : templates_of(step->placement())) to.add_text(name, *text);
   }
   if (step->has_templates() && !status.is_array()) {
     const auto array_spec = is_item(status) ? read_shared_spec(tables, status.array_id()) : std::nullopt;

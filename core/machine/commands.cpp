@@ -62,9 +62,10 @@ std::uint32_t always(const v1::Command&) { return rules_level_min; }
 std::uint32_t level_for(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
   std::uint32_t level = rules_level_min;
   for (const v1::PlannedStep& one : steps) {
-    if (asks_for_limits(one.task())) return scheduling_level;
-    if (needs_array_level(one)) level = arrays_level;
-    if (level != arrays_level && is_ruled(one.step())) level = step_rules_level;
+    if (needs_placement_level(one)) return placement_level;
+    if (asks_for_limits(one.task())) level = scheduling_level;
+    if (needs_array_level(one)) level = std::max(level, arrays_level);
+    if (is_ruled(one.step())) level = std::max(level, step_rules_level);
   }
   return level;
 }
@@ -89,6 +90,9 @@ std::uint32_t level_for(const v1::CreateTask& task) {
   if (asks_for_limits(task.spec())) return scheduling_level;
   return task.spec().has_fan_out() ? arrays_level : rules_level_min;
 }
+std::uint32_t level_for(const v1::UpdateTaskStatus& update) {
+  return update.answered_as().empty() ? rules_level_min : placement_level;
+}
 std::uint32_t level_for(const v1::RegisterWorker& worker) {
   return worker.spec().queues().empty() ? rules_level_min : scheduling_level;
 }
@@ -106,7 +110,8 @@ constexpr bool is_new_work = true;
 constexpr std::array kinds{
     command_kind{body::kCreateTask, apply_part<&c::create_task, apply_create_task>, by_content<&c::create_task>,
                  is_new_work},
-    command_kind{body::kUpdateTaskStatus, apply_part<&c::update_task_status, apply_update_task_status>, always, false,
+    command_kind{body::kUpdateTaskStatus, apply_part<&c::update_task_status, apply_update_task_status>,
+                 by_content<&c::update_task_status>, false,
                  about<&c::update_task_status, &v1::UpdateTaskStatus::task_id>(table::task_status)},
     command_kind{body::kReport, apply_report_of_worker, always},
     command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, always, false,

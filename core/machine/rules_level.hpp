@@ -19,6 +19,8 @@ namespace hive::core {
 //  12  a purge by a command takes the timer with it; more events go in a tick, and at once beyond a lower limit
 //  13  a digest of what commands write, by which members compare their states
 //  14  a plan's finally_timeout, description and labels; the message of a step that ends its plan
+//  15  expressions in what places a step and in allow_failure; retry.max_time; waits of items, for a cron line, with an
+//      early answer; a rule that breaks makes an event, and its timer is kept
 //
 // No release has ended at 7 or 8: what applies from them on has changed since.
 //
@@ -35,6 +37,7 @@ inline constexpr std::uint32_t history_level = 11;
 inline constexpr std::uint32_t purge_level = 12;
 inline constexpr std::uint32_t digest_level = 13;
 inline constexpr std::uint32_t plan_head_level = 14;
+inline constexpr std::uint32_t placement_level = 15;
 /// Defined in a file of its own, so that a test can link a program that knows one more.
 extern const std::uint32_t rules_level_max;
 

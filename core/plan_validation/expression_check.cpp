@@ -85,9 +85,7 @@ class expression_checker {
  private:
   result<void> check_step(position at) {
     const v1::PlanStepSpec& step = graph_.steps.step(at);
-    const bool has_some = !step.condition().empty() || step.has_templates() || step.has_repeat() ||
-                          !step.retry_condition().empty() || step.task().has_fan_out();
-    if (!has_some) return {};
+    if (!has_rules(step) && !step.task().has_fan_out()) return {};
     own_names_ = {};
     if (auto checked = check_expression(step.condition(), &at, "condition"); !checked) return checked;
     const auto name = [this](const auto& names) { own_names_.insert(own_names_.end(), names.begin(), names.end()); };
@@ -97,10 +95,19 @@ class expression_checker {
     if (auto checked = check_expression(step.retry_condition(), &at, "retry_condition"); !checked) return checked;
     own_names_ = {};
     if (auto checked = check_fan_out(step.task().fan_out(), at, "task.fan_out."); !checked) return checked;
-    if (!step.has_templates()) return {};
-    if (step.has_repeat()) name(round_names);
     if (step.task().has_fan_out()) name(item_names);
+    if (auto checked = check_expression(step.failure_condition(), &at, "failure_condition"); !checked) return checked;
+    if (step.has_repeat()) name(round_names);
+    return check_fields(step, at);
+  }
+
+  result<void> check_fields(const v1::PlanStepSpec& step, position at) {
     const auto check = [this, &at](const auto& reference) { return fault_of(reference, &at); };
+    for (const auto& [name, text] : templates_of(step.placement())) {
+      if (text->empty()) continue;
+      if (auto checked = check_text(*text, check, std::string{"placement."} + name); !checked) return checked;
+    }
+    if (!step.has_templates()) return {};
     if (auto checked = check_text(step.task().title(), check, "task.title"); !checked) return checked;
     if (auto checked = check_requirements(step.task(), check, "task."); !checked) return checked;
     if (step.task().payload().empty()) return {};

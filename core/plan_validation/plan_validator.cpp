@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/nearest_name.hpp"
+#include "core/plan_validation/cron_waits.hpp"
 #include "core/plan_validation/expression_check.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/plan_steps.hpp"
@@ -64,6 +65,7 @@ std::optional<error> check_no_work(v1::PlanStepSpec& step) {
   v1::TaskSpec& task = *step.mutable_task();
   const bool is_wait = step.has_wait();
   const bool ends_plan = step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
+  if (task.type().empty() && !step.placement().type().empty()) task.set_type(undecided_type);
   if (!task.type().empty()) {
     if (is_wait || ends_plan) return invalid("task.type", "a step that waits or ends the plan is no work");
     if (is_no_work(step)) return invalid("task.type", "is kept for steps without work");
@@ -89,7 +91,7 @@ std::optional<error> check_rules(const v1::PlanStepSpec& step) {
   if (!step.on_exit().empty() && step.task().type() != "process") {
     return invalid("on_exit", "is for steps that run a process");
   }
-  return std::nullopt;
+  return check_cron_wait(step.wait());
 }
 
 result<step_index> check_steps(plan_steps& steps, const core_limits& limits) {
@@ -314,6 +316,7 @@ result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_lim
     v1::PlanStepSpec& from = *document.mutable_steps(static_cast<int>(at));
     v1::PlanStep& step = *plan.steps[index].mutable_step();
     if (has_rules(from)) step = rules_of(from);
+    add_zone_offsets(step);
     step.set_needs_no_worker(is_no_work(from));
     step.set_is_left_out(!(*is_targeted)[at]);
     step.set_name(std::move(*from.mutable_name()));

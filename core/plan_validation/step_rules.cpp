@@ -16,15 +16,18 @@ constexpr int approvers_max = 100;
 constexpr std::uint64_t approver_bytes_max = 256;
 
 std::optional<error> check_wait(const v1::StepWait& wait, const std::string& path) {
-  const int kinds =
-      (wait.duration_ms() != 0 ? 1 : 0) + (wait.until_unix_ms() != 0 ? 1 : 0) + (wait.is_approval() ? 1 : 0);
-  if (kinds != 1) return invalid(path, "is for exactly one of a duration, a time and an approval");
+  const int kinds = (wait.duration_ms() != 0 ? 1 : 0) + (wait.until_unix_ms() != 0 ? 1 : 0) +
+                    (wait.until_cron().empty() ? 0 : 1) + (wait.is_approval() ? 1 : 0);
+  if (kinds != 1) return invalid(path, "is for exactly one of a duration, a time, a cron line and an approval");
   if (auto checked = check_duration(wait.duration_ms(), path + ".duration_ms"); !checked) return checked.failure();
   if (wait.until_unix_ms() < 0) return invalid(path + ".until_unix_ms", "is negative");
   if (auto checked = check_duration(wait.timeout_ms(), path + ".timeout_ms"); !checked) return checked.failure();
   const bool has_timeout = wait.timeout_ms() != 0 || wait.on_timeout() != v1::ON_LIMIT_UNSPECIFIED;
   if (has_timeout && !wait.is_approval()) return invalid(path + ".timeout_ms", "is for approvals only");
   if (!wait.approvers().empty() && !wait.is_approval()) return invalid(path + ".approvers", "is for approvals only");
+  if (wait.allows_early_answer() && !wait.is_approval())
+    return invalid(path + ".allows_early_answer", "is for approvals only");
+  if (!wait.time_zone().empty() && wait.until_cron().empty()) return invalid(path + ".time_zone", "is for a cron line");
   if (wait.approvers_size() > approvers_max) return invalid(path + ".approvers", "at most 100");
   for (int i = 0; i < wait.approvers_size(); ++i) {
     auto checked = check_name(wait.approvers(i), approver_bytes_max, path + ".approvers" + index_path(i));
@@ -59,12 +62,31 @@ std::optional<error> check_exit_rules(const v1::PlanStep& step, const std::strin
   return std::nullopt;
 }
 
+std::optional<error> check_placement(const v1::StepPlacement& placement, const std::string& path) {
+  for (const auto& [name, text] : templates_of(placement)) {
+    if (auto checked = check_text(*text, expression_bytes_max, path + name); !checked) return checked.failure();
+  }
+  return std::nullopt;
+}
+
+/// Of a PlanStep or a PlanStepSpec.
+bool has_placement_rules(const auto& step) {
+  return step.has_placement() || !step.failure_condition().empty() || step.retry_time_ms() != 0;
+}
+
 }  // namespace
+
+std::array<std::pair<const char*, const std::string*>, 4> templates_of(const v1::StepPlacement& placement) {
+  return {{{"type", &placement.type()},
+           {"queue", &placement.queue()},
+           {"priority", &placement.priority()},
+           {"fairness_key", &placement.fairness_key()}}};
+}
 
 bool has_step_rules(const v1::PlanStep& step) {
   return !step.condition().empty() || step.has_templates() || step.has_wait() || !step.on_exit().empty() ||
          step.needs_no_worker() || step.has_repeat() || !step.retry_condition().empty() || step.fails_plan() ||
-         step.is_left_out();
+         step.is_left_out() || has_placement_rules(step);
 }
 
 bool has_requirement_templates(const v1::TaskSpec& task) {
@@ -82,6 +104,12 @@ bool needs_array_level(const v1::PlannedStep& planned) {
          (step.has_templates() && has_requirement_templates(planned.task()));
 }
 
+bool needs_placement_level(const v1::PlannedStep& planned) {
+  const v1::PlanStep& step = planned.step();
+  return has_placement_rules(step) || step.wait().allows_early_answer() || !step.wait().until_cron().empty() ||
+         (step.has_wait() && planned.task().has_fan_out());
+}
+
 bool is_ruled(const v1::PlanStep& step) {
   return has_step_rules(step) || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
          step.is_finally() || step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
@@ -91,7 +119,7 @@ bool has_rules(const v1::PlanStepSpec& step) {
   return !step.condition().empty() || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
          step.has_templates() || step.is_finally() || step.has_wait() || !step.on_exit().empty() ||
          step.ends_plan() != v1::PLAN_END_UNSPECIFIED || step.has_repeat() || !step.retry_condition().empty() ||
-         step.fails_plan();
+         step.fails_plan() || has_placement_rules(step);
 }
 
 v1::PlanStep rules_of(const v1::PlanStepSpec& step) {
@@ -107,13 +135,17 @@ v1::PlanStep rules_of(const v1::PlanStepSpec& step) {
   *rules.mutable_on_exit() = step.on_exit();
   if (step.has_repeat()) *rules.mutable_repeat() = step.repeat();
   rules.set_retry_condition(step.retry_condition());
+  if (step.has_placement()) *rules.mutable_placement() = step.placement();
+  rules.set_failure_condition(step.failure_condition());
+  rules.set_retry_time_ms(step.retry_time_ms());
   return rules;
 }
 
 std::optional<error> check_array_rules(const v1::PlanStep& step, const std::string& path) {
-  if (step.has_wait())
-    return invalid(path + "wait", "a step with items does not wait: let one before or behind it do so");
-  if (step.needs_no_worker()) return invalid(path + "task.type", "a step with items needs something to run for each");
+  if (step.wait().allows_early_answer())
+    return invalid(path + "wait", "an item cannot be answered early: it is not there before it waits");
+  if (step.needs_no_worker() && !step.has_wait())
+    return invalid(path + "task.type", "a step with items needs something to run for each");
   return std::nullopt;
 }
 
@@ -134,6 +166,11 @@ std::optional<error> check_step_rules(const v1::PlanStep& step, const std::strin
   if (ends_plan && is_work) return invalid(path + "ends_plan", "a step that ends the plan is no work: it has no type");
   if (step.has_wait() && is_work) return invalid(path + "wait", "a step that waits is no work: it has no type");
   if (!is_work && !step.on_exit().empty()) return invalid(path + "on_exit", "is for steps that run a process");
+  if (!is_work && step.has_placement()) return invalid(path + "placement", "is for steps that run something");
+  if (auto wrong = check_placement(step.placement(), path + "placement.")) return wrong;
+  if (step.allow_failure() && !step.failure_condition().empty())
+    return invalid(path + "failure_condition", "stands in the place of allow_failure, not beside it");
+  if (auto checked = check_duration(step.retry_time_ms(), path + "retry_time_ms"); !checked) return checked.failure();
   if (step.has_wait()) {
     if (auto wrong = check_wait(step.wait(), path + "wait")) return wrong;
   }

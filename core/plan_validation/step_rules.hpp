@@ -1,7 +1,9 @@
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/errc.hpp"
 #include "hive/v1/plan.pb.h"
@@ -18,17 +20,24 @@ bool has_rules(const v1::PlanStepSpec& step);
 /// What that is, in the stored form.
 v1::PlanStep rules_of(const v1::PlanStepSpec& step);
 
-/// Ranges of what a step's rules say, and what excludes each other. Does not look into expressions. invalid_argument,
-/// the field with `path` before it.
 /// Whether what it asks of a worker, or of limits, has templates: known only when the step, or an item of it, is about
 /// to start.
 bool has_requirement_templates(const v1::TaskSpec& task);
 /// Whether it says something that came with arrays.
 bool needs_array_level(const v1::PlannedStep& planned);
+/// The same of placement_level.
+bool needs_placement_level(const v1::PlannedStep& planned);
+
+/// The type of a step whose placement has not said one yet. No worker gets it.
+inline constexpr const char* undecided_type = "plan.undecided";
+/// Each with the name of its field.
+std::array<std::pair<const char*, const std::string*>, 4> templates_of(const v1::StepPlacement& placement);
 
 /// What a step that is an array cannot be.
 std::optional<error> check_array_rules(const v1::PlanStep& step, const std::string& path);
 
+/// Ranges of what a step's rules say, and what excludes each other. Does not look into expressions. invalid_argument,
+/// the field with `path` before it.
 std::optional<error> check_step_rules(const v1::PlanStep& step, const std::string& path);
 
 }  // namespace hive::core

@@ -6,6 +6,7 @@
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
+#include "core/steps/waits.hpp"
 
 namespace hive::core {
 namespace {
@@ -153,6 +154,8 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
   if (is_final(status.state()) && plan.status.has_rules() && !is_set_back(on, plan, step, status)) return rows;
   const bool is_revived = is_final(status.state());
   if (is_revived) revive(on, plan, id, status);
+  if (is_revived && step.has_early_answer()) forget_early_answer(on, status, step);
+  if (is_revived && !step.failure_condition().empty()) status.set_allows_failure(false);
   status.set_unmet_needs(is_finally(plan, index) ? 1 : 0);  // these wait for all others, too
   status.set_is_upstream_failed(false);
   status.set_has_good_need(false);

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <charconv>
 #include <limits>
 #include <map>
 #include <optional>
@@ -7,6 +8,7 @@
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
+#include "core/validation/text_rules.hpp"
 #include "core/views/array_views.hpp"
 #include "core/views/step_columns.hpp"
 
@@ -211,6 +213,24 @@ std::optional<std::uint64_t> first_queued_step(const table_reader& tables, const
   return best_id == 0 ? std::nullopt : std::optional{best_id};
 }
 
+/// The id that a step or an item of this name would have; 0: none.
+std::uint64_t id_by_name(const table_reader& tables, plan_id plan, const v1::PlanSpec& spec, std::string_view name) {
+  const auto id_of = [&](std::string_view step) -> std::uint64_t {
+    const auto index = tables.get(table::plan_step_name, key{}.u64(plan.value).bytes(step));
+    return index ? spec.first_step_task_id() + read_u32(*index, 0) : 0;
+  };
+  if (const std::uint64_t id = id_of(name); id != 0) return id;
+  if (const auto id = parse_task_id(name)) return id->value;
+  const std::size_t open = name.rfind('[');
+  if (open == std::string_view::npos || !name.ends_with(']')) return 0;
+  std::uint32_t index = 0;
+  const auto [end, failure] = std::from_chars(&name[open + 1], &name.back(), index);
+  const auto array = read_status(tables, id_of(name.substr(0, open)));
+  const auto items = array ? read_item_counts(tables, *array) : std::nullopt;
+  const bool is_item = failure == std::errc{} && end == &name.back() && items && index < items->total();
+  return is_item ? array->array_id() + index : 0;
+}
+
 }  // namespace
 
 result<v1::GetPlanStatusResponse> get_plan_status(const table_reader& tables, const v1::GetPlanStatusRequest& request) {
@@ -291,6 +311,33 @@ result<v1::GetNextStepResponse> get_next_step(const table_reader& tables, plan_i
   step_names names{tables, plan.value};
   add_needs(*step, names, *response.mutable_step());
   return response;
+}
+
+result<task_id> find_step(const table_reader& tables, plan_id plan, const std::string& name) {
+  const auto spec = read_plan(tables, plan.value);
+  const auto plan_status = read_plan_status(tables, plan.value);
+  if (!spec || !plan_status || !is_visible_plan(*plan_status)) return no_such_plan(plan);
+  const task_id id{id_by_name(tables, plan, *spec, name)};
+  if (const auto status = read_status(tables, id.value); status && status->plan_id() == plan.value) return id;
+  return error{errc::not_found,
+               (name.ends_with(']') ? "the plan has started no item " : "the plan has no step ") + in_quotes(name),
+               "step"};
+}
+
+result<task_id> find_approval(const table_reader& tables, plan_id plan, const std::string& name) {
+  auto id = find_step(tables, plan, name);
+  if (!id) return id;
+  const v1::TaskStatus status = read_status(tables, id->value).value_or(v1::TaskStatus{});
+  const v1::PlanStep step = read_step(tables, plan.value, status.step_index()).value_or(v1::PlanStep{});
+  const auto refusal = [&](const std::string& why) {
+    return error{errc::failed_precondition, in_quotes(step.name()) + " " + why, "step"};
+  };
+  if (!step.wait().is_approval()) return refusal("is no approval");
+  if (status.is_array()) return refusal("has items, each of which is answered by itself: " + step.name() + "[0]");
+  const bool is_early = status.state() == v1::TASK_STATE_BLOCKED && status.reason() != v1::REASON_WAITS_FOR_APPROVAL;
+  if (is_early && !step.wait().allows_early_answer())
+    return refusal("does not wait for an answer yet; with `early: true` a step takes one before");
+  return id;
 }
 
 result<v1::CheckDependenciesResponse> check_dependencies(const table_reader& tables, task_id step) {

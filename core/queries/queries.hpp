@@ -50,6 +50,12 @@ result<v1::GetNextStepResponse> get_next_step(const table_reader& tables, plan_i
 /// failed_precondition for a task that is no step.
 result<v1::CheckDependenciesResponse> check_dependencies(const table_reader& tables, task_id step);
 
+/// The task of a step, by its name, NAME[INDEX] of an item that has started, or the id of one of these. Else not_found.
+result<task_id> find_step(const table_reader& tables, plan_id plan, const std::string& name);
+
+/// The same of one that takes an answer, or has ended; failed_precondition says why it takes none.
+result<task_id> find_approval(const table_reader& tables, plan_id plan, const std::string& name);
+
 /// Durable part and the number of leases (slots_used, tasks_ahead); worker_registry lays the live part over it.
 /// active_only: neither draining, lost nor gone.
 result<v1::Worker> get_worker(const table_reader& tables, worker_id id);

@@ -31,7 +31,8 @@ result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost
                         ? views::read_record<v1::TaskResult>(tables_, table::task_result, key{}.u64(id))
                         : std::nullopt;
   if (left) {
-    step_output output = read_all_output(*left, type_, cost);
+    const auto own = row_.are_items_queued() ? views::read_signature(tables_, status->signature_id()) : std::nullopt;
+    step_output output = read_all_output(*left, own ? own->type() : type_, cost);
     record["exit_code"] = std::move(output.exit_code);
     record["json"] = std::move(output.json);
     record["output"] = std::move(output.output);

@@ -95,6 +95,14 @@ bool begin_next_round(context& on, task_id id, v1::TaskStatus& status) {
   return true;
 }
 
+bool is_in_retry_time(const context& on, v1::TaskStatus& status, std::int64_t due_unix_ms) {
+  if (!status.has_rules()) return true;
+  const std::int64_t time_ms = require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).retry_time_ms();
+  if (time_ms == 0) return true;
+  if (status.failures() == 1) status.set_retry_until_unix_ms(due_after(status.leased_unix_ms(), time_ms));
+  return due_unix_ms <= status.retry_until_unix_ms();
+}
+
 bool may_retry(context& on, task_id id, const v1::TaskStatus& status, bool is_retryable) {
   if (!status.has_rules()) return is_retryable;
   const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());

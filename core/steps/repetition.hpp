@@ -16,4 +16,7 @@ bool begin_next_round(context& on, task_id id, v1::TaskStatus& status);
 /// `is_retryable`. An expression without a value says no.
 bool may_retry(context& on, task_id id, const v1::TaskStatus& status, bool is_retryable);
 
+/// Whether an attempt that is due then is within the step's retry_time_ms. The first failure notes when that is over.
+bool is_in_retry_time(const context& on, v1::TaskStatus& status, std::int64_t due_unix_ms);
+
 }  // namespace hive::core

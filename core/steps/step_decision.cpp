@@ -61,14 +61,18 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
   const result<item_values> items = values.list(spec.fan_out());
   if (!items) return items.failure();
   const bool goes_on = plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE;
-  const bool queues_items = step.has_templates() && has_requirement_templates(spec);
+  const bool queues_items =
+      step.has_wait() || step.has_placement() || (step.has_templates() && has_requirement_templates(spec));
   if (queues_items && items->count > queued_items_max) {
     return error{errc::resource_exhausted,
                  "has " + std::to_string(items->count) + " items; at most " + std::to_string(queued_items_max) +
-                     " can each ask for workers of their own (requires, worker_labels)",
+                     (step.has_wait()        ? " can wait"
+                      : step.has_placement() ? " can have a type, queue, priority or fairness that an expression gives"
+                                             : " can each ask for workers of their own (requires, worker_labels)"),
                  "foreach"};
   }
-  put_array(on, id, status, spec, *items, {goes_on, step.allow_failure(), plan.spec.max_parallel() != 0, queues_items});
+  const bool takes_places = plan.spec.max_parallel() != 0 && !step.has_wait();
+  put_array(on, id, status, spec, *items, {goes_on, step.allow_failure(), takes_places, queues_items});
   return {};
 }
 
@@ -76,6 +80,8 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
 bool evaluate_step(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskStatus& status,
                    std::deque<ended_step>& ended) {
   step_values values{on, plan, status, step_task(plan, status.step_index())};
+  // First, since it holds for an error of the condition, too. Its own error counts only if the step is to run.
+  result<void> made = status.is_array() ? result<void>{} : values.decide_failure(step, status);
   if (!step.condition().empty()) {
     const result<bool> holds = values.holds(step.condition(), "if");
     if (!holds) {
@@ -87,7 +93,7 @@ bool evaluate_step(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskS
       return false;
     }
   }
-  const result<void> made = status.is_array() ? expand(on, plan, step, status, values) : values.fill(step, status);
+  if (made) made = status.is_array() ? expand(on, plan, step, status, values) : values.fill(step, status);
   if (!made) fail_undone(on, plan, step, status, made.failure(), ended);
   return made.has_value();
 }
@@ -183,9 +189,9 @@ void begin_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
   if (plan.status.state() == v1::PLAN_STATE_PAUSED) {
     return hold_back(on, plan, index, status, v1::REASON_PLAN_PAUSED, table::plan_parked);
   }
-  if (status.has_rules()) {
+  if (status.has_rules() && !status.is_array()) {
     const v1::PlanStep step = require_plan_step(on, plan.id, index);
-    if (step.has_wait()) return begin_wait(on, step_task(plan, index), status, step.wait());
+    if (step.has_wait()) return begin_wait(on, step_task(plan, index), status, step);
     if (step.needs_no_worker()) {
       end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
       if (step.ends_plan() != v1::PLAN_END_UNSPECIFIED) {

@@ -1,5 +1,6 @@
 #include "core/steps/step_values.hpp"
 
+#include <charconv>
 #include <set>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/validation/limit_checks.hpp"
+#include "core/validation/text_rules.hpp"
 #include "expr/expression.hpp"
 #include "expr/json.hpp"
 #include "expr/json_template.hpp"
@@ -24,21 +26,68 @@ void copy_requirements(const v1::TaskSpec& from, v1::TaskSpec& to) {
   *to.mutable_limits() = from.limits();
 }
 
+/// The fields that `placement` has a word in.
+void copy_placement(const v1::StepPlacement& placement, const v1::TaskSpec& from, v1::TaskSpec& to) {
+  if (!placement.type().empty()) to.set_type(from.type());
+  if (!placement.queue().empty()) to.set_queue(from.queue());
+  if (!placement.priority().empty()) to.set_priority(from.priority());
+  if (placement.fairness_key().empty()) return;
+  to.clear_fairness();
+  if (from.has_fairness()) *to.mutable_fairness() = from.fairness();
+}
+
+result<bool> to_bool(const result<expr::value>& value, const char* field) {
+  if (!value) return value.failure();
+  if (value->is_bool()) return value->as_bool();
+  return error{errc::invalid_argument, "must be true or false, is " + std::string{value->type_name()}, field};
+}
+
+result<void> set_priority(const std::string& text, v1::TaskSpec& spec) {
+  std::int32_t priority = 0;
+  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), priority);
+  if (failure != std::errc{} || end != text.data() + text.size())
+    return invalid("priority", "must be a whole number of 32 bits, is " + in_quotes(text));
+  spec.set_priority(priority);
+  return {};
+}
+
 }  // namespace
 
-result<bool> step_values::holds(const std::string& condition, const char* field) {
-  const auto parsed = expr::expression::parse(condition);
+std::optional<error> place_task(context& on, const v1::PlanStep& step, v1::TaskStatus& status,
+                                const v1::TaskSpec& spec) {
+  if (!step.has_placement()) return change_signature(on, status, spec);
+  const bool is_counted = status.state() != v1::TASK_STATE_UNSPECIFIED;  // by its type
+  if (is_counted) count_task(on, status, -1);
+  auto failure = change_signature(on, status, spec);
+  if (is_counted) count_task(on, status, 1);
+  if (failure) return failure;
+  status.set_priority(spec.priority());
+  status.set_has_limits(!spec.limits().empty() || spec.has_fairness());
+  return std::nullopt;
+}
+
+result<expr::value> step_values::evaluate(const std::string& expression, const char* field) {
+  const auto parsed = expr::expression::parse(expression);
   if (!parsed) return in_field(parsed.failure(), field);
-  const auto value = parsed->evaluate(scope_, cost_);
+  auto value = parsed->evaluate(scope_, cost_);
   if (!value) return in_field(value.failure(), field);
-  if (!value->is_bool()) {
-    return error{errc::invalid_argument, "must be true or false, is " + std::string{value->type_name()}, field};
-  }
-  return value->as_bool();
+  return value;
+}
+
+result<bool> step_values::holds(const std::string& condition, const char* field) {
+  return to_bool(evaluate(condition, field), field);
+}
+
+result<void> step_values::decide_failure(const v1::PlanStep& step, v1::TaskStatus& status) {
+  if (step.failure_condition().empty()) return {};
+  const auto value = evaluate(step.failure_condition(), "allow_failure");
+  const result<bool> is_allowed = value && value->is_null() ? result<bool>{false} : to_bool(value, "allow_failure");
+  status.set_allows_failure(is_allowed && *is_allowed);
+  return is_allowed ? result<void>{} : is_allowed.failure();
 }
 
 result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
-  if (!step.has_templates()) return {};
+  if (!step.has_templates() && !step.has_placement()) return {};
   const std::uint32_t index = status.step_index();
   const task_id id = step_task(plan_, index);
   v1::TaskSpec spec = require_spec(on_, id);
@@ -47,22 +96,60 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
     source.set_title(spec.title());
     source.set_payload(spec.payload());
     if (has_requirement_templates(spec)) copy_requirements(spec, source);
+    copy_placement(step.placement(), spec, source);
   }
   const v1::TaskSpec& source = step.made_from();
   spec.set_title(source.title());
   spec.set_payload(source.payload());
   const bool has_requirements = has_requirement_templates(source);
   if (has_requirements) copy_requirements(source, spec);
-  if (auto filled = fill(spec); !filled) return filled;
-  if (has_requirements) {
-    if (auto failure = change_signature(on_, status, spec)) return *failure;
+  copy_placement(step.placement(), source, spec);
+  if (auto filled = fill(step, spec); !filled) return filled;
+  if (has_requirements || step.has_placement()) {
+    if (auto failure = place_task(on_, step, status, spec)) return *failure;
   }
   replace_message(on_, table::task_spec, key{}.u64(id.value), spec);
   replace_message(on_, table::plan_step, step_key(plan_.id, index), step);
   return {};
 }
 
-result<void> step_values::fill(v1::TaskSpec& spec) {
+result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
+  if (step.has_templates()) {
+    if (auto filled = fill_templates(spec); !filled) return filled;
+  }
+  return step.has_placement() ? fill_placement(step.placement(), spec) : result<void>{};
+}
+
+result<void> step_values::fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec) {
+  const auto value_of = [this](const std::string& text, const char* field) {
+    return text.empty() ? result<std::optional<std::string>>{std::optional<std::string>{}} : fill_text(text, field);
+  };
+  const auto type = value_of(placement.type(), "type");
+  const auto queue = value_of(placement.queue(), "queue");
+  const auto priority = value_of(placement.priority(), "priority");
+  const auto fairness = value_of(placement.fairness_key(), "fairness");
+  for (const auto* value : {&type, &queue, &priority, &fairness}) {
+    if (!*value) return value->failure();
+  }
+  v1::TaskSpec placed;
+  copy_placement(placement, spec, placed);
+  placed.set_type(type->value_or(spec.type()));
+  if (placed.type() == undecided_type) return invalid("type", "is null, and the step has no other");
+  if (auto checked = check_name(placed.type(), on_.state.limits.name_bytes_max, "type"); !checked) return checked;
+  if (*queue) placed.set_queue(**queue);
+  if (*priority) {
+    if (auto set = set_priority(**priority, placed); !set) return set;
+  }
+  if (*fairness) {
+    placed.mutable_fairness()->set_key(**fairness);
+    placed.mutable_fairness()->set_weight(placement.fairness_weight());
+  }
+  if (auto checked = normalize_limit_uses(placed, on_.state.limits, {}); !checked) return checked;
+  copy_placement(placement, placed, spec);
+  return {};
+}
+
+result<void> step_values::fill_templates(v1::TaskSpec& spec) {
   if (!cost_.spend_bytes(2 * spec.payload().size())) return in_field(expr::out_of_work(cost_), "payload");
   const auto title = expr::text_template::parse(spec.title());
   if (!title) return in_field(title.failure(), "title");

@@ -31,12 +31,14 @@ class step_values {
   /// A condition. invalid_argument or resource_exhausted, with `field` as the field, if it has no value, or another one
   /// than true or false.
   result<bool> holds(const std::string& condition, const char* field);
+  /// Sets whether the step, or its item, may fail, if an expression says so; null is no. Does not store the status.
+  result<void> decide_failure(const v1::PlanStep& step, v1::TaskStatus& status);
 
   /// Gives title, payload and requirements of a step their values, if it has templates, and stores both step and task.
   /// What they were made from is kept with the step, for the next time that it is decided. Does not store the status.
   result<void> fill(v1::PlanStep& step, v1::TaskStatus& status);
-  /// Gives title, payload and requirements their values.
-  result<void> fill(v1::TaskSpec& spec);
+  /// Gives the templates of a step, or of its item, their values in `spec`. After a failure it is partly filled.
+  result<void> fill(const v1::PlanStep& step, v1::TaskSpec& spec);
   /// The items that a step's fan_out says, its templates filled in.
   result<item_values> list(const v1::FanOut& fan_out);
 
@@ -44,6 +46,9 @@ class step_values {
   result<std::string> evaluate_json(const std::string& expression);
 
  private:
+  result<expr::value> evaluate(const std::string& expression, const char* field);
+  result<void> fill_templates(v1::TaskSpec& spec);
+  result<void> fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec);
   result<void> fill_json(std::string& json, const char* field);
   /// What a worker must have. An expression that gives null asks for nothing.
   result<void> fill_requirements(v1::TaskSpec& spec);
@@ -54,5 +59,9 @@ class step_values {
   plan_scope scope_;
   expr::budget cost_;
 };
+
+/// A task that stands in no line asks for what its filled spec says from now on. Nothing is changed after a failure.
+std::optional<error> place_task(context& on, const v1::PlanStep& step, v1::TaskStatus& status,
+                                const v1::TaskSpec& spec);
 
 }  // namespace hive::core

@@ -6,11 +6,27 @@
 
 #include "base/time_text.hpp"
 #include "core/machine/rules.hpp"
+#include "core/plan_validation/cron_waits.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/validation/text_rules.hpp"
 #include "expr/json.hpp"
 
 namespace hive::core {
 namespace {
+
+constexpr std::uint64_t answered_as_bytes_max = 256;
+
+v1::PlanStep step_of(const context& on, const v1::TaskStatus& status) {
+  return require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+}
+
+void store_step(context& on, const v1::TaskStatus& status, const v1::PlanStep& step) {
+  replace_message(on, table::plan_step, step_key(plan_id{status.plan_id()}, status.step_index()), step);
+}
+
+error answered_already(const std::string& how) {
+  return {errc::failed_precondition, "it has been answered: " + how, {}};
+}
 
 /// permission_denied if others have to answer. `by`: "token ci"; approvers may leave out what kind of name it is.
 std::optional<error> check_approver(const v1::StepWait& wait, std::string_view by) {
@@ -27,6 +43,46 @@ std::optional<error> check_approver(const v1::StepWait& wait, std::string_view b
       {}};
 }
 
+result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus& update) {
+  const std::string& as = update.answered_as();
+  if (auto checked = check_text(as, answered_as_bytes_max, "answered_as"); !checked) return checked.failure();
+  expr::budget cost;
+  expr::value data;
+  if (!update.result().empty()) {
+    auto parsed = expr::read_json(update.result(), cost);
+    if (!parsed) return error{errc::invalid_argument, "is no JSON: " + parsed.failure().message, "result"};
+    data = *std::move(parsed);
+  }
+  const bool is_approved = update.state() == v1::TASK_STATE_COMPLETED;
+  expr::map fields{
+      {"approved", is_approved}, {"at", format_time(on.now)}, {"by", std::string{on.by}}, {"data", std::move(data)}};
+  std::string text = is_approved ? "approved" : "rejected";
+  if (!on.by.empty()) text += " by " + std::string{on.by};
+  if (!as.empty()) {
+    fields["as"] = as;
+    text += " as " + as;
+  }
+  if (!update.message().empty()) text += ": " + update.message();
+  v1::StepAnswer answer;
+  answer.set_is_approved(is_approved);
+  answer.set_result(expr::write_json(expr::value{std::move(fields)}));
+  answer.set_text(std::string{cut_text(text, on.state.limits.reason_text_bytes_max)});
+  return answer;
+}
+
+void end_with(context& on, task_id id, v1::TaskStatus& status, const v1::StepAnswer& answer) {
+  put_result(on, id, status, answer.result(), "application/json");
+  finish_task(on, id, status,
+              answer.is_approved() ? ending{v1::TASK_STATE_COMPLETED, v1::REASON_UPDATED_BY_CLIENT, answer.text()}
+                                   : ending{v1::TASK_STATE_FAILED, v1::REASON_REJECTED, answer.text()});
+}
+
+std::int64_t end_of_wait(const v1::PlanStep& step, std::int64_t now_unix_ms) {
+  const v1::StepWait& wait = step.wait();
+  if (!wait.until_cron().empty()) return end_of_cron_wait(step, now_unix_ms);
+  return wait.until_unix_ms() != 0 ? wait.until_unix_ms() : due_after(now_unix_ms, wait.duration_ms());
+}
+
 }  // namespace
 
 ending ending_at_limit(v1::OnLimit what, v1::Reason reason, std::string_view text) {
@@ -40,14 +96,16 @@ ending ending_at_limit(v1::OnLimit what, v1::Reason reason, std::string_view tex
   }
 }
 
-void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::StepWait& wait) {
+void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanStep& step) {
+  const v1::StepWait& wait = step.wait();
   if (wait.is_approval()) {
     status.set_reason(v1::REASON_WAITS_FOR_APPROVAL);
     if (wait.timeout_ms() > 0) status.set_due_unix_ms(due_after(on.now, wait.timeout_ms()));
+    if (step.has_early_answer()) status.set_due_unix_ms(on.now);
     emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
   } else {
     transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_WAITS_FOR_TIME);
-    status.set_due_unix_ms(wait.until_unix_ms() != 0 ? wait.until_unix_ms() : due_after(on.now, wait.duration_ms()));
+    status.set_due_unix_ms(end_of_wait(step, on.now));
   }
   if (status.due_unix_ms() != 0) arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
   store_status(on, id, status);
@@ -59,46 +117,52 @@ bool end_wait(context& on, task_id id, v1::TaskStatus& status) {
   if (status.due_unix_ms() == 0 || status.due_unix_ms() > on.now) return true;
   if (is_for_time) {
     finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
+  } else if (const v1::PlanStep step = step_of(on, status); step.has_early_answer()) {
+    forget_early_answer(on, status, step);
+    end_with(on, id, status, step.early_answer());
   } else {
-    const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
     finish_task(on, id, status,
                 ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED, "nobody answered in time"));
   }
   return true;
 }
 
-bool is_answer(const v1::UpdateTaskStatus& update, const v1::TaskStatus& status) {
-  return status.reason() == v1::REASON_WAITS_FOR_APPROVAL &&
-         (update.state() == v1::TASK_STATE_COMPLETED || update.state() == v1::TASK_STATE_FAILED);
+bool is_answer(const context& on, const v1::UpdateTaskStatus& update, const v1::TaskStatus& status) {
+  if (update.state() != v1::TASK_STATE_COMPLETED && update.state() != v1::TASK_STATE_FAILED) return false;
+  if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) return true;
+  return on.level() >= placement_level && status.has_rules() && status.state() == v1::TASK_STATE_BLOCKED &&
+         step_of(on, status).wait().allows_early_answer();
 }
 
 std::optional<error> check_unanswered(const v1::TaskStatus& status) {
   const bool is_answered = status.has_rules() && status.attempt() == 0 && is_final(status.state()) &&
                            (status.reason() == v1::REASON_REJECTED || status.reason() == v1::REASON_UPDATED_BY_CLIENT);
   if (!is_answered) return std::nullopt;
-  return error{errc::failed_precondition, "it has been answered: " + status.reason_text(), {}};
+  return answered_already(status.reason_text());
 }
 
 v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update) {
-  const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+  v1::PlanStep step = step_of(on, status);
+  if (step.has_early_answer()) return refuse(answered_already(step.early_answer().text()));
   const auto refused = on.has_arrays() ? check_approver(step.wait(), on.by) : std::nullopt;
   if (refused) return refuse(*refused);
-  expr::budget cost;
-  expr::value data;
-  if (!update.result().empty()) {
-    auto parsed = expr::read_json(update.result(), cost);
-    if (!parsed) return refuse(errc::invalid_argument, "is no JSON: " + parsed.failure().message, "result");
-    data = *std::move(parsed);
+  const auto answer = read_answer(on, update);
+  if (!answer) return refuse(answer.failure());
+  if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) {
+    end_with(on, id, status, *answer);
+    return accept(id, status);
   }
-  const bool is_approved = update.state() == v1::TASK_STATE_COMPLETED;
-  const expr::map answer{
-      {"approved", is_approved}, {"at", format_time(on.now)}, {"by", std::string{on.by}}, {"data", std::move(data)}};
-  put_result(on, id, status, expr::write_json(expr::value{answer}), "application/json");
-  std::string text =
-      (is_approved ? "approved" : "rejected") + (on.by.empty() ? std::string{} : " by " + std::string{on.by});
-  if (!update.message().empty()) text += ": " + update.message();
-  finish_task(on, id, status, {update.state(), is_approved ? v1::REASON_UPDATED_BY_CLIENT : v1::REASON_REJECTED, text});
+  *step.mutable_early_answer() = *answer;
+  store_step(on, status, step);
+  status.set_reason_text(answer->text());
+  store_status(on, id, status);
+  emit_task(on, "task.answered", id, status, {.message = answer->text()});
   return accept(id, status);
+}
+
+void forget_early_answer(context& on, const v1::TaskStatus& status, v1::PlanStep step) {
+  step.clear_early_answer();
+  store_step(on, status, step);
 }
 
 }  // namespace hive::core

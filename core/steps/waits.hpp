@@ -12,18 +12,22 @@ namespace hive::core {
 ending ending_at_limit(v1::OnLimit what, v1::Reason reason, std::string_view text);
 
 /// [stores] The step waits from now on.
-void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::StepWait& wait);
+void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanStep& step);
 
 /// [stores] A timer of the task is due. False: the task is no wait.
 bool end_wait(context& on, task_id id, v1::TaskStatus& status);
 
-/// Whether `update` is the answer that this step waits for: completed or failed.
-bool is_answer(const v1::UpdateTaskStatus& update, const v1::TaskStatus& status);
+/// Whether `update` is the answer that this step waits for, or takes early: completed or failed.
+bool is_answer(const context& on, const v1::UpdateTaskStatus& update, const v1::TaskStatus& status);
 
 /// failed_precondition, with who it was, if somebody has answered already.
 std::optional<error> check_unanswered(const v1::TaskStatus& status);
 
-/// [stores] The step ends with it. Its result says who answered what and when: {"approved", "at", "by", "data"}.
+/// [stores] The step ends with it, now or as soon as it waits. Its result says who answered what and when: {"approved",
+/// "as", "at", "by", "data"}.
 v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update);
+
+/// It was taken, or is for a run of the plan that is over.
+void forget_early_answer(context& on, const v1::TaskStatus& status, v1::PlanStep step);
 
 }  // namespace hive::core

@@ -187,7 +187,7 @@ v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& up
     outcome.set_is_replay(true);
     return outcome;
   }
-  if (is_answer(update, *status)) return apply_answer(on, id, *status, update);
+  if (is_answer(on, update, *status)) return apply_answer(on, id, *status, update);
   if (const auto answered = check_unanswered(*status)) return refuse(*answered);
   if (const auto failure = check_update_fits(update, *status)) return refuse(*failure);
   if (update.state() == v1::TASK_STATE_RUNNING) {

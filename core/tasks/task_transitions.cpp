@@ -9,6 +9,7 @@
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/schedules/schedules.hpp"
+#include "core/steps/repetition.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/uniqueness.hpp"
 
@@ -281,7 +282,9 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
   }
   if (how.is_retryable) {
     const v1::TaskSpec spec = require_spec(on, id);
-    if (status.failures() < attempts_of(spec.retry(), on.state.limits)) {
+    const std::int64_t due =
+        due_after(on.now, backoff_ms(spec.retry(), on.state.limits, status.failures(), id, status.attempt()));
+    if (status.failures() < attempts_of(spec.retry(), on.state.limits) && is_in_retry_time(on, status, due)) {
       if (how.is_revoked) revoke(on, id, status, how.reason);
       const std::int64_t run_ms = run_time(on, status);
       transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_RETRY_BACKOFF, how.text);
@@ -289,8 +292,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
       status.set_failure_reason(how.reason);
       status.set_failure_text(status.reason_text());
       status.set_workers_lost(0);
-      status.set_due_unix_ms(
-          due_after(on.now, backoff_ms(spec.retry(), on.state.limits, status.failures(), id, status.attempt())));
+      status.set_due_unix_ms(due);
       arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
       emit_task(on, "task.retry_scheduled", id, status,
                 {.message = status.reason_text(), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});

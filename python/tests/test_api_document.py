@@ -37,7 +37,9 @@ def do_tasks(api: Connection) -> str:
 
 def do_plans(api: Connection) -> str:
     steps = [{"name": "a", "task": {"type": "b"}}, {"name": "c", "needs": ["a"], "task": {"type": "b"}}]
+    steps.append({"name": "ask", "wait": {"is_approval": True}})
     plan = api.ask("CreatePlan", {"document": {"name": "p", "steps": steps}})["plan_id"]
+    api.ask("AnswerStep", {"data": {"a": 1}, "answered_as": "carol"}, plan_id=plan, step="ask")
     status = api.ask("GetPlanStatus", plan_id=plan, with_steps="true")
     api.ask("GetNextStep", plan_id=plan)
     api.ask("CheckDependencies", task_id=status["steps"][1]["task_id"])

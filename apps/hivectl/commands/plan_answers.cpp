@@ -17,6 +17,7 @@ struct answer_options {
   std::string step;
   std::string data;
   std::string message;
+  std::string answered_as;
   bool is_rejected = false;
 };
 
@@ -29,27 +30,14 @@ std::string names_of(const std::vector<v1::Task>& tasks) {
   return names + (tasks.size() > shown_max ? ", ..." : "");
 }
 
-/// The one that is meant: by its name, or the only one.
-result<task_id> choose_question(client& connection, plan_id plan, const std::string& step) {
+/// The id of the only step that waits for an answer.
+result<std::string> only_question(client& connection, plan_id plan) {
   const auto waiting = find_questions(connection, plan);
   if (!waiting) return waiting.failure();
-  if (step.empty() && waiting->size() == 1) return task_id{waiting->front().id()};
-  const auto named = std::find_if(waiting->begin(), waiting->end(), [&](const v1::Task& task) {
-    return !step.empty() && (task.step_name() == step || to_string(task_id{task.id()}) == step);
-  });
-  if (named != waiting->end()) return task_id{named->id()};
-  if (waiting->empty()) {
-    return error{
-        errc::failed_precondition,
-        "no step of the plan waits for an answer" + (step.empty() ? std::string{} : ", " + one_line(step) + " neither"),
-        {}};
-  }
-  if (step.empty()) {
-    return error{errc::invalid_argument, "several steps wait for an answer: " + names_of(*waiting) + "; name one",
-                 "step"};
-  }
-  return error{errc::failed_precondition,
-               "step " + one_line(step) + " does not wait for an answer now; these do: " + names_of(*waiting), "step"};
+  if (waiting->size() == 1) return to_string(task_id{waiting->front().id()});
+  if (waiting->empty()) return error{errc::failed_precondition, "no step of the plan waits for an answer", {}};
+  return error{errc::invalid_argument, "several steps wait for an answer: " + names_of(*waiting) + "; name one",
+               "step"};
 }
 
 int answer(session& context, const answer_options& options) {
@@ -62,21 +50,23 @@ int answer(session& context, const answer_options& options) {
   }
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  const auto step = choose_question(*connection, *plan, options.step);
+  const auto step = options.step.empty() ? only_question(*connection, *plan) : options.step;
   if (!step) return fail(context, step.failure());
-  v1::TaskStatusUpdate update;
-  update.set_task_id(step->value);
-  update.set_state(options.is_rejected ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED);
-  update.set_message(options.message);
-  update.set_result(*data);
-  const auto changed = connection->update_task_status(update);
-  if (!changed) return fail(context, changed.failure());
+  v1::AnswerStepRequest request;
+  request.set_plan_id(plan->value);
+  request.set_step(*step);
+  request.set_is_rejected(options.is_rejected);
+  request.set_data(*data);
+  request.set_message(options.message);
+  request.set_answered_as(options.answered_as);
+  const auto answered = connection->answer_step(request);
+  if (!answered) return fail(context, answered.failure());
+  const std::string id = to_string(task_id{answered->task_id()});
   if (context.out.is_table()) {
-    context.out.print_line(to_string(*step) + "  " + (options.is_rejected ? "rejected" : "approved"));
+    context.out.print_line(id + "  " + (options.is_rejected ? "rejected" : "approved") +
+                           (answered->state() == v1::TASK_STATE_BLOCKED ? ", as soon as it waits" : ""));
   } else {
-    context.out.print_value({{"plan_id", to_string(*plan)},
-                             {"task_id", to_string(*step)},
-                             {"state", options.is_rejected ? "failed" : "completed"}});
+    context.out.print_value({{"plan_id", to_string(*plan)}, {"task_id", id}, {"state", name_of(answered->state())}});
   }
   return 0;
 }
@@ -87,11 +77,13 @@ void add_approve(CLI::App& plans, session& context) {
   auto* command = plans.add_subcommand("approve", "Answer a step that waits for somebody's approval.");
   auto options = std::make_shared<answer_options>();
   command->add_option("id", options->plan, "Plan")->required();
-  command->add_option("step", options->step, "Name or id of the step; may be left out if only one waits");
+  command->add_option("step", options->step,
+                      "Name or id of the step, NAME[INDEX] of an item; may be left out if only one waits");
   command->add_flag("--reject", options->is_rejected, "Say no: the step fails");
   command->add_option("--data", options->data,
                       "JSON for the steps behind it: text, @FILE, or - for the standard input");
   command->add_option("--message", options->message, "Why, kept with the step");
+  command->add_option("--as", options->answered_as, "For whom you answer: kept beside your own name");
   command->footer(
       "Examples:\n  hivectl plan approve ID\n  hivectl plan approve ID ship --reject --message 'not on a Friday'");
   command->callback(

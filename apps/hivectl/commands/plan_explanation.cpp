@@ -24,28 +24,27 @@ bool is_in_front(const v1::StepView& step) {
 }
 
 struct chosen_steps {
-  std::vector<v1::StepView> steps;
+  std::vector<std::string> steps;
   bool has_more = false;
 };
 
 /// The one that is named, or those that the plan waits for.
 result<chosen_steps> choose_steps(client& connection, plan_id plan, const std::string& name) {
+  if (!name.empty()) return chosen_steps{{name}};
   chosen_steps chosen;
   std::uint32_t offset = 0;
   do {
     const auto page = connection.get_execution_plan_status(plan, true, offset, steps_page);
     if (!page) return page.failure();
     for (const v1::StepView& step : page->steps()) {
-      const bool is_named = step.name() == name || to_string(task_id{step.task_id()}) == name;
-      if (name.empty() ? !is_in_front(step) : !is_named) continue;
+      if (!is_in_front(step)) continue;
       chosen.has_more = chosen.steps.size() == steps_explained_max;
       if (chosen.has_more) return chosen;
-      chosen.steps.push_back(step);
+      chosen.steps.push_back(step.name());
     }
     offset = page->next_steps_offset();
   } while (offset != 0);
-  if (!chosen.steps.empty() || name.empty()) return chosen;
-  return error{errc::not_found, "the plan has no step " + one_line(name), "step"};
+  return chosen;
 }
 
 int explain(session& context, const explain_options& options) {
@@ -59,16 +58,15 @@ int explain(session& context, const explain_options& options) {
     context.out.print_line(to_string(*plan) + " waits for none of its steps: see hivectl plan status --steps " +
                            to_string(*plan));
   }
-  for (const v1::StepView& step : chosen->steps) {
-    const task_id id{step.task_id()};
-    const auto why = connection->explain_task(id);
+  for (const std::string& step : chosen->steps) {
+    const auto why = connection->explain_step(*plan, step);
     if (!why) return fail(context, why.failure());
     if (!context.out.is_table()) {
       context.out.print(*why);
       continue;
     }
-    context.out.print_line("step " + one_line(step.name()));
-    print_explanation(context, id, *why);
+    context.out.print_line("step " + one_line(step));
+    print_explanation(context, task_id{why->task_id()}, *why);
   }
   if (chosen->has_more && context.out.is_table()) {
     context.out.print_line("and more: name one, or see hivectl plan status --steps " + to_string(*plan));
@@ -83,7 +81,8 @@ void add_explain(CLI::App& plans, session& context) {
       "explain", "Say what a plan waits for, and what the expressions of its steps give by what is known now.");
   auto options = std::make_shared<explain_options>();
   command->add_option("id", options->plan, "Plan")->required();
-  command->add_option("step", options->step, "Name or id of one step; default: those that hold the plan up");
+  command->add_option("step", options->step,
+                      "Name or id of one step, NAME[INDEX] of an item; default: those that hold the plan up");
   command->callback(
       [&context, options] { context.action = [&context, options] { return explain(context, *options); }; });
 }

@@ -20,11 +20,33 @@ bool may_ask(client& connection, const v1::Plan& plan) {
   const auto blocked_of = [](const auto& by_state) {
     return by_state.size() > v1::TASK_STATE_BLOCKED ? by_state.Get(v1::TASK_STATE_BLOCKED) : 0;
   };
-  if (blocked_of(plan.steps_by_state()) == 0) return false;
+  if (!plan.status().has_rules() || plan.status().finished_unix_ms() != 0) return false;
   const auto status = connection.status();
   return !status || std::any_of(status->tasks().begin(), status->tasks().end(), [&](const v1::TypeCounts& counts) {
     return counts.type() == wait_type && blocked_of(counts.by_state()) > 0;
   });
+}
+
+/// Adds the questions among the steps of a plan, or the items of an array, that `request` names.
+result<void> add_questions(client& connection, v1::ListTasksRequest request, std::vector<v1::Task>& waiting) {
+  request.add_states(v1::TASK_STATE_BLOCKED);
+  request.add_states(v1::TASK_STATE_RUNNING);  // arrays
+  request.set_type(wait_type);
+  request.set_limit(1000);
+  do {
+    auto page = connection.list_tasks(request);
+    if (!page) return page.failure();
+    for (v1::Task& task : *page->mutable_tasks()) {
+      if (request.array_id() != 0) task.mutable_step_name()->append("[" + std::to_string(task.item_index()) + "]");
+      if (task.status().reason() == v1::REASON_WAITS_FOR_APPROVAL) waiting.push_back(task);
+      if (task.status().reason() != v1::REASON_ITEMS) continue;
+      v1::ListTasksRequest items;
+      items.set_array_id(task.id());
+      if (auto added = add_questions(connection, items, waiting); !added) return added;
+    }
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  return {};
 }
 
 }  // namespace
@@ -33,17 +55,7 @@ result<std::vector<v1::Task>> find_questions(client& connection, plan_id plan) {
   std::vector<v1::Task> waiting;
   v1::ListTasksRequest request;
   request.set_plan_id(plan.value);
-  request.add_states(v1::TASK_STATE_BLOCKED);
-  request.set_type(wait_type);
-  request.set_limit(1000);
-  do {
-    const auto page = connection.list_tasks(request);
-    if (!page) return page.failure();
-    for (const v1::Task& task : page->tasks()) {
-      if (task.status().reason() == v1::REASON_WAITS_FOR_APPROVAL) waiting.push_back(task);
-    }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  if (auto added = add_questions(connection, request, waiting); !added) return added.failure();
   return waiting;
 }
 
@@ -72,12 +84,10 @@ std::vector<std::string> describe_questions(plan_id plan, const std::vector<v1::
 
 void question_notices::tell(client& connection, const v1::Plan& plan) {
   const clock::time_point begun = clock::now();
-  // A step that begins to ask changes its plan's status.
-  if (plan.revision() == seen_revision_ || begun < next_look_) return;
+  if (begun < next_look_) return;
   const auto questions = look_for_questions(connection, plan);
   next_look_ = clock::now() + look_share * (clock::now() - begun);
   if (!questions) return;
-  seen_revision_ = plan.revision();
   std::vector<v1::Task> news;
   for (const v1::Task& step : *questions) {
     if (told_.insert(step.id()).second) news.push_back(step);

@@ -9,7 +9,7 @@
 
 namespace hive::hivectl {
 
-/// Steps of the plan that wait for somebody's answer now, in the plan's order. Looks at all of its steps.
+/// Steps and items of the plan that wait for somebody's answer now, in the plan's order. Looks at all of its steps.
 result<std::vector<v1::Task>> find_questions(client& connection, plan_id plan);
 
 /// The same, but without a look at each step where no plan has one that waits so.
@@ -24,13 +24,12 @@ std::vector<std::string> describe_questions(plan_id plan, const std::vector<v1::
 /// Tells on stderr, once of each, which steps of a plan that is followed wait for an answer. Not thread-safe.
 class question_notices {
  public:
-  /// Looks only if the plan has changed, and spends a small part of the time with it, however many steps there are.
+  /// Spends a small part of the time with it, however many steps there are.
   /// After a failure the next call looks again.
   void tell(client& connection, const v1::Plan& plan);
 
  private:
   std::set<std::uint64_t> told_;
-  std::string seen_revision_;
   std::chrono::steady_clock::time_point next_look_;
 };
 

@@ -93,22 +93,8 @@ std::optional<double> read_factor(const field& where, const argo_scope& scope, a
   return number;
 }
 
-/// `maxDuration` bounds the time from the first attempt to the last. Attempts whose pauses alone take longer never
-/// come.
-void limit_attempts(std::int64_t longest_ms, v1::RetryPolicy& retry) {
-  constexpr double permille = 1000;
-  double pause_ms = static_cast<double>(retry.backoff_initial_ms());
-  double total_ms = 0;
-  std::uint32_t attempts = 1;
-  while (pause_ms > 0 && attempts < retry.max_attempts()) {
-    total_ms += std::min(pause_ms, static_cast<double>(retry.backoff_max_ms()));
-    if (total_ms > static_cast<double>(longest_ms)) return retry.set_max_attempts(attempts);
-    ++attempts;
-    pause_ms *= retry.backoff_multiplier_permille() / permille;
-  }
-}
-
-void read_backoff(const field& where, const argo_scope& scope, argo_findings& findings, v1::RetryPolicy& retry) {
+void read_backoff(const field& where, const argo_scope& scope, argo_findings& findings, v1::PlanStepSpec& step) {
+  v1::RetryPolicy& retry = *step.mutable_task()->mutable_retry();
   constexpr double permille = 1000;
   constexpr std::int64_t day_ms = 86'400'000;
   const argo_map map{where};
@@ -134,7 +120,7 @@ void read_backoff(const field& where, const argo_scope& scope, argo_findings& fi
   }
   if (const auto longest = map.find("maxDuration")) {
     const auto longest_ms = read_duration(*longest, scope, findings);
-    if (longest_ms && *longest_ms > 0) limit_attempts(*longest_ms, retry);
+    if (longest_ms && *longest_ms > 0) step.set_retry_time_ms(*longest_ms);
   }
 }
 
@@ -151,7 +137,7 @@ void read_retry(const field& where, argo_scope scope, argo_findings& findings, v
   const auto policy = map.find("retryPolicy");
   const std::string name = policy ? read_text(*policy) : "OnFailure";
   if (name == "OnError" || name == "OnTransientError") retry.set_max_attempts(1);
-  if (const auto backoff = map.find("backoff")) read_backoff(*backoff, scope, findings, retry);
+  if (const auto backoff = map.find("backoff")) read_backoff(*backoff, scope, findings, step);
   if (const auto condition = map.find("expression")) {
     scope.is_after_attempt = true;
     try {

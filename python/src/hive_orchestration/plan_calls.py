@@ -7,10 +7,11 @@ from typing import Any, Dict, Iterable, Mapping, Optional, Union
 from .calls import Calls
 from .exchange import QueryValue, Steps, change, get, in_path, once, seconds_text, texts_of
 from .list_filters import Time, life_query
-from .models import Dependencies, Plan, PlanCreated, Step
+from .models import Dependencies, Explanation, Plan, PlanCreated, Step
 from .plan_document import Document, PlanLike, plan_document
 from .records import Id, Items, Record
 from .specs import Limits, limit_uses, unique_key
+from .states import status_of
 
 _PAGE = 1000
 
@@ -30,8 +31,7 @@ class PlanCalls(Calls):
 
         A step can also have ``condition``, ``trigger``, ``allow_failure``, ``wait``, ``repeat``, ``on_exit`` and the like
         (docs/plan_files.md says what they do, docs/http.md how they are called); a document has ``parameters`` and
-        ``arguments``. A step that waits for an approval gets its answer by :meth:`update_task_status`: ``completed`` or
-        ``failed``.
+        ``arguments``. A step that waits for an approval gets its answer by :meth:`answer_step`.
         """
         in_path(parent_task_id, "parent_task_id")
         return self._submit({"parent_task_id": parent_task_id}, plan_document(execution_plan), idempotency_key)
@@ -107,6 +107,35 @@ class PlanCalls(Calls):
     def get_next_planned_subtask(self, parent_task_id: str) -> Union[Step, Any]:
         """The ready step with the highest priority, for who drives a plan by hand; None when nothing is ready."""
         return self.ask(get(f"/plans/{in_path(parent_task_id, 'parent_task_id')}/next_step"), _step_or_none)
+
+    def answer_step(
+        self,
+        parent_task_id: str,
+        step: str,
+        *,
+        reject: bool = False,
+        data: Any = None,
+        message: str = "",
+        answered_as: str = "",
+    ) -> Record:
+        """Approves a step that waits for somebody's word, or with ``reject`` fails it: its ``task_id`` and ``status``.
+
+        ``step``: its name, ``"NAME[INDEX]"`` of an item. ``data``: for the steps behind it. ``answered_as``: for whom,
+        kept beside the caller's own name. FailedPreconditionError if it does not wait yet, or has been answered.
+        """
+        path = f"/plans/{in_path(parent_task_id, 'parent_task_id')}/steps/{in_path(step, 'step')}/answer"
+        body: Dict[str, Any] = {"is_rejected": reject, **texts_of(message=message, answered_as=answered_as)}
+        if data is not None:
+            body["data"] = data
+        return self.ask(
+            change("POST", path, body, is_repeatable=False),
+            lambda answer: Record(task_id=Id(answer["task_id"]), status=status_of(answer["state"])),
+        )
+
+    def explain_step(self, parent_task_id: str, step: str) -> Explanation:
+        """:meth:`explain_task` by the name of a step; ``"NAME[INDEX]"`` is an item."""
+        path = f"/tasks/{in_path(parent_task_id, 'parent_task_id')}/explain"
+        return self.ask(get(path, {"step": step}), Explanation.of)
 
     def pause_plan(self, parent_task_id: str, *, expected_revision: str = "") -> Record:
         """Starts no more steps; what runs may end.

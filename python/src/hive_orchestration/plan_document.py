@@ -54,6 +54,9 @@ _RULE_KEYS = (
     "on_exit",
     "ends_plan",
     "fails_plan",
+    "placement",
+    "failure_condition",
+    "retry_time_ms",
 )
 """What docs/plan_files.md calls ``if``, ``when`` and so on, as the API has it."""
 
@@ -89,7 +92,9 @@ def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:
     if name in (None, ""):
         raise InvalidArgumentError("is missing", field=f"{path}.name", next_step="give each step a name of its own")
     rules = {key: step[key] for key in _RULE_KEYS if key in step}
-    task = {} if any(key in step for key in _NO_WORK_KEYS) else _task(step, path)
+    task = _task(step, path)
+    if any(key in step for key in _NO_WORK_KEYS):
+        task = {key: task[key] for key in ("title", "fan_out") if key in task}
     return {"name": str(name), "needs": _needs(_first(step, _NEEDS), path), "task": task, **rules}
 
 
