@@ -54,6 +54,14 @@ void collect_timers(check_run& run) {
   });
 }
 
+void check_failed_timers(check_run& run) {
+  run.tables.scan(table::failed_timer, "", [&](std::string_view at, std::string_view) {
+    run.violate(check_run::row_name(table::failed_timer, at) +
+                ": a rule of hive failed on this timer; please report it");
+    return !run.is_full();
+  });
+}
+
 void check_workers(check_run& run) {
   run.for_each<v1::Worker>(table::worker, [&](std::string_view at, const v1::Worker& worker) {
     const std::string subject = to_string(worker_id{read_u64(at, 0)});
@@ -169,6 +177,7 @@ v1::CheckResponse check(const table_reader& tables) {
   run.are_signatures_counted = tables.get(table::meta, "signatures_counted").has_value();
   try {
     collect_timers(run);
+    check_failed_timers(run);
     check_plans(run);
     check_tasks(run);
     check_task_rows(run);

@@ -1,7 +1,27 @@
+#include <map>
+#include <string>
+
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
 
 namespace hive::core {
+namespace {
+
+/// New rules may do better. At most so many, since a command is bounded: the rest waits for the level after.
+void arm_failed_timers(context& on) {
+  constexpr std::size_t timers_max = 100'000;
+  std::map<std::string, std::string> timers;
+  on.tables.scan(table::failed_timer, {}, [&](std::string_view row, std::string_view value) {
+    timers.emplace(row, value);
+    return timers.size() < timers_max;
+  });
+  for (const auto& [row, value] : timers) {
+    on.tables.erase(table::failed_timer, row);
+    on.tables.put(table::timer, row, value);
+  }
+}
+
+}  // namespace
 
 void check_level(std::uint64_t level) {
   if (level <= rules_level_max) return;
@@ -19,6 +39,7 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
   on.state.meta.rules_level = command.level();
   if (on.level() >= digest_level && on.state.meta.digest == 0) on.state.meta.digest = content_hash{}.value();
   for (auto& [id, worker] : on.state.workers) match_signatures(on.state, worker);  // what fits may follow other rules
+  arm_failed_timers(on);
   return {};
 }
 

@@ -65,6 +65,24 @@ void load_workers(machine_state& state, const table_reader& tables) {
   });
 }
 
+/// All that is left of a command whose rule has thrown. Why it did is left out: programs may say it in other words.
+void note_failed_rule(context& on, const v1::Command& command) {
+  const bool is_told = on.level() >= failed_rule_level;
+  if (const std::string& timer = on.state.timer_at_work; !timer.empty()) {
+    if (is_told)
+      on.tables.put(table::failed_timer, timer, std::string{on.tables.get(table::timer, timer).value_or("")});
+    // Or it would be the first one again, and none behind it had its turn.
+    on.tables.erase(table::timer, timer);
+  }
+  if (!is_told) return;
+  v1::Event event;
+  event.mutable_rule()->set_name("rule.failed");
+  if (const auto* kind = v1::Command::descriptor()->FindFieldByNumber(command.body_case()))
+    event.mutable_rule()->set_command(kind->name());
+  emit(on, std::move(event));
+  on.state.meta.applied_time = on.now;
+}
+
 }  // namespace
 
 struct machine::state : machine_state {};
@@ -127,8 +145,9 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
     state_->undo.take_back(tables);
     state_->counters.take_back();
     state_->meta = meta;
-    // Or it would be the first one again, and none behind it had its turn. The check says what it was for.
-    if (!state_->timer_at_work.empty()) tables.erase(table::timer, state_->timer_at_work);
+    state_->undo.clear();
+    note_failed_rule(on, command);
+    state_->undo.finish(tables);
     // The other caches are read anew. Whatever fails now is the store's.
     flush(tables);
     if (auto loaded = load(tables); !loaded) throw table_error(loaded.failure().code, loaded.failure().message);

@@ -38,6 +38,7 @@ inline constexpr std::uint32_t purge_level = 12;
 inline constexpr std::uint32_t digest_level = 13;
 inline constexpr std::uint32_t plan_head_level = 14;
 inline constexpr std::uint32_t placement_level = 15;
+inline constexpr std::uint32_t failed_rule_level = 15;
 /// Defined in a file of its own, so that a test can link a program that knows one more.
 extern const std::uint32_t rules_level_max;
 

@@ -48,6 +48,8 @@ std::string_view event_name(const v1::Event& event) {
       return event.hold().name();
     case v1::Event::kWebhook:
       return event.webhook().name();
+    case v1::Event::kRule:
+      return event.rule().name();
     case v1::Event::BODY_NOT_SET:
       break;
   }

@@ -56,9 +56,10 @@ enum class table : std::uint8_t {
   plan_line,       // inverted priority | plan -> ""; exactly the plans that wait for their limits
   bulk_change,     // number -> BulkChange; those that have ended are kept for a day
   webhook,         // name -> Webhook
+  failed_timer,    // as `timer`: those whose rule failed; they are tried again at the next level of the rules
 };
 
-constexpr std::size_t table_count = 41;
+constexpr std::size_t table_count = 42;
 
 /// Names as they stand in LMDB and in docs/storage_format.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{
@@ -67,7 +68,7 @@ constexpr std::array<std::string_view, table_count> table_names{
     "plan",          "plan_status",  "plan_step",    "plan_step_name", "plan_edge",    "plan_parked",   "event",
     "log",           "log_meta",     "token",        "plan_bad_step",  "plan_waiting", "array",         "array_item",
     "array_value",   "limit",        "limit_key",    "fair_key",       "unique",       "schedule",      "schedule_work",
-    "schedule_name", "schedule_due", "schedule_run", "plan_line",      "bulk_change",  "webhook"};
+    "schedule_name", "schedule_due", "schedule_run", "plan_line",      "bulk_change",  "webhook",       "failed_timer"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.

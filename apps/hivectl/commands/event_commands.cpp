@@ -95,6 +95,7 @@ std::string describe(const v1::Event& event) {
     return event.webhook().name() + "  " + event.webhook().webhook_name() +
            (event.webhook().message().empty() ? "" : "  " + event.webhook().message());
   }
+  if (event.has_rule()) return event.rule().name() + "  " + event.rule().command();
   if (event.has_schedule()) return describe_schedule(event.schedule());
   const v1::WorkerEvent& worker = event.worker();
   return worker.name() + "  " + to_string(worker_id{worker.worker_id()}) + "  " + worker.worker_name();

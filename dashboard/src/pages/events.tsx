@@ -13,7 +13,7 @@ import { Webhooks } from "./webhooks";
 const keptMax = 5_000;
 /** A cursor that no log reaches. */
 const farBehind = "e999999999999999";
-const parts = ["task", "workflow", "worker", "queue", "limit", "schedule", "hold", "token", "webhook"] as const;
+const parts = ["task", "workflow", "worker", "queue", "limit", "schedule", "hold", "token", "webhook", "rule"] as const;
 
 /** The part that says what has happened: its fields are those of its kind. */
 const bodyOf = (event: HiveEvent) => (parts.map((part) => event[part]).find(Boolean) ?? {}) as Record<string, string | undefined>;
@@ -24,7 +24,7 @@ function About({ event }: { event: HiveEvent }) {
   if (body.plan_id) return <a href={`/plans/${body.plan_id}`}>{body.plan_name ?? body.plan_id}</a>;
   if (body.worker_id) return <a href={`/workers?open=${body.worker_id}`}>{body.worker_name ?? body.worker_id}</a>;
   if (body.schedule_name) return <a href={`/schedules/${encodeURIComponent(body.schedule_name)}`}>{body.schedule_name}</a>;
-  return <span>{body.queue_name ?? body.limit_name ?? body.hold_name ?? body.webhook_name ?? body.token_name}</span>;
+  return <span>{body.queue_name ?? body.limit_name ?? body.hold_name ?? body.webhook_name ?? body.token_name ?? body.command}</span>;
 }
 
 const columns: Column<HiveEvent>[] = [

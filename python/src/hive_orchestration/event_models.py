@@ -9,7 +9,7 @@ from .models import JSON_TYPE, decoded
 from .records import Id, Record
 from .states import status_of
 
-_KINDS = ("task", "workflow", "worker", "token", "limit", "queue", "schedule")
+_KINDS = ("task", "workflow", "worker", "token", "limit", "queue", "schedule", "hold", "webhook", "rule")
 
 
 class TaskEvent(Record):
