@@ -14,7 +14,7 @@ namespace {
 
 using google::protobuf::FieldDescriptor;
 
-constexpr std::array<std::string_view, 21> hidden = {"signature_id",
+constexpr std::array<std::string_view, 22> hidden = {"signature_id",
                                                      "has_timeouts",
                                                      "created_seq",
                                                      "path_ms",
@@ -34,7 +34,8 @@ constexpr std::array<std::string_view, 21> hidden = {"signature_id",
                                                      "aged_priority",
                                                      "next_task_id",
                                                      "last_task_id",
-                                                     "successor_task_id"};
+                                                     "successor_task_id",
+                                                     "retry_until_unix_ms"};
 constexpr std::array<std::string_view, 4> time_bounds = {"created_after_unix_ms", "created_before_unix_ms",
                                                          "finished_after_unix_ms", "finished_before_unix_ms"};
 constexpr std::string_view time_ending = "_unix_ms";
@@ -112,8 +113,8 @@ std::string enum_word(const google::protobuf::EnumValueDescriptor& value) {
 
 std::optional<std::string> content_type_of(const google::protobuf::Message& message) {
   const std::string& owner = message.GetDescriptor()->name();
-  constexpr std::array<std::string_view, 7> owners = {"PlanDocument", "PlanSpec", "PlanParameter", "FanOut",
-                                                      "Axis",         "Task",     "TaskAssignment"};
+  constexpr std::array<std::string_view, 8> owners = {
+      "PlanDocument", "PlanSpec", "PlanParameter", "FanOut", "Axis", "Task", "TaskAssignment", "AnswerStepRequest"};
   if (std::find(owners.begin(), owners.end(), owner) != owners.end()) return "application/json";
   for (const char* name : {"content_type", "result_content_type"}) {
     const auto* const field = message.GetDescriptor()->FindFieldByName(name);

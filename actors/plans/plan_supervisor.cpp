@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "actors/context/cluster_view.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
@@ -130,6 +131,8 @@ caf::result<v1::ControlPlanResponse> plan_supervisor_state::on_control(v1::Contr
 
 caf::result<v1::AnswerStepResponse> plan_supervisor_state::on_answer(const v1::AnswerStepRequest& request) {
   const auto step = core::find_approval(*context->store->read(), {request.plan_id()}, request.step());
+  if (!step && context->cluster && !context->cluster->leadership().is_leader())  // its tables may be behind
+    return refuse(*context, name, {errc::not_leader, "this node does not lead the cluster", {}});
   if (!step) return refuse(*context, name, step.failure());
   auto change = change_asked_by({self, *context, request});
   auto& update = *change->commands.front().mutable_update_task_status();

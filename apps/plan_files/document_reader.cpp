@@ -12,6 +12,7 @@
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::plan_files {
 namespace {
@@ -220,9 +221,7 @@ class plan_reader {
 
   /// Names the line of a field that the rules refuse: steps[3].condition is what the file calls `if`.
   [[noreturn]] void refuse_field(error why) {
-    // The message begins with the field's own name, which the file calls otherwise.
-    const std::string own = why.field.substr(why.field.find_last_of('.') + 1) + ": ";
-    if (why.message.starts_with(own)) why.message.erase(0, own.size());
+    why = core::without_own_name(std::move(why));
     std::size_t index = 0;
     if (std::sscanf(why.field.c_str(), "steps[%zu]", &index) == 1) {
       const map_reader map{{file_name_, path_at(index), find_step(index)}, step_keys()};

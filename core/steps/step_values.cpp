@@ -117,7 +117,8 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
   if (step.has_templates()) {
     if (auto filled = fill_templates(spec); !filled) return filled;
   }
-  return step.has_placement() ? fill_placement(step.placement(), spec) : result<void>{};
+  auto placed = step.has_placement() ? fill_placement(step.placement(), spec) : result<void>{};
+  return placed ? placed : without_own_name(placed.failure());
 }
 
 result<void> step_values::fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec) {

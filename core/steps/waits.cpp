@@ -59,7 +59,7 @@ result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus
   std::string text = is_approved ? "approved" : "rejected";
   if (!on.by.empty()) text += " by " + std::string{on.by};
   if (!as.empty()) {
-    fields["as"] = as;
+    fields["answered_as"] = as;
     text += " as " + as;
   }
   if (!update.message().empty()) text += ": " + update.message();

@@ -24,7 +24,7 @@ bool is_answer(const context& on, const v1::UpdateTaskStatus& update, const v1::
 std::optional<error> check_unanswered(const v1::TaskStatus& status);
 
 /// [stores] The step ends with it, now or as soon as it waits. Its result says who answered what and when: {"approved",
-/// "as", "at", "by", "data"}.
+/// "answered_as", "at", "by", "data"}.
 v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update);
 
 /// It was taken, or is for a run of the plan that is over.

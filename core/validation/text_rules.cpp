@@ -16,6 +16,12 @@ error invalid(const std::string& path, const std::string& message) {
   return error{errc::invalid_argument, field + ": " + message, path};
 }
 
+error without_own_name(error why) {
+  const std::string own = why.field.substr(why.field.rfind('.') + 1) + ": ";
+  if (why.message.starts_with(own)) why.message.erase(0, own.size());
+  return why;
+}
+
 error within(const std::string& place, error why) {
   why.field.insert(0, place);
   return why;

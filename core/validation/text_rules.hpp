@@ -16,6 +16,9 @@ constexpr std::int64_t time_unix_ms_max = 253'402'300'799'999;
 /// invalid_argument for the field at `path`; the message starts with the field's own name.
 error invalid(const std::string& path, const std::string& message);
 
+/// For who names the field itself: the message without the name that invalid() has put before it.
+error without_own_name(error why);
+
 /// The failure of a part, told of what it is a part of: `place` stands before its field.
 error within(const std::string& place, error why);
 

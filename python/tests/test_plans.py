@@ -105,3 +105,19 @@ def test_a_cancel_leaves_what_runs_after_it_unless_told(hive_server: Server) -> 
     assert client.get_execution_plan_status(plan.plan_id).status == "canceling"
     client.cancel_plan(plan.plan_id, with_all=True)
     assert client.get_execution_plan_status(plan.plan_id, wait=SECONDS).status == "canceled"
+
+
+def test_steps_and_items_are_answered_and_explained_by_name(client: Client) -> None:
+    asks = {"wait": {"is_approval": True}}
+    steps = [
+        {"name": "eu/west", "condition": "1 < 2", **asks},
+        {"name": "each", "items": ["a"], "failure_condition": "item == 'a'", **asks},
+    ]
+    plan = client.submit_plan({"steps": steps, "result": "steps['eu/west'].json.data"}).plan_id
+    assert client.explain_step(plan, "eu/west").expressions[0]["value"] == "true"
+    assert client.answer_step(plan, "eu/west", data="a text", message="fine", answered_as="carol").status == "completed"
+    with pytest.raises(FailedPreconditionError, match="as carol: fine"):
+        client.answer_step(plan, "eu/west")
+    assert client.answer_step(plan, "each[0]", reject=True).status == "failed"
+    assert client.get_execution_plan_status(plan, wait=30).status == "completed"
+    assert client.get_task(plan).result == "a text"

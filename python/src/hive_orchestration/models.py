@@ -138,6 +138,8 @@ class Explanation(Record):
     """What would have to change, most important first."""
     tasks_ahead: int
     """Of a queued task: those that go first; counted up to 10,000."""
+    expressions: List[Mapping[str, Any]]
+    """Of a step: each with its ``field``, its ``names`` and its ``value`` by what is known now."""
 
     @classmethod
     def of(cls, answer: Mapping[str, Any]) -> Explanation:
@@ -147,6 +149,7 @@ class Explanation(Record):
             summary=answer.get("summary", ""),
             details=answer.get("details", []),
             tasks_ahead=answer.get("tasks_ahead", 0),
+            expressions=answer.get("expressions", []),
         )
 
 

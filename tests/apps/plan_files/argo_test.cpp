@@ -275,7 +275,7 @@ TEST_CASE("retries count without the first attempt, and pause as they say") {
   CHECK(retry.backoff_initial_ms() == 60'000);
   CHECK(retry.backoff_multiplier_permille() == 2'000);
   CHECK(retry.backoff_max_ms() == 3'600'000);
-  CHECK(retry_of("{limit: 10, backoff: {duration: '1', factor: '2', maxDuration: 1m}}").max_attempts() == 6);
+  CHECK(read_one("    retryStrategy: {backoff: {duration: '1', maxDuration: 1m}}\n").step(0).retry_time_ms() == 60'000);
   CHECK(read_one("    retryStrategy: {limit: 1, expression: 'asInt(lastRetry.exitCode) > 1'}\n")
             .step(0)
             .retry_condition() == "exit_code > 1");

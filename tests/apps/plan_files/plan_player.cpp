@@ -31,6 +31,13 @@ std::string first_word(std::string& text) {
   return word;
 }
 
+/// If expressions have a word in it.
+std::string describe_place(const v1::PlanStep& step, const v1::TaskSpec& spec) {
+  if (!step.has_placement()) return {};
+  return " type=" + spec.type() + " queue=" + spec.queue() + " priority=" + std::to_string(spec.priority()) +
+         " fairness=" + spec.fairness().key() + "*" + std::to_string(spec.fairness().weight());
+}
+
 }  // namespace
 
 std::string plan_player::play(const std::string& document, const std::vector<std::string>& script) {
@@ -187,16 +194,20 @@ void plan_player::answer(const std::string& step, bool is_approved, const std::s
   v1::Command command;
   command.set_by("user carol");
   auto& update = *command.mutable_update_task_status();
-  update.set_task_id(on_.ids.at(step));
+  const auto id = core::find_approval(on_.tables.inner, plan_id{on_.plan}, step);
+  if (!id) return refusals_.push_back(id.failure().message);
+  update.set_task_id(id->value);
   update.set_state(is_approved ? v1::TASK_STATE_COMPLETED : v1::TASK_STATE_FAILED);
   update.set_result(data);
-  on_.applied(std::move(command));
+  const auto outcome = on_.apply(std::move(command));
+  if (!is_ok(outcome.status())) refusals_.push_back(outcome.status().message());
 }
 
 /// Each item with its value, and what templates have made of its task.
 std::string plan_player::describe_items(const v1::TaskStatus& array) const {
   const auto counts = core::views::read_item_counts(on_.tables.inner, array);
   if (!counts) return {};
+  const auto step = core::views::read_step(on_.tables.inner, on_.plan, array.step_index());
   std::string text =
       ">   " + std::to_string(counts->total()) + " items, " + std::to_string(counts->waiting()) + " not started\n";
   for (std::uint64_t id = array.array_id(); id < array.array_id() + counts->total(); ++id) {
@@ -206,7 +217,7 @@ std::string plan_player::describe_items(const v1::TaskStatus& array) const {
     if (task->status().reason() != v1::REASON_UNSPECIFIED) text += " (" + name_of(task->status().reason()) + ")";
     if (!task->status().reason_text().empty()) text += ": " + task->status().reason_text();
     const bool has_own = on_.tables.inner.get(core::table::task_spec, core::key{}.u64(id)).has_value();
-    text += (has_own ? "  " + task->spec().payload() : std::string{}) + "\n";
+    text += (has_own ? "  " + task->spec().payload() + describe_place(*step, task->spec()) : std::string{}) + "\n";
   }
   return text;
 }
@@ -215,6 +226,7 @@ std::string plan_player::describe() const {
   std::string text = "> ran:";
   for (const std::string& step : order_) text += " " + step;
   text += "\n";
+  for (const std::string& why : refusals_) text += "> answer refused: " + why + "\n";
   const auto add = [&text](const std::string& name, const std::string& state, v1::Reason reason,
                            const std::string& why) {
     text += "> " + name + ": " + state;
@@ -230,7 +242,7 @@ std::string plan_player::describe() const {
     if (is.is_array()) {
       text += describe_items(is);
     } else if (record->has_made_from()) {
-      text += ">   " + spec->title() + " " + spec->payload() + "\n";
+      text += ">   " + spec->title() + " " + spec->payload() + describe_place(*record, *spec) + "\n";
     }
   }
   const auto is = on_.plan_status();

@@ -48,6 +48,7 @@ class plan_player {
   core::plan_fixture on_;
   std::map<std::string, std::vector<std::string>> attempts_;
   std::vector<cue> cues_;
+  std::vector<std::string> refusals_;  // of answers
   std::set<std::string> running_;
   std::vector<std::string> order_;  // of leases
   std::vector<std::string> steps_;  // in the order of the document

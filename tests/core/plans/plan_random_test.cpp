@@ -2,6 +2,7 @@
 #include <random>
 
 #include "core/machine/rules_level.hpp"
+#include "core/records/record_reader.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;
@@ -87,6 +88,7 @@ class plan_storm {
       } else if (below(3) == 0) {
         add_items(step);
       }
+      if (below(3) == 0) add_expressions(step);
     }
     // Behind all others, each perhaps after the one before.
     const auto count = below(3);
@@ -99,6 +101,20 @@ class plan_storm {
     }
   }
 
+  void add_expressions(v1::PlanStepSpec& step) {
+    const std::string number = step.task().has_fan_out() ? "(item_index + plan.now_ms)" : "plan.now_ms";
+    const auto one_of = [&](const std::string& values) { return values + "[" + number + " % 3]"; };
+    if (!step.allow_failure()) step.set_failure_condition(one_of("[true, false, null]"));
+    if (step.task().type().empty()) return;
+    v1::StepPlacement& placement = *step.mutable_placement();
+    for (std::string* name : {placement.mutable_type(), placement.mutable_queue(), placement.mutable_fairness_key()}) {
+      if (below(2) == 0) *name = "${{ " + one_of(below(5) == 0 ? "['a', '']" : "['a', 'b', null]") + " }}";
+    }
+    placement.set_priority("${{ " + one_of("[1, -1, null]") + " }}");
+    if (below(2) == 0) step.mutable_task()->mutable_fairness()->set_key("written");
+    step.set_retry_time_ms(static_cast<std::int64_t>(below(3'000)));
+  }
+
   void add_items(v1::PlanStepSpec& step) {
     v1::FanOut& items = *step.mutable_task()->mutable_fan_out();
     if (below(2) == 0) {
@@ -109,7 +125,7 @@ class plan_storm {
     }
     if (below(2) == 0) items.set_max_parallel(static_cast<std::uint32_t>(1 + below(3)));
     if (below(3) == 0) items.set_max_failures(static_cast<std::uint32_t>(below(3)));
-    if (below(3) != 0) return;
+    if (step.has_wait() || below(3) != 0) return;
     step.set_has_templates(true);
     step.mutable_task()->set_payload(below(4) == 0 ? R"({"x": "${{ 1 / (item_index - 1) }}"})"
                                                    : R"({"x": "${{ item }}"})");
@@ -132,10 +148,19 @@ class plan_storm {
       default:
         break;
     }
+    if (step.has_wait() && below(2) == 0) return add_items(step);
+    if (step.wait().is_approval()) step.mutable_wait()->set_allows_early_answer(below(2) == 0);
   }
 
-  /// Those of an array that has begun anew.
-  void forget_gone_items() {
+  /// Those that wait are told to no worker, and those of an array that has begun anew are gone.
+  void update_items() {
+    const key blocked = key{}.u8(v1::TASK_STATE_BLOCKED);
+    on.tables.inner.scan(table::task_by_state, blocked, [&](std::string_view at, std::string_view) {
+      if (!at.starts_with(blocked.view())) return false;
+      const std::uint64_t id = read_u64(at, 1);
+      if (views::read_status(on.tables.inner, id)->array_id() != 0) on.ids[std::to_string(id)] = id;
+      return true;
+    });
     std::erase_if(on.ids, [this](const auto& one) {
       return !on.tables.inner.get(table::task_status, key{}.u64(one.second)).has_value();
     });
@@ -196,7 +221,7 @@ class plan_storm {
   }
 
   void act() {
-    forget_gone_items();
+    update_items();
     switch (below(16)) {
       case 0:
         on.pause();
@@ -255,7 +280,7 @@ class plan_storm {
       on.now += 10'000;
       on.tick_all();
       on.lease();
-      forget_gone_items();
+      update_items();
       for (const auto& [name, id] : std::map{on.ids}) {
         if (is_held(name)) on.complete(name);
         const bool is_asked = on.status(name).reason() == v1::REASON_WAITS_FOR_APPROVAL;

@@ -7,66 +7,13 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/integration/support/plan_runs.hpp"
 #include "tests/integration/support/shifted_clock.hpp"
 
 using namespace hive;
 using namespace hive::test;
 using namespace std::chrono_literals;
 using nlohmann::json;
-
-namespace {
-
-constexpr int status_not_completed = 3;
-
-std::string example(const std::string& name) {
-  return std::string{HIVE_SOURCE_FOLDER "/examples/plans/"} + name + ".yaml";
-}
-
-std::string submitted(const node& server, std::vector<std::string> arguments) {
-  arguments.insert(arguments.begin(), {"plan", "submit"});
-  return ask(server, std::move(arguments)).at("plan_id").get<std::string>();
-}
-
-/// "build completed", a line each, in the order of the document.
-std::string states(const node& server, const std::string& plan) {
-  std::string text;
-  const json status = ask(server, {"plan", "status", "--steps", plan});
-  for (const json& step : status.at("steps")) {
-    text += step.at("name").get<std::string>() + " " + step.at("state").get<std::string>() + "\n";
-  }
-  return text;
-}
-
-/// Waits until the plan has ended; how.
-std::string end_of(const node& server, const std::string& plan) {
-  const auto waited = server.ctl({"task", "wait", plan, "--for", "60s"});
-  CHECK((waited.status == 0 || waited.status == status_not_completed));
-  return ask(server, {"task", "get", plan}).at("status").at("state").get<std::string>();
-}
-
-/// The answer is refused until somebody is asked.
-finished answered(const node& server, const std::vector<std::string>& words) {
-  finished done;
-  CHECK(eventually([&] { return (done = server.ctl(words)).status == 0; }, 30s));
-  return done;
-}
-
-std::string output_of(const node& server, const std::string& plan, const std::string& step) {
-  const json status = ask(server, {"plan", "status", "--steps", plan});
-  for (const json& view : status.at("steps")) {
-    if (view.at("name") == step) return server.ctl({"task", "result", view.at("task_id"), "--stdout"}).output;
-  }
-  return "there is no step " + step;
-}
-
-std::string plan_file(const node& server, const std::string& text) {
-  const auto path = server.folder() / "plan.yaml";
-  std::ofstream{path} << text;
-  return path.string();
-}
-
-}  // namespace
 
 TEST_CASE("a release builds, asks, ships and tells") {
   const node server;
@@ -96,7 +43,7 @@ TEST_CASE("a release that is rejected pages somebody and tells") {
   CHECK(server.ctl({"plan", "status", plan}).output.find("not on a Friday") != std::string::npos);
   const auto late = server.ctl({"plan", "approve", plan, "ask"});
   CHECK(late.status == exit_status(errc::failed_precondition));
-  CHECK(late.output.find("no step of the plan waits for an answer") != std::string::npos);
+  CHECK(late.output.find("it has been answered: rejected by") != std::string::npos);
 }
 
 TEST_CASE("parameters are checked before anything is sent") {

@@ -1,0 +1,81 @@
+// What expressions make of a step, and how steps and items wait, with real nodes, workers and processes.
+#include "tests/integration/support/plan_runs.hpp"
+#include "tests/integration/support/shifted_clock.hpp"
+
+using namespace hive;
+using namespace hive::test;
+using namespace std::chrono_literals;
+using Catch::Contains;
+
+TEST_CASE("each region is approved by itself, also over a kill") {
+  node server;
+  const auto worker = server.start_process_worker("runner", 2);
+  const auto plan = submitted(server, {example("regions")});
+  answered(server, {"plan", "approve", plan, "ask[1]", "--as", "the board", "--data", "7"});
+  server.kill();
+  server.start();
+  CHECK_THAT(server.ctl({"plan", "status", plan}).output,
+             Contains("ask[0] waits") && Contains("Ship to asia?") && !Contains("ask[1]"));
+  CHECK_THAT(server.ctl({"plan", "explain", plan, "ask[2]"}).output, Contains("approve or reject") && Contains("asia"));
+  CHECK_THAT(server.ctl({"plan", "approve", plan}).output, Contains("ask[0], ask[2]"));
+  CHECK_THAT(server.ctl({"plan", "approve", plan, "ask[1]"}).output, Contains("as the board"));
+  for (const char* none : {"ask[3]", "ask[]", "ask[-1]", "ask[99999999999]", "[0]", "ship[0]"})
+    CHECK(server.ctl({"plan", "approve", plan, none}).status == exit_status(errc::not_found));
+  CHECK(server.ctl({"plan", "approve", plan, "ask[0]", "--as", std::string(257, 'x')}).status ==
+        exit_status(errc::invalid_argument));
+  CHECK(server.ctl({"plan", "approve", plan, "ask[0]", "--reject"}).status == 0);
+  CHECK(server.ctl({"plan", "approve", plan}).status == 0);
+  CHECK(end_of(server, plan) == "completed");
+  CHECK_THAT(server.ctl({"task", "result", plan}).output,
+             Contains("shipped to us") && Contains("shipped to asia") && !Contains("to eu"));
+  CHECK(server.ctl({"debug", "check"}).status == 0);
+}
+
+TEST_CASE("an early answer outlives a kill, and a wait for a cron line a day without the node") {
+  const shifted_clock clock;
+  node server({}, clock.environment());
+  const auto plan = submitted(server, {plan_file(server, R"(
+steps:
+- {name: build, run: "true"}
+- {name: ask, needs: build, wait: {approval: {prompt: Go, early: true}}}
+- {name: morning, wait: {until: {next: "0 9 * * *", time_zone: Asia/Kolkata}}}
+result: steps.ask.json.answered_as
+)")});
+  CHECK_THAT(server.ctl({"plan", "approve", plan, "ask", "--as", "carol"}).output, Contains("as soon as it waits"));
+  server.kill();
+  clock.shift(25h);
+  server.start();
+  const auto worker = server.start_process_worker("runner", 1);
+  CHECK(end_of(server, plan) == "completed");
+  CHECK_THAT(server.ctl({"task", "result", plan}).output, Contains("carol"));
+}
+
+TEST_CASE("ten thousand items wait for a time") {
+  const node server;
+  const auto plan = submitted(server, {plan_file(server, "steps: [{name: cool, array: 1-10000, wait: 1s}]")});
+  CHECK(end_of(server, plan) == "completed");
+  CHECK(server.ctl({"debug", "check"}).status == 0);
+}
+
+TEST_CASE("an item waits in the queue that its expression names, and may fail if that says so") {
+  const node server;
+  const auto worker = server.start_process_worker("runner", 2);
+  REQUIRE(server.ctl({"queue", "pause", "nightly"}).status == 0);
+  const auto plan = submitted(server, {plan_file(server, R"(
+steps:
+- name: test
+  foreach: [nightly, stable]
+  queue: ${{ item }}
+  allow_failure: ${{ item == 'nightly' }}
+  retry: {max_attempts: 1000, backoff: 200ms, max_time: 1s}
+  run: test $HIVE_ITEM = stable
+result: steps.test.failed_items
+)")});
+  const auto told = [&](const char* item) { return server.ctl({"plan", "explain", plan, item}).output; };
+  REQUIRE(eventually([&] { return told("test[1]").find("ompleted") != std::string::npos; }, 30s));
+  CHECK_THAT(told("test[0]"), Contains("paused") && Contains("allow_failure"));
+  REQUIRE(server.ctl({"queue", "resume", "nightly"}).status == 0);
+  CHECK(end_of(server, plan) == "completed");
+  CHECK_THAT(server.ctl({"task", "result", plan}).output, Contains("nightly"));
+  CHECK(server.ctl({"debug", "check"}).status == 0);
+}
