@@ -18,8 +18,9 @@ struct payload_refusal {
   throw payload_refusal{{errc::invalid_argument, path + " " + message, path}};
 }
 
-constexpr std::array<std::string_view, 9> known_keys = {
-    "argv", "script", "interpreter", "env", "cwd", "stdin", "time_limit_ms", "output_bytes_max", "retry_exit_codes"};
+constexpr std::array<std::string_view, 10> known_keys = {
+    "argv",          "script",           "interpreter",      "env",   "cwd", "stdin",
+    "time_limit_ms", "output_bytes_max", "retry_exit_codes", "inputs"};
 
 std::string read_text(const json& value, const std::string& path, std::size_t bytes_max) {
   if (!value.is_string()) refuse(path, std::string{"must be a string, is "} + value.type_name());
@@ -116,6 +117,10 @@ process_payload read_payload(const json& root) {
   if (root.contains("stdin")) {
     const json& input = root["stdin"];
     if (!input.is_null()) payload.stdin_text = input.is_string() ? input.get<std::string>() : input.dump();
+  }
+  if (root.contains("inputs")) {
+    payload.has_item_files = root["inputs"] == "files";
+    if (!payload.has_item_files && root["inputs"] != "lines") refuse("payload.inputs", "must be lines or files");
   }
   if (root.contains("time_limit_ms")) {
     payload.time_limit_ms = read_integer(root["time_limit_ms"], "payload.time_limit_ms", 1, time_limit_ms_max);

@@ -28,6 +28,7 @@ struct process_payload {
   std::vector<std::pair<std::string, std::string>> secrets;  // variables whose value is a reference (secrets.hpp)
   std::string cwd;                                           // empty: the worker's
   std::string stdin_text;
+  bool has_item_files = false;     // each item of an input gets a file
   std::int64_t time_limit_ms = 0;  // 0: none
   std::uint64_t output_bytes_max = output_bytes_default;
   bool has_retry_exit_codes = false;

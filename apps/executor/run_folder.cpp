@@ -22,6 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t file_name_bytes_max = 240;
+constexpr std::ptrdiff_t item_files_max = 10'000;
 constexpr mode_t folder_mode = 0700;
 constexpr mode_t file_mode = 0600;
 constexpr std::string_view truncated_suffix = ".truncated";
@@ -104,6 +105,27 @@ error cannot_write(const std::string& path) {
   return {errc::unavailable, "cannot write " + path + ": " + std::strerror(errno), {}};
 }
 
+/// Items are named 0000.json to 9999.json, so that a shell lists them in their order.
+result<void> write_input(const std::string& path, const step_input& input) {
+  if (!input.has_item_files) return write_file(path, input.bytes) ? result<void>{} : cannot_write(path);
+  std::string_view lines = input.bytes;
+  const auto count = std::count(lines.begin(), lines.end(), '\n');
+  if (count > item_files_max) {
+    return error{errc::invalid_argument,
+                 "step " + input.step_name + " has " + std::to_string(count) +
+                     " items, and `inputs: files` is for at most 10000: read its lines instead",
+                 "payload.inputs"};
+  }
+  if (::mkdir(path.c_str(), folder_mode) != 0) return cannot_write(path);
+  for (std::ptrdiff_t i = 0; i < count; ++i) {
+    const std::string file = path + "/" + std::to_string(item_files_max + i).substr(1) + ".json";
+    const std::string_view line = lines.substr(0, lines.find('\n') + 1);
+    if (!write_file(file, line)) return cannot_write(file);
+    lines.remove_prefix(line.size());
+  }
+  return {};
+}
+
 std::string json_text(const std::string& text) {
   return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
@@ -127,7 +149,7 @@ std::string input_file_name(const step_input& input, std::size_t index) {
   if (name.ends_with(truncated_suffix)) name.replace(name.size() - truncated_suffix.size(), 1, "%2E");
   // A '%' that no two hex digits follow stands in no other name.
   if (name.empty() || name.size() > file_name_bytes_max) name = "%input-" + std::to_string(index);
-  if (input.is_array) name += lines_suffix;
+  if (input.is_array && !input.has_item_files) name += lines_suffix;
   return input.is_truncated ? name.append(truncated_suffix) : name;
 }
 
@@ -139,7 +161,7 @@ result<void> run_folder::fill(const std::vector<step_input>& inputs, const std::
     // A step "a.jsonl" beside an array "a".
     if (name.ends_with(lines_suffix) && !line_files.insert(name).second) name = "%input-" + std::to_string(i);
     files_.push_back(this->inputs() + "/" + name);
-    if (!write_file(files_.back(), inputs[i].bytes)) return cannot_write(files_.back());
+    if (auto written = write_input(files_.back(), inputs[i]); !written) return written;
     index_text += (i == 0 ? "" : ",") + json_text(inputs[i].step_name) + R"(:{"file":)" + json_text(name) +
                   R"(,"truncated":)" + (inputs[i].is_truncated ? "true}" : "false}");
   }

@@ -19,6 +19,8 @@ struct step_input {
   bool is_truncated = false;
   /// The step was an array: the file has a line for each of its items, and is called `<step>.jsonl`.
   bool is_array = false;
+  /// Of an array: a folder `<step>` instead, with a file for each line. More than 10,000 are invalid_argument.
+  bool has_item_files = false;
 };
 
 /// The file name of an input, which no other input has: the step's name with '/', '%', control letters, a leading '.'

@@ -52,12 +52,12 @@ struct run_settings {
 };
 
 /// Results of the steps that this one needs.
-result<std::vector<executor::step_input>> collect_inputs(const task_context& task) {
+result<std::vector<executor::step_input>> collect_inputs(const task_context& task, bool has_item_files) {
   std::vector<executor::step_input> inputs;
   const auto read = task.read_inputs([&](const v1::StepInput& input) {
     const v1::TaskResult& left = input.result();
     if (input.is_array()) {
-      inputs.push_back({input.step_name(), left.payload(), /*is_truncated=*/false, /*is_array=*/true});
+      inputs.push_back({input.step_name(), left.payload(), /*is_truncated=*/false, /*is_array=*/true, has_item_files});
     } else {
       inputs.push_back(executor::make_input(input.step_name(), left.payload(), left.content_type()));
     }
@@ -142,7 +142,7 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   const auto secrets = executor::resolve_secrets(payload->secrets, settings.secrets_folder);
   if (!secrets) return task_failure{secrets.failure().message, false, {}, {}};
   payload->env.insert(payload->env.end(), secrets->begin(), secrets->end());
-  const auto inputs = collect_inputs(task);
+  const auto inputs = collect_inputs(task, payload->has_item_files);
   if (task.is_canceled()) return task_canceled{};
   if (!inputs) return start_failure(inputs.failure());
 

@@ -43,8 +43,9 @@ void read_retry_exit_codes(const field& where, json& payload) {
 
 }  // namespace
 
-const std::vector<std::string> process_keys = {"run", "argv",  "script",     "interpreter",      "env",
-                                               "cwd", "stdin", "time_limit", "output_bytes_max", "retry_exit_codes"};
+const std::vector<std::string> process_keys = {"run",   "argv",  "script",     "interpreter",      "env",
+                                               "cwd",   "stdin", "time_limit", "output_bytes_max", "retry_exit_codes",
+                                               "inputs"};
 const std::vector<std::string> process_default_keys = {
     "interpreter", "env", "cwd", "time_limit", "output_bytes_max", "retry_exit_codes"};
 
@@ -69,6 +70,11 @@ void read_process_fields(const map_reader& step, json& payload) {
   if (const auto environment = step.find("env")) read_environment(*environment, payload);
   if (const auto cwd = step.find("cwd")) payload["cwd"] = read_bounded(*cwd, path_bytes_max);
   if (const auto input = step.find("stdin")) payload["stdin"] = read_text(*input);
+  if (const auto inputs = step.find("inputs")) {
+    const std::string form = read_text(*inputs);
+    if (form != "lines" && form != "files") refuse(*inputs, "must be lines or files, is " + kind_of(inputs->node));
+    payload["inputs"] = form;
+  }
   if (const auto limit = step.find("time_limit")) {
     const std::int64_t limit_ms = read_duration_ms(*limit);
     if (limit_ms == 0) refuse(*limit, "must be longer than 0; leave it out for no limit");

@@ -79,3 +79,22 @@ result: steps.test.failed_items
   CHECK_THAT(server.ctl({"task", "result", plan}).output, Contains("nightly"));
   CHECK(server.ctl({"debug", "check"}).status == 0);
 }
+
+TEST_CASE("a step gets a file for each of at most ten thousand items") {
+  const node server;
+  const auto worker = server.start_process_worker("runner", 1);
+  const auto plan = submitted(server, {plan_file(server, R"(
+failure_policy: continue
+steps:
+- {name: few, foreach: [a, b], run: echo $HIVE_ITEM}
+- {name: read, needs: few, inputs: files, run: cd $HIVE_INPUTS_DIR && echo */* && cat few/0001.json}
+- {name: next, needs: read, run: ls $HIVE_INPUTS_DIR}
+- {name: many, array: 0-10000, wait: 1ms}
+- {name: too_many, needs: many, inputs: files, run: "true"}
+)")});
+  CHECK(end_of(server, plan) == "failed");
+  CHECK_THAT(output_of(server, plan, "read"),
+             Contains("few/0000.json few/0001.json\n{") && Contains(R"("output":"b")"));
+  CHECK(output_of(server, plan, "next") == "read\n");
+  CHECK_THAT(server.ctl({"plan", "status", "--steps", plan}).output, Contains("step many has 10001 items"));
+}
