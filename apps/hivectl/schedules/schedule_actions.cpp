@@ -7,6 +7,7 @@
 #include "apps/hivectl/arguments/word_argument.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/plan_files/plan_files.hpp"
+#include "apps/plan_files/plan_warnings.hpp"
 #include "base/duration.hpp"
 #include "base/time_text.hpp"
 #include "cron/calendar.hpp"
@@ -76,6 +77,7 @@ result<void> set_work(const set_schedule_options& options, v1::ScheduleSpec& spe
       return error{errc::invalid_argument, "a plan file says itself what its steps are: leave the task out", "--plan"};
     auto plan = plan_files::read_plan_file(options.plan_file);
     if (!plan) return plan.failure();
+    for (const std::string& line : plan_files::find_warnings(*plan)) std::cerr << "warning: " << one_line(line) << "\n";
     if (const auto set = set_parameters(options.parameters, plan->head()); !set) return set.failure();
     *spec.mutable_plan() = plan->document();
     spec.clear_task();

@@ -334,6 +334,8 @@ TEST_CASE("a plan is warned of, or refused for its types, before it is sent, and
   const auto warned = told("run: 'rm ${{ steps.a.output }}'");
   CHECK(warned.status == 0);
   CHECK_THAT(warned.output, Catch::Contains("warning: step b: the shell would run commands that steps.a.output holds"));
+  CHECK_THAT(server.ctl({"schedule", "create", "s", "--every", "1h", "--plan", server.folder() / "plan.yaml"}).output,
+             Catch::Contains("warning: step b"));
   const auto refused = told("if: steps.a.exit_code == '0'");
   CHECK(refused.status == exit_status(errc::invalid_argument));
   CHECK_THAT(refused.output, Catch::Contains("plan.yaml:3") && Catch::Contains("never equal"));
