@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <iostream>
 #include <optional>
 #include <string>
@@ -21,6 +22,7 @@
 #include "actors/node/node_runtime.hpp"
 #include "apps/command_line/command_line.hpp"
 #include "apps/hived/descriptors.hpp"
+#include "apps/hived/disk_failures.hpp"
 #include "apps/hived/ending.hpp"
 #include "apps/hived/listener.hpp"
 #include "apps/hived/membership.hpp"
@@ -133,9 +135,13 @@ result<void> write_ports(const std::filesystem::path& folder, const nlohmann::js
 
 /// Nobody starts an actor of a node again, and without it the node would stand still: whoever watches the process
 /// starts all of it anew. What was acknowledged is on disk.
-void end_process(const std::string& actor, const std::string& why) {
+void end_process(const std::string& data_dir, const std::string& actor, const std::string& why) {
   config::logger("node")->error("a part of the node has ended part={} status={}: {}; the process ends, too", actor,
                                 actor_ended_exit_status, why);
+  if (actor == "storage") {
+    end_within(end_patience);
+    note_disk_failure(data_dir, wall_clock_ms());
+  }
   std::_Exit(actor_ended_exit_status);
 }
 
@@ -161,7 +167,7 @@ service_context_ptr make_context(const config::node_config& settings, persistenc
   context->version = HIVE_VERSION;
   context->incarnation = system_random();
   context->now_unix_ms = wall_clock_ms;
-  context->on_actor_ended = end_process;
+  context->on_actor_ended = std::bind_front(end_process, settings.node.data_dir);
   context->work_admission =
       std::make_shared<admission>(settings.ledger.inflight_commands_max, settings.ledger.inflight_bytes_max);
   context->sessions = std::make_shared<session_table>();
@@ -357,6 +363,7 @@ int run(int argc, char** argv) {
   const sigset_t signals = block_signals();
   std::optional<startup_watch> watch(std::in_place, signals);
   if (auto logging = config::configure_logging(settings->log); !logging) return fail(logging.failure());
+  if (auto sound = check_disk_failures(settings->node.data_dir); !sound) return fail(sound.failure());
   persistence::store_options storage;
   storage.folder = settings->node.data_dir;
   storage.map_bytes_max = settings->storage.map_bytes_max;

@@ -194,6 +194,25 @@ TEST_CASE("a node whose disk failed to make a write durable ends, and its next s
   CHECK(server.ctl({"debug", "check"}).status == 0);
 }
 
+TEST_CASE("a node whose disk failed three times within ten minutes waits for a person") {
+  const fault_folder faults;
+  node server({}, faults.environment());
+  const auto file = server.data_folder() / "disk-failures.txt";
+  std::ofstream(file) << "1000\n2000\n";  // long ago
+  for (int failures = 0; failures < 3; ++failures) {
+    if (failures > 0) server.start();
+    faults.set("fail_sync");
+    static_cast<void>(server.ctl({"--timeout", "2s", "task", "create", "--type", "noop"}));
+    REQUIRE(server.hived().wait(30s) == actor_ended_status);
+  }
+  const auto refused = run({program("hived"), "--data-dir", server.data_folder()});
+  CHECK(refused.status == exit_status(errc::failed_precondition));
+  CHECK_THAT(refused.output, Catch::Contains(file.string()));
+  std::filesystem::remove(file);
+  server.start();
+  CHECK(server.connect()->create_task(task_of("noop")));
+}
+
 TEST_CASE("a task that is leased to a worker that never got it is taken back, and runs") {
   const fault_folder faults;
   const node server({}, faults.environment());
