@@ -1,8 +1,10 @@
 """Plans against a real node."""
 
+import time
+
 import pytest
 
-from hive_orchestration import PlanBuilder, TaskCanceledError, Worker, get_client
+from hive_orchestration import FailedPreconditionError, PlanBuilder, TaskCanceledError, Worker, get_client
 from hive_orchestration.handles import Handle
 from hive_orchestration.testing import Server
 
@@ -107,7 +109,8 @@ def test_a_cancel_leaves_what_runs_after_it_unless_told(hive_server: Server) -> 
     assert client.get_execution_plan_status(plan.plan_id, wait=SECONDS).status == "canceled"
 
 
-def test_steps_and_items_are_answered_and_explained_by_name(client: Client) -> None:
+def test_steps_and_items_are_answered_and_explained_by_name(hive_server: Server) -> None:
+    client = get_client()
     asks = {"wait": {"is_approval": True}}
     steps = [
         {"name": "eu/west", "condition": "1 < 2", **asks},
@@ -118,6 +121,9 @@ def test_steps_and_items_are_answered_and_explained_by_name(client: Client) -> N
     assert client.answer_step(plan, "eu/west", data="a text", message="fine", answered_as="carol").status == "completed"
     with pytest.raises(FailedPreconditionError, match="as carol: fine"):
         client.answer_step(plan, "eu/west")
+    deadline = time.monotonic() + SECONDS
+    while not client.list_tasks(status="blocked"):  # items begin to wait a moment after their step
+        assert time.monotonic() < deadline
     assert client.answer_step(plan, "each[0]", reject=True).status == "failed"
-    assert client.get_execution_plan_status(plan, wait=30).status == "completed"
+    assert client.get_execution_plan_status(plan, wait=SECONDS).status == "completed"
     assert client.get_task(plan).result == "a text"
