@@ -233,6 +233,45 @@ TEST_CASE("a disk stays full while checkpoints are tried, of which small parts s
   CHECK(::umount(disk.c_str()) == 0);
 }
 
+TEST_CASE("a checkpoint without room takes no part of a commit along that only memory has") {
+  const temporary_folder folder;
+  static constexpr std::uint64_t rows = 5'000;
+  const int status = status_of_child([&]() -> bool {
+    ::signal(SIGXFSZ, SIG_IGN);
+    auto opened = store::open(options_for(folder.path()));
+    store& target = **opened;
+    if (fill(target, 0, rows / 8).first != rows / 8 || !target.checkpoint()) return false;
+    const rlimit tight{std::filesystem::file_size(folder.path() / "data.mdb"), RLIM_INFINITY};
+    if (::setrlimit(RLIMIT_FSIZE, &tight) != 0) return false;
+    std::uint64_t next = rows;
+    do {
+      if (fill(target, std::exchange(next, next + 800), 100).first == 0) return false;
+    } while (target.checkpoint());
+    // The crash comes right after a try during which rows were moved to another table.
+    std::thread crash([&] {
+      static_cast<void>(target.checkpoint());
+      ::_exit(0);
+    });
+    for (std::uint64_t row = 0; row < rows; ++row) {
+      const auto writer = target.write();
+      writer->erase(table::event, key{}.u64(row));
+      writer->put(table::task_status, key{}.u64(row), "moved");
+      static_cast<void>(writer->commit_later());
+    }
+    crash.join();
+    return false;
+  });
+  REQUIRE(status == 0);
+  const auto opened = store::open(options_for(folder.path()));
+  REQUIRE(opened);
+  const auto reader = (*opened)->read();
+  for (std::uint64_t row = 0; row < rows; ++row) {
+    CAPTURE(row);
+    REQUIRE(reader->get(table::event, key{}.u64(row)).has_value() !=
+            reader->get(table::task_status, key{}.u64(row)).has_value());
+  }
+}
+
 TEST_CASE("options outside their range are refused with their name") {
   const temporary_folder folder;
   CHECK(store::open(options_for(folder.path(), 1 << 20)).failure().field == "storage.map_bytes_max");

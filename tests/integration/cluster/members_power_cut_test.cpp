@@ -2,6 +2,7 @@
 // nobody is taken for one that lost its data.
 #include <catch2/catch.hpp>
 #include <cstdlib>
+#include <fstream>
 #include <random>
 
 #include "tests/integration/cluster/cluster_load.hpp"
@@ -24,6 +25,24 @@ std::vector<std::size_t> draw_victims(std::mt19937& random) {
     if ((chosen >> i & 1U) != 0) victims.push_back(i);
   }
   return victims;
+}
+
+/// A script that is hived with these variables.
+std::string hived_with(const std::vector<std::string>& environment, const std::filesystem::path& script) {
+  std::ofstream text(script);
+  text << "#!/bin/sh\nexec env";
+  for (const std::string& variable : environment) text << " '" << variable << "'";
+  text << " '" << program("hived") << "' \"$@\"\n";
+  std::filesystem::permissions(script, std::filesystem::perms::owner_all);
+  return script;
+}
+
+/// False if the only node ends on the way.
+bool start_and_found(cluster& members) try {
+  members.start(0);
+  return members.ctl_at(0, {"--timeout", "1s", "cluster", "init"}).status == 0;
+} catch (const std::runtime_error&) {
+  return false;
 }
 
 }  // namespace
@@ -64,4 +83,36 @@ TEST_CASE("members lose nothing that was acknowledged over power cuts") {
   CHECK(lost_sectors > 0);
   WARN(rounds << " power cuts, " << load.acknowledged() << " tasks acknowledged, " << load.plans_ended()
               << " plans ended, " << lost_sectors << " sectors lost");
+}
+
+TEST_CASE("a node that loses its power at any write of cluster init is founded or can be, with all that it had") {
+  std::mt19937 random{1872};
+  std::size_t ends_at = 0;
+  for (bool is_founded = false; !is_founded;) {
+    REQUIRE(++ends_at < 200);
+    CAPTURE(ends_at);
+    cluster members(0);
+    members.add_standalone(1);
+    const auto before = members.connect()->create_task(task_of("noop"));
+    REQUIRE(before);
+    REQUIRE(members.stop(0) == 0);
+    power_cut power;
+    members.make_waiting(0);
+    members.replace_program(0, hived_with(power.environment({ends_at}), members.folder() / "hived"), {});
+    is_founded = start_and_found(members);
+    members.kill(0);
+    power.cut(members.data_folder(0), random);
+
+    members.replace_program(0, program("hived"), {});
+    members.start(0);
+    if (!is_founded)
+      UNSCOPED_INFO(members.ctl_at(0, {"cluster", "init"}).output);  // refused if only the answer was lost
+    members.wait_leader();
+    const auto connection = members.connect();
+    CHECK(connection->get_task(before->id));
+    CHECK(connection->create_task(task_of("noop")));
+    CHECK(members.ctl({"debug", "check"}).status == 0);
+  }
+  WARN(ends_at - 1 << " writes and syncs");
+  CHECK(ends_at > 2);
 }
