@@ -158,6 +158,14 @@ TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
   hive.rules.flush(hive.tables);
   CHECK(check(hive.tables).violations_size() == (is_told ? 2 : 1));
   if (!is_told) return;
+  if (GENERATE(false, true)) {  // without its task it is no damage
+    v1::Command cancel;
+    cancel.mutable_cancel_task()->set_task_id(tasks[1]);
+    REQUIRE(is_ok(hive.rules.apply(cancel, hive.tables, hive.out).status()));
+    hive.rules.flush(hive.tables);
+    CHECK(check(hive.tables).violations_size() == 0);
+    return;
+  }
 
   hive.tables.put(table::meta, "rules_level", key{}.u64(failed_rule_level - 1));  // so that there is a next one
   REQUIRE(hive.rules.load(hive.tables));
