@@ -190,7 +190,9 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   for (int i = 0; queue_defaults != nullptr && i < asked.steps_size(); ++i) {
     auto& step = *asked.mutable_steps(i);
     const v1::RetryPolicy retry = step.task().retry();
-    if (!step.task().type().empty()) core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
+    const bool is_work = !step.task().type().empty() || !step.placement().type().empty();
+    if (is_work && step.placement().queue().empty())
+      core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
   }
   const google::protobuf::RepeatedPtrField<v1::LimitUse> held = asked.limits();
   auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);

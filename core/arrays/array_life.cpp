@@ -77,6 +77,10 @@ void end_array(context& on, const v1::Array& row) {
     const v1::Array::Ending how = row.ending();
     return finish_task(on, id, status, {how.state(), how.reason(), how.text()});
   }
+  const bool is_unanswered = row.are_items_queued() && row.skipped() == row.count() &&
+                             require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_wait();
+  if (is_unanswered)
+    return finish_task(on, id, status, {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED, "nobody answered in time"});
   const bool has_failed = has_lost_too_many(row);
   const std::string text = describe_losses(row);
   finish_task(on, id, status,

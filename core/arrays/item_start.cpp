@@ -16,6 +16,7 @@ constexpr int failures_max = 100;  // in one offer
 // In one command, so that others have their turn in between.
 constexpr std::uint32_t queued_at_once_max = 200;
 constexpr std::uint64_t queueing_work_max = 100'000;  // of expressions
+constexpr std::uint64_t wait_work = 500;  // an item that begins to wait counts so much, or a tick had no bound
 
 v1::TaskStatus new_item(context& on, std::uint64_t array, const v1::TaskStatus& head, bool has_rules) {
   v1::TaskStatus status;
@@ -170,6 +171,7 @@ void queue_items(context& on, const array_record& array) {
     if (!item) break;
     if (items.step().has_wait()) {
       transition(on, item->id, item->status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
+      on.work_done += wait_work;
       begin_wait(on, item->id, item->status, items.step());
       continue;
     }

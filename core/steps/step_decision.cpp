@@ -81,7 +81,8 @@ bool evaluate_step(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskS
                    std::deque<ended_step>& ended) {
   step_values values{on, plan, status, step_task(plan, status.step_index())};
   // First, since it holds for an error of the condition, too. Its own error counts only if the step is to run.
-  result<void> made = status.is_array() ? result<void>{} : values.decide_failure(step, status);
+  result<void> made = values.decide_failure(step, status);
+  if (status.is_array()) made = {};  // it may name the item, and is asked again of each
   if (!step.condition().empty()) {
     const result<bool> holds = values.holds(step.condition(), "if");
     if (!holds) {

@@ -101,8 +101,11 @@ void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanS
   if (wait.is_approval()) {
     status.set_reason(v1::REASON_WAITS_FOR_APPROVAL);
     if (wait.timeout_ms() > 0) status.set_due_unix_ms(due_after(on.now, wait.timeout_ms()));
-    if (step.has_early_answer()) status.set_due_unix_ms(on.now);
-    emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
+    if (step.has_early_answer()) {
+      status.set_due_unix_ms(on.now);
+    } else {
+      emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
+    }
   } else {
     transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_WAITS_FOR_TIME);
     status.set_due_unix_ms(end_of_wait(step, on.now));

@@ -4,6 +4,7 @@
 #include "core/admission/aging.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
+#include "core/plans/plan_record.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -48,6 +49,18 @@ std::optional<error> check_delay(const v1::MoveTask& command, const v1::TaskStat
   if (status.state() == v1::TASK_STATE_RUNNING)
     return error{errc::failed_precondition, "the array has started: hold its type, or a label", "delay_ms"};
   return std::nullopt;
+}
+
+/// An expression would undo the move.
+std::optional<error> check_placement(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  const bool is_placed_later =
+      status.is_array() || status.reason() == v1::REASON_DEPENDENCIES || status.reason() == v1::REASON_REPEATING;
+  if (!status.has_rules() || !is_placed_later) return std::nullopt;
+  const v1::StepPlacement said = require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).placement();
+  const bool is_queue = !command.queue().empty() && !said.queue().empty();
+  if (!is_queue && !(command.has_priority() && !said.priority().empty())) return std::nullopt;
+  return error{errc::failed_precondition, "an expression of its plan says that when the step becomes ready",
+               is_queue ? "queue" : "priority"};
 }
 
 void change_place(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec, bool has_other_queue) {
@@ -120,6 +133,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
   if (const auto failure = check_waits(on, *status)) return refuse(*failure);
+  if (const auto failure = check_placement(on, command, *status)) return refuse(*failure);
   if (const auto failure = check_delay(command, *status)) return refuse(*failure);
 
   v1::TaskSpec spec = require_spec(on, id);

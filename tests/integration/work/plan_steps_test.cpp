@@ -50,6 +50,23 @@ result: steps.ask.json.answered_as
   CHECK_THAT(server.ctl({"task", "result", plan}).output, Contains("carol"));
 }
 
+TEST_CASE("a queue that an expression names gives no defaults, and is not changed by hand before") {
+  const node server;
+  REQUIRE(server.ctl({"queue", "set", "default", "--max-attempts", "7"}).status == 0);
+  const auto plan = submitted(server, {plan_file(server, R"(
+steps:
+- {name: a, type: "${{ 't' }}"}
+- {name: b, needs: a, type: t, queue: "${{ 'night' }}"}
+)")});
+  const auto steps = ask(server, {"plan", "status", "--steps", plan}).at("steps");
+  const std::string a = steps[0].at("task_id");
+  const std::string b = steps[1].at("task_id");
+  CHECK(ask(server, {"task", "get", a}).at("spec").at("retry").at("max_attempts") == 7);
+  CHECK(ask(server, {"task", "get", b}).at("spec").at("retry").at("max_attempts") == 3);
+  CHECK(server.ctl({"task", "move", a, "--to-queue", "rescue"}).status == 0);
+  CHECK(server.ctl({"task", "move", b, "--to-queue", "rescue"}).status == exit_status(errc::failed_precondition));
+}
+
 TEST_CASE("ten thousand items wait for a time") {
   const node server;
   const auto plan = submitted(server, {plan_file(server, "steps: [{name: cool, array: 1-10000, wait: 1s}]")});
