@@ -271,7 +271,7 @@ void explain_array(const subject& on, const v1::ItemCounts& items, const livenes
          std::to_string(items.canceled()) + " canceled, " + std::to_string(items.skipped()) + " skipped.");
   if (row.are_items_queued() && items.under_way() != 0) {
     const auto first = find_item(on.tables, on.status.array_id(), item_kind::under_way);
-    on.add("Each item asks for workers of its own; hivectl task explain " +
+    on.add("Each item waits by itself; hivectl task explain " +
            to_string(task_id{on.status.array_id() + first.value_or(0)}) + " tells of the first that has not ended.");
   }
   if (!on.status.reason_text().empty()) on.add("It was asked to stop: " + on.status.reason_text() + ".");

@@ -52,7 +52,7 @@ result: steps.ask.json.answered_as
 
 TEST_CASE("a queue that an expression names gives no defaults, and is not changed by hand before") {
   const node server;
-  REQUIRE(server.ctl({"queue", "set", "default", "--max-attempts", "7"}).status == 0);
+  REQUIRE(server.ctl({"queue", "create", "default", "--max-attempts", "7"}).status == 0);
   const auto plan = submitted(server, {plan_file(server, R"(
 steps:
 - {name: a, type: "${{ 't' }}"}
