@@ -48,7 +48,7 @@ std::string section_title(const std::string& section) {
   if (section == "workers") return "Worker sessions.";
   if (section == "events") return "The event log and its subscribers.";
   if (section == "cluster")
-    return "The cluster that the node is a member of: none until it has a name. docs/operations.md leads through it.";
+    return "The cluster that the node is a member of: none until it has a name. docs/cluster.md leads through it.";
   return "Programs that talk to a node: hivectl, hive-worker and everything built on the client library.";
 }
 
