@@ -161,6 +161,16 @@ test("an approval is answered, and the plan goes on", async () => {
   await page.close();
 });
 
+test("items are approved each by itself", async () => {
+  const steps = [{ name: "ask", wait: { is_approval: true }, task: { fan_out: { items: ["eu", "us"] } } }];
+  const { plan_id } = await system.node.api<{ plan_id: string }>("POST", "/plans", { document: { steps } });
+  const { page } = await show(`/plans/${plan_id}`);
+  for (const region of ["us", "eu"]) await page.locator(".ask", { hasText: `"${region}"` }).getByRole("button", { name: "Approve" }).click();
+  await page.locator("h1 .completed").waitFor();
+  expect(await stateOf(plan_id)).toBe("completed");
+  await page.close();
+});
+
 test("a failed plan says which step, and can be retried", async () => {
   const { page } = await show(`/plans/${example.broken}`);
   await page.getByText("The step that failed").waitFor();

@@ -13,7 +13,7 @@ import { State, StepCounts } from "../parts/state";
 import { count, duration, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
 import { GraphView } from "../plan/graph_view";
-import { readOutline, stepTask, type Outline } from "../plan/outline";
+import { readOutline, stateOf, stepTask, type Outline } from "../plan/outline";
 import { Steps } from "../plan/steps";
 import { Timeline } from "../plan/timeline";
 import { WorkerStream } from "../plan/worker_stream";
@@ -42,21 +42,36 @@ function Failures({ id, countFailed }: { id: string; countFailed: number }) {
   );
 }
 
-function Approvals({ outline, onDone }: { outline: Outline; onDone: () => void }) {
+function Approval({ id, name, onDone }: { id: string; name: string; onDone: () => void }) {
+  return (
+    <p class="ask">
+      <TaskLink id={id}>{name}</TaskLink> waits for somebody's approval.
+      <span class="actions">
+        <Action isMain label="Approve" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "completed" }} done="Approved" onDone={onDone} />
+        <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={onDone} ask="The step fails, and so may the plan." />
+      </span>
+    </p>
+  );
+}
+
+const approvalsMax = 10;
+
+function ItemApprovals({ array, name }: { array: string; name: string }) {
+  const query = useQuery<TaskList>(`/tasks?array_id=${array}&state=blocked&limit=${approvalsMax}`);
+  return <>{query.data?.tasks.map((item) => <Approval key={item.id} id={item.id} name={`${name} (${JSON.stringify(item.item)})`} onDone={query.reload} />)}</>;
+}
+
+function Approvals({ outline: { plan, shape, progress }, onDone }: { outline: Outline; onDone: () => void }) {
+  // A wait runs only if it has items.
+  const arrays = [...shape.types.keys()].filter((step) => shape.typeNames[shape.types[step]] === "plan.wait" && stateOf(progress.states[step]) === "running");
   return (
     <>
-      {outline.progress.approvals.slice(0, 10).map((step) => {
-        const id = stepTask(outline.plan, step);
-        return (
-          <p key={id} class="ask">
-            <TaskLink id={id}>{outline.shape.names[step]}</TaskLink> waits for somebody's approval.
-            <span class="actions">
-              <Action isMain label="Approve" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "completed" }} done="Approved" onDone={onDone} />
-              <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={onDone} ask="The step fails, and so may the plan." />
-            </span>
-          </p>
-        );
-      })}
+      {progress.approvals.slice(0, approvalsMax).map((step) => (
+        <Approval key={step} id={stepTask(plan, step)} name={shape.names[step]} onDone={onDone} />
+      ))}
+      {arrays.slice(0, approvalsMax).map((step) => (
+        <ItemApprovals key={step} array={stepTask(plan, step)} name={shape.names[step]} />
+      ))}
     </>
   );
 }
