@@ -32,7 +32,8 @@ TEST_CASE("each region is approved by itself, also over a kill") {
 }
 
 TEST_CASE("an early answer outlives a kill, and a wait for a cron line a day without the node") {
-  const shifted_clock clock;
+  const temporary_folder folder;
+  const shifted_clock clock{folder.path()};
   node server({}, clock.environment());
   const auto plan = submitted(server, {plan_file(server, R"(
 steps:
