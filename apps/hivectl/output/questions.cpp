@@ -34,10 +34,9 @@ result<void> add_questions(client& connection, v1::ListTasksRequest request, std
   request.set_type(wait_type);
   request.set_limit(1000);
   do {
-    auto page = connection.list_tasks(request);
+    const auto page = connection.list_tasks(request);
     if (!page) return page.failure();
-    for (v1::Task& task : *page->mutable_tasks()) {
-      if (request.array_id() != 0) task.mutable_step_name()->append("[" + std::to_string(task.item_index()) + "]");
+    for (const v1::Task& task : page->tasks()) {
       if (task.status().reason() == v1::REASON_WAITS_FOR_APPROVAL) waiting.push_back(task);
       if (task.status().reason() != v1::REASON_ITEMS) continue;
       v1::ListTasksRequest items;
