@@ -132,7 +132,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {"defaults: {name: a}\nsteps: []\n",
      "p.yaml:1: defaults.name: unknown key; known here: type, priority, requires, labels, worker_labels, queue, "
      "limits, fairness, retry, "
-     "timeouts, interpreter, env, cwd, time_limit, output_bytes_max, retry_exit_codes, inputs",
+     "timeouts, interpreter, env, cwd, time_limit, output_bytes_max, retry_exit_codes",
      "defaults.name"},
     {with("type: t\n  payload: {a: 99999999999999999999999}"),
      "p.yaml:4: steps[0].payload.a: the number 99999999999999999999999 is too large; quote it to pass it as text",
@@ -172,7 +172,7 @@ const std::vector<malformed_plan> malformed_plans = {
      "on_exit, end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, title, "
      "payload, "
      "type, priority, requires, labels, worker_labels, queue, limits, fairness, retry, timeouts, run, argv, "
-     "script, interpreter, env, cwd, stdin, time_limit, output_bytes_max, retry_exit_codes",
+     "script, interpreter, env, cwd, stdin, time_limit, output_bytes_max, retry_exit_codes, inputs",
      "steps[0].x-mine"},
     {"schemaVersion: '1.5'\nworkflow: {tasks: []}\n",
      "p.yaml:1: is a recorded workflow in WfFormat: read it with --from wfformat", ""},
