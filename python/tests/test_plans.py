@@ -1,6 +1,7 @@
 """Plans against a real node."""
 
 import time
+from typing import Any, Dict
 
 import pytest
 
@@ -111,19 +112,19 @@ def test_a_cancel_leaves_what_runs_after_it_unless_told(hive_server: Server) -> 
 
 def test_steps_and_items_are_answered_and_explained_by_name(hive_server: Server) -> None:
     client = get_client()
-    asks = {"wait": {"is_approval": True}}
+    asks: Dict[str, Any] = {"wait": {"is_approval": True}}
     steps = [
         {"name": "eu/west", "condition": "1 < 2", **asks},
         {"name": "each", "items": ["a"], "failure_condition": "item == 'a'", **asks},
     ]
     plan = client.submit_plan({"steps": steps, "result": "steps['eu/west'].json.data"}).plan_id
     assert client.explain_step(plan, "eu/west").expressions[0]["value"] == "true"
-    assert client.answer_step(plan, "eu/west", data="a text", message="fine", answered_as="carol").status == "completed"
-    with pytest.raises(FailedPreconditionError, match="as carol: fine"):
+    assert client.answer_step(plan, "eu/west", data="text", message="fine", answered_as="eve")["status"] == "completed"
+    with pytest.raises(FailedPreconditionError, match="as eve: fine"):
         client.answer_step(plan, "eu/west")
     deadline = time.monotonic() + SECONDS
     while not client.list_tasks(status="blocked"):  # items begin to wait a moment after their step
         assert time.monotonic() < deadline
-    assert client.answer_step(plan, "each[0]", reject=True).status == "failed"
+    assert client.answer_step(plan, "each[0]", reject=True)["status"] == "failed"
     assert client.get_execution_plan_status(plan, wait=SECONDS).status == "completed"
-    assert client.get_task(plan).result == "a text"
+    assert client.get_task(plan).result == "text"
