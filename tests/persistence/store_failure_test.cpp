@@ -247,19 +247,18 @@ TEST_CASE("a checkpoint without room takes no part of a commit along that only m
     do {
       if (fill(target, std::exchange(next, next + 800), 100).first == 0) return false;
     } while (target.checkpoint());
-    // The crash comes right after a try during which rows were moved to another table.
-    std::thread crash([&] {
-      static_cast<void>(target.checkpoint());
-      ::_exit(0);
-    });
-    for (std::uint64_t row = 0; row < rows; ++row) {
+    // Rows move to another table until a checkpoint has erased some. It does so in the order of keys: the newest first.
+    const std::uint64_t used = target.figures().used_bytes;
+    std::thread([&] { static_cast<void>(target.checkpoint()); }).detach();
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{5};
+    for (std::uint64_t row = rows; target.figures().used_bytes >= used && std::chrono::steady_clock::now() < end;) {
+      if (row == 0) continue;
       const auto writer = target.write();
-      writer->erase(table::event, key{}.u64(row));
+      writer->erase(table::event, key{}.u64(--row));
       writer->put(table::task_status, key{}.u64(row), "moved");
       static_cast<void>(writer->commit_later());
     }
-    crash.join();
-    return false;
+    ::_exit(0);
   });
   REQUIRE(status == 0);
   const auto opened = store::open(options_for(folder.path()));
