@@ -19,7 +19,7 @@ set(hive_base_headers
   <google/protobuf/io/coded_stream.h> <google/protobuf/map_entry.h> <google/protobuf/map_field_inl.h>
   <google/protobuf/message.h> <google/protobuf/repeated_field.h> <google/protobuf/unknown_field_set.h>
   <nlohmann/json.hpp>
-  <hive/v1/api.pb.h> <hive/v1/command.pb.h> <hive/v1/replication.pb.h> <hive/v1/services.pb.h>)
+  <hive/v1/api.pb.h> <hive/v1/command.pb.h> <hive/v1/replication.pb.h> <hive/v1/operation.pb.h>)
 set(hive_actor_headers
   <caf/actor.hpp> <caf/actor_cast.hpp> <caf/actor_system.hpp> <caf/actor_system_config.hpp> <caf/event_based_actor.hpp>
   <caf/io/middleman.hpp> <caf/make_message.hpp> <caf/message.hpp> <caf/response_promise.hpp> <caf/result.hpp>

@@ -5,15 +5,16 @@
 
 #include <google/protobuf/empty.pb.h>
 
+#include "hive/v1/services.pb.h"
+
 namespace hive::schema {
 namespace {
 
 std::vector<operation> read_services() {
   std::vector<operation> all;
-  // Generated code has no types for services, only their description.
-  const auto& file = *v1::Operation::descriptor()->file();
-  for (int i = 0; i < file.service_count(); ++i) {
-    const auto& service = *file.service(i);
+  const auto& file = *v1::Services::descriptor()->file();
+  for (int i = 0; i < file.dependency_count(); ++i) {
+    const auto& service = *file.dependency(i)->service(0);
     for (int k = 0; k < service.method_count(); ++k) {
       const auto& method = *service.method(k);
       operation one;

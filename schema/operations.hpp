@@ -6,11 +6,11 @@
 
 #include <google/protobuf/descriptor.h>
 
-#include "hive/v1/services.pb.h"
+#include "hive/v1/operation.pb.h"
 
 namespace hive::schema {
 
-/// One operation as the service blocks of proto/hive/v1/services.proto say it.
+/// One operation as the service blocks of proto/hive/v1/services/ say it.
 struct operation {
   std::string name;     // "CreateTasks"
   std::string service;  // "TaskManager": the front actor that does it
