@@ -5,7 +5,7 @@
 
 #include "apps/plan_files/argo/flattener.hpp"
 #include "apps/plan_files/file_text.hpp"
-#include "apps/plan_files/rule_fields.hpp"
+#include "apps/plan_files/steps/rule_fields.hpp"
 #include "base/utf8.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"

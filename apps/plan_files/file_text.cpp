@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "apps/plan_files/plan_files.hpp"
-#include "apps/plan_files/yaml_reader.hpp"
+#include "apps/plan_files/yaml/yaml_reader.hpp"
 #include "base/utf8.hpp"
 #include "core/validation/limits.hpp"
 

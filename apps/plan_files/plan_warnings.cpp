@@ -5,7 +5,7 @@
 #include <sstream>
 #include <unordered_set>
 
-#include "apps/plan_files/step_reader.hpp"
+#include "apps/plan_files/steps/step_reader.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "expr/text_template.hpp"

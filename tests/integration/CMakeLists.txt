@@ -41,7 +41,11 @@ hive_warnings(hive_test_node)
 hive_precompiled(hive_test_node base)
 
 hive_test(hivectl_integration SOURCES programs/hivectl_test.cpp programs/hivectl_options_test.cpp programs/hivectl_words_test.cpp programs/views_test.cpp LINKS hive_test_node TIMEOUT 900 LABELS integration)
-foreach(name IN ITEMS programs/bad_commands programs/bad_input programs/debug_log programs/shutdown work/arrays work/clock work/durability work/fan_out work/holds work/inputs work/limit_changes work/limits work/operations work/plan_choices work/plan_language work/plan_scale work/plan_steps work/process_worker work/queues work/results work/same_key work/task_sets work/timeouts work/worker_loss work/workflows)
+foreach(name IN ITEMS
+        plans/arrays plans/fan_out plans/inputs plans/plan_choices plans/plan_language plans/plan_scale plans/plan_steps
+        plans/results plans/workflows programs/bad_commands programs/bad_input programs/debug_log programs/shutdown
+        work/clock work/durability work/holds work/limit_changes work/limits work/operations work/process_worker
+        work/queues work/same_key work/task_sets work/timeouts work/worker_loss)
   get_filename_component(test ${name} NAME)
   hive_test(${test}_integration SOURCES ${name}_test.cpp LINKS hive_test_node TIMEOUT 900 LABELS integration)
 endforeach()

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "apps/plan_files/argo.hpp"
-#include "apps/plan_files/yaml_reader.hpp"
+#include "apps/plan_files/yaml/yaml_reader.hpp"
 
 namespace hive::plan_files {
 

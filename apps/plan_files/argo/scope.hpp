@@ -9,7 +9,7 @@
 
 #include "apps/plan_files/argo/findings.hpp"
 #include "apps/plan_files/argo/text.hpp"
-#include "apps/plan_files/yaml_json.hpp"
+#include "apps/plan_files/yaml/yaml_json.hpp"
 
 namespace hive::plan_files {
 

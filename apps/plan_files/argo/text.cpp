@@ -4,7 +4,7 @@
 #include <array>
 #include <cctype>
 
-#include "apps/plan_files/yaml_json.hpp"
+#include "apps/plan_files/yaml/yaml_json.hpp"
 
 namespace hive::plan_files {
 namespace {

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "apps/plan_files/step_reader.hpp"
+#include "apps/plan_files/steps/step_reader.hpp"
 #include "core/validation/limits.hpp"
 
 namespace hive::plan_files {

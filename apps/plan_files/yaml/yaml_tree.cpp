@@ -1,12 +1,12 @@
-#include "apps/plan_files/yaml_tree.hpp"
+#include "apps/plan_files/yaml/yaml_tree.hpp"
 
 #include <algorithm>
 #include <optional>
 #include <unordered_map>
 #include <unordered_set>
 
-#include "apps/plan_files/yaml_events.hpp"
-#include "apps/plan_files/yaml_reader.hpp"
+#include "apps/plan_files/yaml/yaml_events.hpp"
+#include "apps/plan_files/yaml/yaml_reader.hpp"
 
 namespace hive::plan_files {
 namespace {

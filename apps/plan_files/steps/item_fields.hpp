@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/plan_files/yaml_reader.hpp"
+#include "apps/plan_files/yaml/yaml_reader.hpp"
 #include "hive/v1/task.pb.h"
 
 namespace hive::plan_files {

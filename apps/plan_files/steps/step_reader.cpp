@@ -1,11 +1,11 @@
-#include "apps/plan_files/step_reader.hpp"
+#include "apps/plan_files/steps/step_reader.hpp"
 
 #include <algorithm>
 #include <cmath>
 
-#include "apps/plan_files/item_fields.hpp"
-#include "apps/plan_files/process_fields.hpp"
-#include "apps/plan_files/rule_fields.hpp"
+#include "apps/plan_files/steps/item_fields.hpp"
+#include "apps/plan_files/steps/process_fields.hpp"
+#include "apps/plan_files/steps/rule_fields.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/limits.hpp"
 

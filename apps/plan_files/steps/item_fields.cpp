@@ -1,6 +1,6 @@
-#include "apps/plan_files/item_fields.hpp"
+#include "apps/plan_files/steps/item_fields.hpp"
 
-#include "apps/plan_files/yaml_json.hpp"
+#include "apps/plan_files/yaml/yaml_json.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/limits.hpp"
 

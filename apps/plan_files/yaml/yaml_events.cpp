@@ -1,11 +1,11 @@
-#include "apps/plan_files/yaml_events.hpp"
+#include "apps/plan_files/yaml/yaml_events.hpp"
 
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
 #include <new>
 
-#include "apps/plan_files/yaml_reader.hpp"
+#include "apps/plan_files/yaml/yaml_reader.hpp"
 
 namespace hive::plan_files {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/plan_files/yaml_json.hpp"
+#include "apps/plan_files/yaml/yaml_json.hpp"
 #include "hive/v1/plan.pb.h"
 
 namespace hive::plan_files {

@@ -1,9 +1,9 @@
-#include "apps/plan_files/rule_fields.hpp"
+#include "apps/plan_files/steps/rule_fields.hpp"
 
 #include <array>
 #include <utility>
 
-#include "apps/plan_files/yaml_json.hpp"
+#include "apps/plan_files/yaml/yaml_json.hpp"
 #include "base/time_text.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"

@@ -1,4 +1,4 @@
-#include "apps/plan_files/process_fields.hpp"
+#include "apps/plan_files/steps/process_fields.hpp"
 
 namespace hive::plan_files {
 namespace {

@@ -1,4 +1,4 @@
-#include "apps/plan_files/yaml_reader.hpp"
+#include "apps/plan_files/yaml/yaml_reader.hpp"
 
 #include <algorithm>
 #include <array>

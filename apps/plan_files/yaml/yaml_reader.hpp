@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "apps/plan_files/yaml_tree.hpp"
+#include "apps/plan_files/yaml/yaml_tree.hpp"
 #include "base/result.hpp"
 
 // Reading a YAML tree strictly: every refusal names file, line and path. Private to plan_files.

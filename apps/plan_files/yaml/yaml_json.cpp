@@ -1,4 +1,4 @@
-#include "apps/plan_files/yaml_json.hpp"
+#include "apps/plan_files/yaml/yaml_json.hpp"
 
 #include <charconv>
 #include <cmath>
