@@ -17,6 +17,8 @@ class basp_end {
   virtual std::optional<std::size_t> write(std::span<const std::uint8_t> from) = 0;
   /// The same of what BASP sends. What it sent before it closed the connection comes first.
   virtual std::optional<std::size_t> read(std::span<std::uint8_t> into) = 0;
+  /// How much of that waits in memory to be read.
+  [[nodiscard]] virtual std::size_t unread_bytes() const { return 0; }
 };
 
 /// Where BASP runs. The acceptor works on the same thread, so that no message changes threads between the two.

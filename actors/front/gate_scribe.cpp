@@ -62,6 +62,8 @@ class gate_scribe final : public caf::io::scribe {
     return count;
   }
 
+  [[nodiscard]] std::size_t unread_bytes() const { return sending_.size() - sent_ + outgoing_.size(); }
+
   void lose_gate() {
     has_gate_ = false;
     come_back();
@@ -124,6 +126,7 @@ class scribe_end final : public gate::basp_end {
 
   std::optional<std::size_t> write(std::span<const std::uint8_t> from) override { return scribe_->write(from); }
   std::optional<std::size_t> read(std::span<std::uint8_t> into) override { return scribe_->read(into); }
+  [[nodiscard]] std::size_t unread_bytes() const override { return scribe_->unread_bytes(); }
 
  private:
   caf::intrusive_ptr<gate_scribe> scribe_;

@@ -2,6 +2,8 @@
 
 #include <system_error>
 
+#include "actors/front/basp_bridge.hpp"
+
 namespace hive {
 
 void read_pool::job::reply(caf::message content) const {
@@ -9,7 +11,14 @@ void read_pool::job::reply(caf::message content) const {
   if (asker) attempt_to(facade, [&] { asker->enqueue(nullptr, reply_id, std::move(content), nullptr); });
 }
 
-void read_pool::job::run() const try { reply(read()); } catch (...) {
+void read_pool::job::run() const try {
+  // Asked now, and not when the request came: thousands of requests come before the first answer is made.
+  if (asker && context->processes->is_congested(wire_id_of(*asker->home_system, asker->node()))) {
+    const error why{errc::resource_exhausted, "too many answers wait to be read by this client: try again soon", {}};
+    return reply(caf::make_message(refuse(*context, facade, why)));
+  }
+  reply(read());
+} catch (...) {
   reply(caf::make_message(make_error(describe_exception(facade))));
 }
 
@@ -25,8 +34,10 @@ read_pool::~read_pool() {
 
 caf::error read_pool::submit(caf::local_actor& facade, const service_context& context,
                              std::function<caf::message()> read) {
-  job next{facade.name(), facade.current_sender(), facade.current_message_id().response_id(), std::move(read)};
+  job next{&context, facade.name(), facade.current_sender(), facade.current_message_id().response_id(),
+           std::move(read)};
   std::unique_lock lock(mutex_);
+  if (!depth_) depth_ = context.mailboxes.open(std::string(next.facade) + "_" + name_);
   if (waiting_.size() >= waiting_max_)
     return refuse(context, next.facade, {errc::resource_exhausted, "too many reads are waiting: try again soon", {}});
   if (busy_ + waiting_.size() >= threads_.size() && threads_.size() < context.reader_threads) {
@@ -41,6 +52,7 @@ caf::error read_pool::submit(caf::local_actor& facade, const service_context& co
     return {};
   }
   waiting_.push_back(std::move(next));
+  *depth_ = waiting_.size();
   lock.unlock();
   changed_.notify_one();
   return {};
@@ -53,6 +65,7 @@ void read_pool::work() {
     if (is_stopping_) return;
     const job next = std::move(waiting_.front());
     waiting_.pop_front();
+    *depth_ = waiting_.size();
     ++busy_;
     lock.unlock();
     next.run();

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -25,15 +26,17 @@ constexpr std::size_t searches_waiting_max = 64;
 /// needed, up to service_context::reader_threads. Part of the facade's state, and called by the facade alone.
 class read_pool {
  public:
-  explicit read_pool(std::size_t waiting_max = front_mailbox_max) : waiting_max_(waiting_max) {}
+  /// Metrics show what waits here as the mailbox FACADE_NAME.
+  explicit read_pool(const char* name = "reads", std::size_t waiting_max = front_mailbox_max)
+      : name_(name), waiting_max_(waiting_max) {}
   /// Waits for the reads that have begun; the others are answered `unavailable`.
   ~read_pool();
   read_pool(const read_pool&) = delete;
   read_pool& operator=(const read_pool&) = delete;
 
   /// Answers the request that the facade of `state` has in hand with `query(tables, request)`, a hive::result, or with
-  /// what that throws. resource_exhausted if too many wait. The query may use the context, but nothing else of the
-  /// state.
+  /// what that throws. resource_exhausted if too many wait, or too many answers for the one who asks. The query may use
+  /// the context, but nothing else of the state.
   template <class State, class Request, class Query>
   auto answer(State& state, const Request& request, Query query) {
     using response = std::remove_cvref_t<decltype(*query(std::declval<const core::table_reader&>(), request))>;
@@ -56,6 +59,7 @@ class read_pool {
     void run() const;
     void reply(caf::message content) const;
 
+    const service_context* context;
     const char* facade;
     caf::strong_actor_ptr asker;
     caf::message_id reply_id;
@@ -65,7 +69,9 @@ class read_pool {
   caf::error submit(caf::local_actor& facade, const service_context& context, std::function<caf::message()> read);
   void work();
 
+  const char* const name_;
   const std::size_t waiting_max_;
+  std::shared_ptr<mailbox_table::depth> depth_;  // from the first read on
   std::vector<std::thread> threads_;
   std::mutex mutex_;
   std::condition_variable changed_;

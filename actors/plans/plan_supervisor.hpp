@@ -40,7 +40,7 @@ struct plan_supervisor_state {
   std::map<std::uint64_t, std::function<void(caf::error)>> intakes;
   std::uint64_t next_intake = 1;
   read_pool reads;
-  read_pool searches{searches_waiting_max};
+  read_pool searches{"searches", searches_waiting_max};
 };
 
 plan_supervisor_service::behavior_type plan_supervisor(

@@ -48,7 +48,7 @@ struct task_manager_state {
   service_context_ptr context;
   ledger_actor writer;
   read_pool reads;
-  read_pool searches{searches_waiting_max};
+  read_pool searches{"searches", searches_waiting_max};
 };
 
 task_manager_actor::behavior_type task_manager(task_manager_actor::stateful_pointer<task_manager_state> self,

@@ -344,9 +344,15 @@ void acceptor_loop::step(connection& one) {
   for (const auto& denied : one.traffic->take_denied()) deny(one, denied);
   if (outcome == relay::outcome::ended) return end(one, one.traffic->why());
   if (!is_within_budget(one)) return end(one, {refusal::overloaded, "too many large frames are under way"});
+  note_congestion(one, one.traffic->is_congested());
   const bool is_new = one.where == stage::greeting && one.traffic->incoming().peer().has_value();
   if (is_new && !join(one)) return;
   if (outcome == relay::outcome::busy || is_new) enqueue(one);
+}
+
+void acceptor_loop::note_congestion(connection& one, bool is_congested) const {
+  if (one.claimed && std::exchange(one.is_congested, is_congested) != is_congested)
+    options_.peers->note_congestion(*one.claimed, is_congested);
 }
 
 /// False: it was ended.
@@ -405,6 +411,7 @@ void acceptor_loop::end(connection& one, const ending& why) {
 
 void acceptor_loop::forget(connection& one) {
   large_bytes_ -= one.large_bytes;
+  note_congestion(one, false);
   if (one.claimed) options_.peers->leave(*one.claimed);
   if (one.where == stage::greeting || one.where == stage::joined) --admitted_;
   pending_.erase(one.id);

@@ -61,6 +61,7 @@ class acceptor_loop {
     std::string subject;
     std::optional<basp::node_key> claimed;
     bool is_queued = false;
+    bool is_congested = false;  // as the table of peers has it
     std::uint32_t large_bytes = 0;
     // What the last sweep saw, and since when it has been so.
     struct {
@@ -78,6 +79,7 @@ class acceptor_loop {
   void work_queues();
   void finish_all();
   void ask_for_turn() const;
+  void note_congestion(connection& one, bool is_congested) const;
   connection* find(connection_id id);
   bool watch(int socket, std::uint64_t key, std::uint32_t events, int operation) const;
   void set_listening(bool is_listening);

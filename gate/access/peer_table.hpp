@@ -40,12 +40,24 @@ class peer_table {
     return known == peers_.end() ? std::nullopt : std::optional(known->second.who);
   }
 
+  /// Too much waits to be sent on one more of its connections, or on one less. Between join() and leave().
+  void note_congestion(const basp::node_key& process, bool has_begun) {
+    const std::lock_guard lock(mutex_);
+    peers_.at(process).congested += has_begun ? 1 : -1;
+  }
+  [[nodiscard]] bool is_congested(const basp::node_key& process) const {
+    const std::lock_guard lock(mutex_);
+    const auto known = peers_.find(process);
+    return known != peers_.end() && known->second.congested > 0;
+  }
+
  private:
   static constexpr std::size_t gone_max = 1'000;
 
   struct peer {
     identity who;
     std::size_t connections = 0;
+    int congested = 0;  // of them
   };
   mutable std::mutex mutex_;
   std::map<basp::node_key, peer> peers_;

@@ -71,7 +71,7 @@ void tcp_relay::run() {
     std::vector<pollfd> waiting{{listener_, POLLIN, 0}};
     for (auto [left, right] : pairs) {
       waiting.push_back({left, POLLIN, 0});
-      waiting.push_back({right, POLLIN, 0});
+      waiting.push_back({is_holding_ ? -1 : right, POLLIN, 0});
     }
     ::poll(waiting.data(), waiting.size(), 5);
     if (cuts_wanted_) continue;

@@ -19,6 +19,8 @@ class tcp_relay {
   void cut() { cuts_wanted_ = true; }
   /// Until the next cut, what comes from the target is thrown away: it hears the others, who hear nothing of it.
   void swallow_answers() { is_swallowing_ = true; }
+  /// Meanwhile nothing is read from the target.
+  void hold_answers(bool is_holding) { is_holding_ = is_holding; }
 
  private:
   void run();
@@ -28,6 +30,7 @@ class tcp_relay {
   int listener_ = -1;
   std::atomic<bool> cuts_wanted_{false};
   std::atomic<bool> is_swallowing_{false};
+  std::atomic<bool> is_holding_{false};
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 };

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <future>
+#include <map>
 #include <stdexcept>
 
 #include "tests/actors/fixture.hpp"
@@ -29,6 +30,10 @@ struct pool_fixture : test::node_fixture {
     settle();
     return pending;
   }
+  std::size_t waiting(const std::string& mailbox) {
+    const auto all = context->mailboxes.depths();
+    return std::map<std::string, std::size_t>(all.begin(), all.end()).at(mailbox);
+  }
   template <class Pending>
   static std::string answer_of(Pending&& pending) {
     std::string found;
@@ -52,9 +57,11 @@ TEST_CASE_METHOD(pool_fixture, "searches wait up to their limit, while tasks are
   begun.get_future().wait();
   for (std::size_t i = 0; i < searches_waiting_max; ++i) pending.push_back(search());
   CHECK(answer_of(search()) == "resource_exhausted");
+  CHECK(waiting("task_manager_searches") == searches_waiting_max);
   create(2);
   let_go.set_value();
   for (auto& one : pending) CHECK(answer_of(one) == "2 tasks");
+  CHECK(waiting("task_manager_searches") == 0);
 }
 
 TEST_CASE_METHOD(pool_fixture, "what a read throws is its answer, and its thread goes on") {

@@ -66,16 +66,6 @@ TEST_CASE("a cluster goes on while links of its leader fail, wholly or one way, 
 
 namespace {
 
-/// Megabytes of memory that a process has for itself; what it maps of its files does not count.
-std::size_t own_memory_mb(const process& of) {
-  std::ifstream file("/proc/" + std::to_string(of.pid()) + "/status");
-  for (std::string word; file >> word;) {
-    std::size_t kilobytes = 0;
-    if (word == "RssAnon:" && file >> kilobytes) return kilobytes / 1024;
-  }
-  throw std::runtime_error("a process does not tell its memory");
-}
-
 /// Creates so many tasks with payloads of this size; how many a second.
 double rate_of_creates(client& connection, std::size_t count, std::size_t payload_bytes) {
   auto spec = task_of("noop");
@@ -110,12 +100,12 @@ TEST_CASE("a follower with a slow link does not slow the cluster down, and catch
   const std::size_t leader = members.wait_leader();
   const std::size_t slow = (leader + 1) % node_count;
   members.wait_caught_up({0, 1, 2});
-  const auto memory_before = own_memory_mb(members.hived(leader));
+  const auto memory_before = members.hived(leader).memory_bytes() >> 20U;
 
   spaces.slow(slow, "256kbit", "500ms");
   const double slow_rate = rate_of_creates(*connection, count, payload);
   const auto led = members.status(leader);
-  const auto memory_after = own_memory_mb(members.hived(leader));
+  const auto memory_after = members.hived(leader).memory_bytes() >> 20U;
   WARN(good_rate << " creates/s with good links, " << slow_rate << " with a slow one; the leader grew from "
                  << memory_before << " to " << memory_after << " MiB");
   REQUIRE(led);

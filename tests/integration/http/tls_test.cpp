@@ -37,16 +37,6 @@ std::uint64_t connections_to_try() {
   return asked == nullptr ? 1'500 : std::strtoull(asked, nullptr, 10);
 }
 
-std::uint64_t memory_bytes(pid_t pid) {
-  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
-  std::string word;
-  std::uint64_t kib = 0;
-  while (status >> word) {
-    if (word == "RssAnon:") status >> kib;
-  }
-  return kib * 1024;
-}
-
 }  // namespace
 
 TEST_CASE("clients and workers with certificates work through a node with TLS") {
@@ -210,7 +200,7 @@ TEST_CASE("hostile frames after a good handshake do not disturb honest clients")
   const auto honest = connected(node, "me");
   REQUIRE(honest->status());
   const auto files = node.issued.files("me");
-  const auto memory_before = memory_bytes(node.server.hived().pid());
+  const auto memory_before = node.server.hived().memory_bytes();
   const std::uint64_t count = connections_to_try();
   for (std::uint64_t seed = 0; seed < count; ++seed) {
     gate::test::hostile_peer hostile(seed);
@@ -221,7 +211,7 @@ TEST_CASE("hostile frames after a good handshake do not disturb honest clients")
   }
   CHECK(honest->status());
   CHECK(node.server.hived().is_running());
-  const auto grown = memory_bytes(node.server.hived().pid()) - memory_before;
+  const auto grown = node.server.hived().memory_bytes() - memory_before;
   INFO("grown by " << grown << " bytes over " << count << " connections");
   CHECK(static_cast<std::int64_t>(grown) < (64 << 20) + static_cast<std::int64_t>(count) * 4'096);
   CHECK(node.server.stop() == 0);

@@ -85,6 +85,15 @@ void process::signal(int number) const {
   if (pid_ > 0) ::kill(pid_, number);
 }
 
+std::uint64_t process::memory_bytes() const {
+  std::ifstream file("/proc/" + std::to_string(pid_) + "/status");
+  for (std::string word; file >> word;) {
+    std::uint64_t kibibytes = 0;
+    if (word == "RssAnon:" && file >> kibibytes) return kibibytes << 10U;
+  }
+  throw std::runtime_error("a process does not tell its memory");
+}
+
 void process::kill() {
   if (pid_ <= 0) return;
   ::kill(pid_, SIGKILL);

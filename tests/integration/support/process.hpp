@@ -22,6 +22,8 @@ class process {
   process& operator=(process&& other) noexcept;
 
   [[nodiscard]] pid_t pid() const { return pid_; }
+  /// The memory that it has for itself; what it maps of its files does not count. Throws if it has ended.
+  [[nodiscard]] std::uint64_t memory_bytes() const;
   void signal(int number) const;
   /// SIGKILL and reap.
   void kill();
