@@ -14,6 +14,7 @@ namespace {
 // byte beyond ASCII, but in its place a character of the last private ones, U+10FF80 to U+10FFFF.
 constexpr std::string_view mask = "\xF4\x8F";
 constexpr std::size_t masked_bytes = 4;
+constexpr std::size_t batch_events = 4'096;
 
 bool is_beyond_ascii(char letter) { return static_cast<std::uint8_t>(letter) >= 0x80; }
 
@@ -75,17 +76,41 @@ yaml_events::yaml_events(std::string_view text, std::string_view file_name)
   if (text.starts_with(byte_order_mark)) unread_.remove_prefix(byte_order_mark.size());
   if (yaml_parser_initialize(&parser_) == 0) throw std::bad_alloc{};
   yaml_parser_set_input(&parser_, read_some, this);
+  parsing_ = std::async(std::launch::deferred, &yaml_events::parse_ahead, this);
 }
 
 yaml_events::~yaml_events() {
-  yaml_event_delete(&event_);
+  parsing_ = {};  // waits for its thread
   yaml_parser_delete(&parser_);
 }
 
+void yaml_events::batch::clear() {
+  for (yaml_event_t& event : events) yaml_event_delete(&event);
+  events.clear();
+}
+
+bool yaml_events::parse_ahead() {
+  ahead_.clear();
+  while (ahead_.events.size() < batch_events) {
+    if (yaml_parser_parse(&parser_, &ahead_.events.emplace_back()) == 0) {
+      ahead_.events.pop_back();
+      return false;
+    }
+    if (ahead_.events.back().type == YAML_STREAM_END_EVENT) return false;
+  }
+  return true;
+}
+
 const yaml_event_t& yaml_events::next() {
-  yaml_event_delete(&event_);
-  if (yaml_parser_parse(&parser_, &event_) == 0) refuse_text();
-  return event_;
+  while (taken_ == current_.events.size()) {
+    if (!parsing_.valid()) refuse_text();
+    const bool has_more = parsing_.get();
+    current_.events.swap(ahead_.events);
+    taken_ = 0;
+    // Without a policy it is deferred where the system allows no further thread.
+    if (has_more) parsing_ = std::async(&yaml_events::parse_ahead, this);
+  }
+  return current_.events[taken_++];
 }
 
 int yaml_events::read_some(void* self, unsigned char* buffer, std::size_t size, std::size_t* size_read) {

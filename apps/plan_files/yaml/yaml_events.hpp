@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstddef>
+#include <future>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <yaml.h>
 
@@ -16,7 +18,8 @@ inline int line_of(const yaml_mark_t& mark) { return static_cast<int>(mark.line)
 /// Throws the refusal "file:line: message".
 [[noreturn]] void refuse_line(std::string_view file_name, int line, const std::string& message);
 
-/// The events of a YAML text, one by one. Throws refusal, with file and line, for what is no YAML.
+/// The events of a YAML text, one by one. Throws refusal, with file and line, for what is no YAML. A long text is
+/// parsed by another thread, one batch of events ahead.
 class yaml_events {
  public:
   /// Both texts must live as long as this.
@@ -29,6 +32,18 @@ class yaml_events {
   const yaml_event_t& next();
 
  private:
+  struct batch {
+    batch() = default;
+    batch(const batch&) = delete;
+    batch& operator=(const batch&) = delete;
+    ~batch() { clear(); }
+    void clear();
+
+    std::vector<yaml_event_t> events;
+  };
+
+  /// Fills `ahead_`. False: there is nothing behind it, or a mistake.
+  bool parse_ahead();
   static int read_some(void* self, unsigned char* buffer, std::size_t size, std::size_t* size_read);
   [[noreturn]] void refuse_text() const;
 
@@ -36,7 +51,10 @@ class yaml_events {
   std::string_view file_name_;
   std::string_view unread_;
   yaml_parser_t parser_{};
-  yaml_event_t event_{};
+  batch ahead_;
+  std::future<bool> parsing_;  // while it is valid, the three above are its own
+  batch current_;
+  std::size_t taken_ = 0;  // of current_
 };
 
 /// A scalar's text, byte by byte as the file has it: it may be no UTF-8.
