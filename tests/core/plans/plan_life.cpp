@@ -140,17 +140,27 @@ void plan_life::report(const std::string& task) {
 
 /// Whoever asks for an approval gets yes or no.
 void plan_life::answer() {
+  note_events();
   for (std::size_t i = 0; i < plan_.steps.size(); ++i) {
     const std::string name = random_plan::name(i);
-    if (on_.status(name).reason() != v1::REASON_WAITS_FOR_APPROVAL) continue;
-    const bool is_yes = random_.is_one_in(2);
-    v1::Command command;
-    command.mutable_update_task_status()->set_task_id(on_.ids.at(name));
-    command.mutable_update_task_status()->set_state(is_yes ? v1::TASK_STATE_COMPLETED : v1::TASK_STATE_FAILED);
-    on_.applied(std::move(command));
-    story_of(name).exit_codes.push_back(is_yes ? 0 : 1);
-    return;
+    const bool is_early = plan_.steps[i].takes_early_answer && on_.state(name) == v1::TASK_STATE_BLOCKED;
+    const bool is_asking = on_.status(name).reason() == v1::REASON_WAITS_FOR_APPROVAL;
+    if ((is_early || is_asking) && story_.steps[i].tasks.empty()) return answer(name);
+    if (plan_.steps[i].items.does != planned_items::work::approval) continue;
+    for (const auto& [index, story] : story_.steps[i].tasks) {
+      const std::string item = name + "[" + std::to_string(index) + "]";
+      if (story.has_started && on_.status(item).reason() == v1::REASON_WAITS_FOR_APPROVAL) return answer(item);
+    }
   }
+}
+
+void plan_life::answer(const std::string& task) {
+  const bool is_yes = random_.is_one_in(2);
+  v1::Command command;
+  command.mutable_update_task_status()->set_task_id(on_.ids.at(task));
+  command.mutable_update_task_status()->set_state(is_yes ? v1::TASK_STATE_COMPLETED : v1::TASK_STATE_FAILED);
+  on_.applied(std::move(command));
+  story_of(task).exit_codes.push_back(is_yes ? 0 : 1);
 }
 
 /// The first one decides, and `finally` changes nothing.
@@ -259,12 +269,18 @@ void plan_life::note_event(const v1::TaskEvent& event) {
   }
   const auto index = static_cast<std::uint32_t>(event.task_id() - on_.status(name).array_id());
   task_story& item = story_.steps[step].tasks[index];
+  const planned_items& items = plan_.steps[step].items;
+  const bool is_wait = items.does != planned_items::work::task;
   item.has_started = true;
+  if (is_wait) on_.ids[name + "[" + std::to_string(index) + "]"] = event.task_id();
+  if (is_wait || is_over) note(moment::what::item_begun, step);
   if (!is_over) return;
+  item.has_waited_out = is_wait && item.exit_codes.empty() && event.state() != v1::TASK_STATE_CANCELED;
   if (event.reason() == v1::REASON_BAD_EXPRESSION) item.is_broken = true;
   if (is_unwanted_end) item.was_canceled = true;
   CHECK((!is_unwanted_end || is_unwanted(name + "[" + std::to_string(index) + "]")));
-  const bool is_lost = event.state() == v1::TASK_STATE_FAILED || event.state() == v1::TASK_STATE_CANCELED;
+  const bool is_lost =
+      (event.state() == v1::TASK_STATE_FAILED && !items.may_fail(index)) || event.state() == v1::TASK_STATE_CANCELED;
   if (is_lost) note(moment::what::item_lost, step);
 }
 

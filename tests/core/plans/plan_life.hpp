@@ -29,6 +29,7 @@ class plan_life {
   void lease();
   void report(const std::string& task);
   void answer();
+  void answer(const std::string& task);
   void cancel(v1::ControlPlan::Action action);
   void cancel_one();
   void lose_worker();

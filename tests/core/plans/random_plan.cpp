@@ -80,6 +80,15 @@ planned_step make_step(random_source& random, const std::vector<planned_step>& b
   return step;
 }
 
+void let_items_wait(random_source& random, planned_step& step) {
+  step.items.does = random.is_one_in(3) ? planned_items::work::wait : planned_items::work::approval;
+  step.on_limit = static_cast<v1::OnLimit>(random.below(v1::OnLimit_ARRAYSIZE));
+  step.items.asks_for_workers = step.items.has_broken_item = false;
+  step.on_exit = v1::ExitRule::ACTION_UNSPECIFIED;
+  step.attempts_max = 1;
+  step.rounds_max = 0;
+}
+
 /// [1,2,...]
 std::string numbers_to(std::uint32_t last) {
   std::string list = "[";
@@ -115,6 +124,7 @@ void write(const planned_items& from, v1::PlanStepSpec& to) {
   items.set_max_parallel(from.max_parallel);
   if (from.max_failures) items.set_max_failures(*from.max_failures);
   if (from.max_failures_percent) items.set_max_failures_percent(*from.max_failures_percent);
+  if (from.may_even_fail) to.set_failure_condition("item_index % 2 == 0");
   if (from.asks_for_workers) {
     to.set_has_templates(true);
     to.mutable_task()->add_required_capabilities("${{ null }}");
@@ -146,21 +156,31 @@ std::string write(condition asks, const std::string& need) {
   return {};
 }
 
+void write_wait(const planned_step& from, v1::PlanStepSpec& to) {
+  if (from.does == work::wait || from.items.does == planned_items::work::wait)
+    from.waits_for_cron ? to.mutable_wait()->set_until_cron("* * * * *") : to.mutable_wait()->set_duration_ms(short_ms);
+  if (from.does != work::approval && from.items.does != planned_items::work::approval) return;
+  to.mutable_wait()->set_is_approval(true);
+  to.mutable_wait()->set_timeout_ms(2 * short_ms);
+  to.mutable_wait()->set_on_timeout(from.on_limit);
+  to.mutable_wait()->set_allows_early_answer(from.takes_early_answer);
+}
+
 void write(const planned_step& from, v1::PlanStepSpec& to) {
   for (const std::size_t one : from.needs) to.add_needs(random_plan::name(one));
   to.set_trigger(from.trigger);
   to.set_condition(write(from.asks, from.needs.empty() ? "" : random_plan::name(from.needs.front())));
-  to.set_allow_failure(from.allows_failure);
+  if (from.is_computed && !from.is_array()) {
+    to.set_failure_condition(write(from.allows_failure ? condition::holds : condition::fails, ""));
+  } else {
+    to.set_allow_failure(from.allows_failure);
+  }
   to.set_is_finally(from.is_finally);
   to.set_fails_plan(from.fails_plan);
   to.set_ends_plan(from.ends_plan);
-  if (from.does == work::wait) to.mutable_wait()->set_duration_ms(short_ms);
-  if (from.does == work::approval) {
-    to.mutable_wait()->set_is_approval(true);
-    to.mutable_wait()->set_timeout_ms(2 * short_ms);
-    to.mutable_wait()->set_on_timeout(from.on_limit);
-  }
-  if (from.does != work::task && from.does != work::items) return;
+  write_wait(from, to);
+  if (from.is_array()) write(from.items, to);
+  if (to.has_wait() || (from.does != work::task && !from.is_array())) return;
   to.mutable_task()->set_type("process");
   to.mutable_task()->mutable_retry()->set_max_attempts(from.attempts_max);
   if (from.retries_only_ones) to.set_retry_condition("exit_code == 1");
@@ -175,7 +195,10 @@ void write(const planned_step& from, v1::PlanStepSpec& to) {
     to.mutable_repeat()->set_max_rounds(from.rounds_max);
     to.mutable_repeat()->set_on_max(from.on_limit);
   }
-  if (from.is_array()) write(from.items, to);
+  if (from.has_no_retry_time) to.set_retry_time_ms(1);
+  if (!from.is_computed) return;
+  to.mutable_placement()->set_priority(from.is_array() ? "${{ item_index % 3 }}" : "${{ 1 }}");
+  to.mutable_placement()->set_queue("${{ null }}");
 }
 
 }  // namespace
@@ -190,6 +213,18 @@ random_plan::random_plan(random_source& random)
   if (!random.is_one_in(8)) return;
   for (std::size_t i = 0; i < count; ++i) {
     if (random.is_one_in(3)) targets.push_back(i);
+  }
+}
+
+void random_plan::add_computed_rules(random_source& random) {
+  for (planned_step& step : steps) {
+    step.is_computed = random.is_one_in(3);
+    step.has_no_retry_time = random.is_one_in(5);
+    step.waits_for_cron = random.is_one_in(3);
+    step.takes_early_answer = step.does == work::approval && random.is_one_in(2);
+    if (!step.is_array()) continue;
+    step.items.may_even_fail = !step.allows_failure && random.is_one_in(3);
+    if (random.is_one_in(4)) let_items_wait(random, step);
   }
 }
 

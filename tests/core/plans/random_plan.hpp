@@ -24,6 +24,11 @@ struct planned_items {
   std::optional<std::uint32_t> max_failures_percent;
   bool asks_for_workers = false;  // each item for itself, though in the end for none in particular
   bool has_broken_item = false;   // the payload of the second one has no value
+  bool may_even_fail = false;     // allow_failure is an expression that holds for items 0, 2, ...
+  enum class work { task, wait, approval };
+  work does = work::task;
+
+  [[nodiscard]] bool may_fail(std::uint32_t index) const { return may_even_fail && index % 2 == 0; }
 };
 
 struct planned_step {
@@ -44,6 +49,10 @@ struct planned_step {
   std::uint32_t last_round = 0;                     // it runs again until this one has completed, counted from 0
   std::uint32_t rounds_max = 0;                     // 0: it runs once
   v1::OnLimit on_limit = v1::ON_LIMIT_UNSPECIFIED;  // after the last round, or without an answer
+  bool is_computed = false;                         // expressions give its priority, its queue and allows_failure
+  bool has_no_retry_time = false;                   // the time for retries is over before the first one is due
+  bool waits_for_cron = false;
+  bool takes_early_answer = false;
   planned_items items;
 
   [[nodiscard]] bool is_array() const { return does == work::items; }
@@ -51,6 +60,8 @@ struct planned_step {
 
 struct random_plan {
   explicit random_plan(random_source& random);
+  /// Adds what came with level 15 of the rules. A step of its own, so that the plans of older levels stay as they are.
+  void add_computed_rules(random_source& random);
   [[nodiscard]] v1::PlanDocument document() const;
   static std::string name(std::size_t step) { return "s" + std::to_string(step); }
 

@@ -30,12 +30,15 @@ v1::TaskState state_at_limit(v1::OnLimit what) {
 /// Exit rules come before the retry policy, and that before the next round.
 task_end end_of_attempts(const planned_step& step, const task_story& task) {
   if (task.is_broken) return {v1::TASK_STATE_FAILED};
+  if (task.has_waited_out)
+    return {step.items.does == planned_items::work::wait ? v1::TASK_STATE_COMPLETED : state_at_limit(step.on_limit)};
   std::uint32_t round = 0;
   std::uint32_t failures = 0;  // in this round
   for (const int code : task.exit_codes) {
     if (code == ruled_exit_code && step.on_exit != v1::ExitRule::ACTION_UNSPECIFIED)
       return {state_by_rule(step.on_exit)};
     if (code != 0) {
+      if (step.has_no_retry_time) return {v1::TASK_STATE_FAILED};
       if (++failures == step.attempts_max || (step.retries_only_ones && code != 1)) return {v1::TASK_STATE_FAILED};
       continue;
     }
@@ -220,7 +223,13 @@ task_end rules_model::end_of_items(std::size_t i) {
   const step_story& seen = story_.steps[i];
   const v1::ItemCounts counts = check_counts(i);
   if (seen.has_ended_plan) return {state_by_rule(plan_.steps[i].on_exit)};
-  const std::uint32_t lost = counts.failed() + counts.canceled();
+  const bool are_all_skipped = counts.total() > 0 && counts.skipped() == counts.total();
+  if (are_all_skipped && plan_.steps[i].items.does == planned_items::work::approval) return {v1::TASK_STATE_SKIPPED};
+  std::uint32_t lost = counts.failed() + counts.canceled();
+  for (const auto& [index, task] : seen.tasks) {
+    if (plan_.steps[i].items.may_fail(index) && end_of_attempts(plan_.steps[i], task).state == v1::TASK_STATE_FAILED)
+      --lost;
+  }
   expect(counts.waiting() == 0 || gives_up_with(i, lost), i, "should have run all items");
   const bool is_cut_short =
       !gives_up_with(i, lost) && std::any_of(seen.tasks.begin(), seen.tasks.end(), [&](const auto& one) {
@@ -249,7 +258,7 @@ rules_model::step_end rules_model::end_with_plan(std::size_t i) {
     return {has_run ? either : unbegun, counts_as};
   }
   const bool has_begun = std::any_of(story_.moments.begin(), story_.moments.end(), [i](const moment& one) {
-    return one.step == i && (one.happened == moment::what::started || one.happened == moment::what::item_lost);
+    return one.step == i && (one.happened == moment::what::started || one.happened == moment::what::item_begun);
   });
   // An array that is retried may have been opened again or not, when only its old items are there.
   if (!has_begun) return {seen.tasks.empty() ? unbegun : either, counts_as};
@@ -285,6 +294,8 @@ void rules_model::check_order() {
         }
         expect(may_run(step), i, "started although its plan was ending");
         expect(!step.is_array() || !gives_up_with(i, lost[i]), i, "started an item after too many were lost");
+        break;
+      case moment::what::item_begun:
         break;
       case moment::what::item_lost:
         ++lost[i];

@@ -19,9 +19,10 @@ namespace hive::test {
 struct task_story {
   std::vector<int> exit_codes;  // of its attempts; of an approval 0 for yes, 1 for no
   bool has_started = false;
-  bool was_canceled = false;  // its worker was asked to stop it; unless it completed then all the same
-  bool is_broken = false;     // its payload had no value
-  bool was_bad = false;       // before a retry of the plan, which has not come to it
+  bool was_canceled = false;    // its worker was asked to stop it; unless it completed then all the same
+  bool is_broken = false;       // its payload had no value
+  bool has_waited_out = false;  // an item whose time has come, or whose time for an answer is over
+  bool was_bad = false;         // before a retry of the plan, which has not come to it
 };
 
 struct step_story {
@@ -35,7 +36,7 @@ struct step_story {
 };
 
 struct moment {
-  enum class what { started, ended, item_lost, plan_ended, canceled, canceled_all };
+  enum class what { started, ended, item_begun, item_lost, plan_ended, canceled, canceled_all };
   what happened;
   std::size_t step = 0;
 };

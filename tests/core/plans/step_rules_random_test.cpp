@@ -25,7 +25,8 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
   constexpr int lives_max = 3;  // of one plan: it is retried
   for (int seed = first; seed < first + count; ++seed) {
     random_source random{static_cast<std::uint64_t>(seed)};
-    const random_plan plan{random};
+    random_plan plan{random};
+    if (seed % 2 == 0) plan.add_computed_rules(random);
     const bool is_disturbed = random.is_one_in(2);
     plan_life life{random, plan, is_disturbed};
     for (int lives = 1; lives <= lives_max; ++lives) {
@@ -45,12 +46,13 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
 TEST_CASE("conditions, waits and arrays write at each level what they always did") {
   // If one differs: CONTRIBUTING.md, "When the digest of the rules changes".
   const std::map<std::uint32_t, std::uint64_t> known{
-      {13, 0x37b0fdff1ed0232}, {14, 0x37b0fdff1ed0232}, {15, 0x37b0fdff1ed0232}};
+      {13, 0x37b0fdff1ed0232}, {14, 0x37b0fdff1ed0232}, {15, 0x8993fd6b21abca80}};
   for (std::uint32_t level = core::digest_level; level <= core::rules_level_max; ++level) {
     std::uint64_t sum = 0;
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {
       random_source random{seed};
-      const random_plan plan{random};
+      random_plan plan{random};
+      if (level >= core::placement_level && seed % 2 == 0) plan.add_computed_rules(random);
       plan_life life{random, plan, true, level};
       life.run();
       sum += life.digest();
