@@ -21,6 +21,7 @@ namespace hive::core {
 //  14  a plan's finally_timeout, description and labels; the message of a step that ends its plan
 //  15  expressions in what places a step and in allow_failure; retry.max_time; waits of items, for a cron line, with an
 //      early answer; a rule that breaks makes an event, and its timer is kept
+//  16  a retry of a plan also sets back what needs a step that is canceled in the middle of it
 //
 // No release has ended at 7 or 8: what applies from them on has changed since.
 //
@@ -39,6 +40,7 @@ inline constexpr std::uint32_t digest_level = 13;
 inline constexpr std::uint32_t plan_head_level = 14;
 inline constexpr std::uint32_t placement_level = 15;
 inline constexpr std::uint32_t failed_rule_level = 15;
+inline constexpr std::uint32_t whole_retry_level = 16;
 /// Defined in a file of its own, so that a test can link a program that knows one more.
 extern const std::uint32_t rules_level_max;
 

@@ -109,6 +109,15 @@ void finish_step(context& on, plan_record& plan, std::uint32_t index, std::deque
   decide_step(on, plan, index, status, ended);
 }
 
+/// Whether the retry has set back one of its needs. It does so with all that are bad: one that is bad now has been
+/// canceled between two portions of the retry.
+bool has_new_need(const context& on, const plan_record& plan, const v1::PlanStep& step) {
+  return std::any_of(step.needs().begin(), step.needs().end(), [&](std::uint32_t need) {
+    const v1::TaskStatus needed = require_step(on, step_task(plan, need));
+    return !is_final(needed.state()) || (on.level() >= whole_retry_level && end_of(needed) == need_end::bad);
+  });
+}
+
 /// Whether a retry of the plan runs this step again: it was bad, ended the plan, or comes behind one that runs again.
 bool is_set_back(const context& on, const plan_record& plan, const v1::PlanStep& step, const v1::TaskStatus& status) {
   const bool has_ended_plan =
@@ -120,8 +129,7 @@ bool is_set_back(const context& on, const plan_record& plan, const v1::PlanStep&
       may_fail_plan && status.state() == v1::TASK_STATE_FAILED && status.reason() == v1::REASON_EXIT_RULE;
   if (end_of(status) == need_end::bad || has_ended_plan || has_failed_plan || is_finally(plan, status.step_index()))
     return true;
-  return std::any_of(step.needs().begin(), step.needs().end(),
-                     [&](std::uint32_t need) { return !is_final(require_step(on, step_task(plan, need)).state()); });
+  return has_new_need(on, plan, step);
 }
 
 void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status) {
@@ -173,7 +181,7 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
     note_need(plan, status, ended.end);  // bad: it has ended again since it was revived
     if (ended.is_completed && is_longer(ended, status.path_ms(), status.path_steps())) set_path(status, ended);
   }
-  if (is_revived && status.unmet_needs() > (is_finally(plan, index) ? 1U : 0U)) drop_array(on, status);
+  if (is_revived && status.array_id() != 0 && has_new_need(on, plan, step)) drop_array(on, status);
   store_status(on, id, status);
   if (is_revived) emit_task(on, "task.blocked", id, status);
   return rows;

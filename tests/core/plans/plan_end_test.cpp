@@ -106,3 +106,30 @@ TEST_CASE("a critical path of more steps than are named says how many it leaves 
   CHECK(shown->plan().critical_path(999) == "s1006");
   CHECK(shown->plan().critical_path_omitted() == 7);
 }
+
+TEST_CASE("a retry sets back what needs a step that is canceled in the middle of it") {
+  core_limits limits;
+  limits.sweep_steps_max = 1;
+  plan_fixture on(limits);
+  v1::Command raise;
+  raise.mutable_raise_rules()->set_level(whole_retry_level);
+  on.applied(raise);
+  v1::PlanDocument plan;
+  plan.set_name("p");
+  for (const char* name : {"work", "report"}) {
+    v1::PlanStepSpec& step = *plan.add_steps();
+    step.set_name(name);
+    step.mutable_task()->set_type("t");
+  }
+  plan.mutable_steps(1)->add_needs("work");
+  plan.mutable_steps(1)->set_trigger(v1::STEP_TRIGGER_ENDED);
+  on.create(plan);
+  on.tick_all();
+  REQUIRE(is_ok(on.cancel_step("work").status()));
+  REQUIRE(on.run_all() == std::vector<std::string>{"report"});
+
+  REQUIRE(is_ok(on.retry().status()));
+  REQUIRE(on.state("report") == v1::TASK_STATE_COMPLETED);  // the retry has not come to it yet
+  REQUIRE(is_ok(on.cancel_step("work").status()));
+  CHECK(on.run_all() == std::vector<std::string>{"report"});
+}
