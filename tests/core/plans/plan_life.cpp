@@ -161,6 +161,7 @@ void plan_life::answer(const std::string& task) {
   command.mutable_update_task_status()->set_state(is_yes ? v1::TASK_STATE_COMPLETED : v1::TASK_STATE_FAILED);
   on_.applied(std::move(command));
   story_of(task).exit_codes.push_back(is_yes ? 0 : 1);
+  note_events();  // the answer may have ended the plan
 }
 
 /// The first one decides, and `finally` changes nothing.
