@@ -32,8 +32,7 @@ read_pool::~read_pool() {
   for (const job& left : waiting_) left.reply(caf::make_message(make_error(node_is_stopping())));
 }
 
-caf::error read_pool::submit(caf::local_actor& facade, const service_context& context,
-                             std::function<caf::message()> read) {
+caf::error read_pool::submit(caf::local_actor& facade, service_context& context, std::function<caf::message()> read) {
   job next{&context, facade.name(), facade.current_sender(), facade.current_message_id().response_id(),
            std::move(read)};
   std::unique_lock lock(mutex_);

@@ -66,7 +66,7 @@ class read_pool {
     std::function<caf::message()> read;
   };
 
-  caf::error submit(caf::local_actor& facade, const service_context& context, std::function<caf::message()> read);
+  caf::error submit(caf::local_actor& facade, service_context& context, std::function<caf::message()> read);
   void work();
 
   const char* const name_;
