@@ -1,4 +1,5 @@
 // How the steps of a plan end that fails, or whose time is over; and what is told of its critical path.
+#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
