@@ -13,7 +13,7 @@ void read_pool::job::reply(caf::message content) const {
 
 void read_pool::job::run() const try {
   // Asked now, and not when the request came: thousands of requests come before the first answer is made.
-  if (asker && context->processes->is_congested(wire_id_of(*asker->home_system, asker->node()))) {
+  if (asker && !context->processes->takes_answers(wire_id_of(*asker->home_system, asker->node()))) {
     const error why{errc::resource_exhausted, "too many answers wait to be read by this client: try again soon", {}};
     return reply(caf::make_message(refuse(*context, facade, why)));
   }

@@ -45,10 +45,11 @@ class peer_table {
     const std::lock_guard lock(mutex_);
     peers_.at(process).congested += has_begun ? 1 : -1;
   }
-  [[nodiscard]] bool is_congested(const basp::node_key& process) const {
+  /// False: it is congested, or has gone. Who has not come through the gate takes any.
+  [[nodiscard]] bool takes_answers(const basp::node_key& process) const {
     const std::lock_guard lock(mutex_);
     const auto known = peers_.find(process);
-    return known != peers_.end() && known->second.congested > 0;
+    return known == peers_.end() || (known->second.connections > 0 && known->second.congested == 0);
   }
 
  private:

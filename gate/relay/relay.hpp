@@ -34,7 +34,9 @@ class byte_queue {
 class relay {
  public:
   static constexpr std::size_t buffer_bytes_max = 256U << 10U;
-  static constexpr std::size_t backlog_bytes_max = 32U << 20U;
+  static constexpr std::size_t congestion_bytes = 32U << 20U;
+  /// If more waits for the peer, the connection ends. It leaves room for the payloads of a worker with 1,000 slots.
+  static constexpr std::size_t backlog_bytes_max = 1U << 30U;
 
   /// BASP's end may come later: until then what comes in is checked and kept.
   relay(std::unique_ptr<byte_stream> stream, const frame_check::options& check);
@@ -65,8 +67,8 @@ class relay {
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   [[nodiscard]] std::uint64_t sent_bytes() const { return sent_bytes_; }
   [[nodiscard]] bool has_unsent() const { return !to_peer_.is_empty(); }
-  /// More than `backlog_bytes_max` wait for the peer behind this relay's own buffer.
-  [[nodiscard]] bool is_congested() const { return basp_ && basp_->unread_bytes() > backlog_bytes_max; }
+  /// More than `congestion_bytes` wait for the peer behind this relay's own buffer.
+  [[nodiscard]] bool is_congested() const { return basp_ && basp_->unread_bytes() > congestion_bytes; }
   /// BASP does not take what came in, so nothing more is read from the peer, not even its end.
   [[nodiscard]] bool is_held_up() const { return basp_ ? !to_basp_.is_empty() : to_basp_.size() >= buffer_bytes_max; }
 

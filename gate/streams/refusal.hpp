@@ -24,7 +24,7 @@ enum class refusal : std::uint8_t {
   forbidden_message,     // a message that its role may not send; the connection goes on
   too_large,             // a message beyond the limit; the connection goes on
   idle,                  // said nothing, not even a heartbeat
-  not_reading,           // took nothing of what was sent to it
+  not_reading,           // took nothing, or far too little, of what was sent to it
   slow_frame,            // a frame did not end in time
   overloaded,            // too many large frames under way at once
   internal,              // the node could not take it

@@ -53,3 +53,19 @@ TEST_CASE("those that have gone are forgotten in the end, those that are there n
   CHECK_FALSE(peers.find(process(1)));
   CHECK(peers.find(process(2'999)));
 }
+
+TEST_CASE("a process takes no answers while one of its connections is congested, or when it has gone") {
+  peer_table peers;
+  CHECK(peers.takes_answers(process(1)));
+  for (int i = 0; i < 2; ++i) {
+    peers.join(process(1), holder("carol"));
+    peers.note_congestion(process(1), true);
+  }
+  peers.note_congestion(process(1), false);
+  peers.leave(process(1));
+  CHECK_FALSE(peers.takes_answers(process(1)));
+  peers.note_congestion(process(1), false);
+  CHECK(peers.takes_answers(process(1)));
+  peers.leave(process(1));
+  CHECK_FALSE(peers.takes_answers(process(1)));
+}

@@ -55,6 +55,7 @@ TEST_CASE("a client that asks for much and reads slowly takes little memory of t
   settings.endpoint = "127.0.0.1:" + std::to_string(link.port());
   const auto reader = connect(settings);
   REQUIRE(reader);
+  REQUIRE((*reader)->get_task(task->id));  // it connects
   const std::uint64_t memory_before = server.hived().memory_bytes();
   link.hold_answers(true);
   std::vector<async_client::future<v1::GetTaskLogsResponse>> pending;
