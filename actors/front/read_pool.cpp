@@ -1,25 +1,47 @@
 #include "actors/front/read_pool.hpp"
 
+#include <future>
 #include <system_error>
+
+#include <caf/io/middleman.hpp>
 
 #include "actors/front/basp_bridge.hpp"
 
 namespace hive {
+namespace {
+
+/// A thread makes answers faster than the network's thread takes them, and only that one sees who is congested. So many
+/// bytes it may be ahead.
+constexpr std::size_t ahead_bytes_max = 4U << 20U;
+
+void await_network_turn(caf::actor_system& system) {
+  const auto turn = std::make_shared<std::promise<void>>();
+  const auto taken = turn->get_future();
+  system.middleman().backend().post([turn] { turn->set_value(); });
+  taken.wait_for(std::chrono::seconds{1});  // not for ever: it may be the thread that ends this pool
+}
+
+}  // namespace
 
 void read_pool::job::reply(caf::message content) const {
   // Not by a promise of CAF: that looks into its actor, which goes on meanwhile.
   if (asker) attempt_to(facade, [&] { asker->enqueue(nullptr, reply_id, std::move(content), nullptr); });
 }
 
-void read_pool::job::run() const try {
+std::size_t read_pool::job::run() const try {
+  const bool is_remote = asker && asker->node() != asker->home_system->node();
   // Asked now, and not when the request came: thousands of requests come before the first answer is made.
-  if (asker && !context->processes->takes_answers(wire_id_of(*asker->home_system, asker->node()))) {
+  if (is_remote && !context->processes->takes_answers(wire_id_of(*asker->home_system, asker->node()))) {
     const error why{errc::resource_exhausted, "too many answers wait to be read by this client: try again soon", {}};
-    return reply(caf::make_message(refuse(*context, facade, why)));
+    reply(caf::make_message(refuse(*context, facade, why)));
+    return 0;
   }
-  reply(read());
+  made_answer made = read();
+  reply(std::move(made.content));
+  return is_remote ? made.bytes : 0;
 } catch (...) {
   reply(caf::make_message(make_error(describe_exception(facade))));
+  return 0;
 }
 
 read_pool::~read_pool() {
@@ -32,7 +54,7 @@ read_pool::~read_pool() {
   for (const job& left : waiting_) left.reply(caf::make_message(make_error(node_is_stopping())));
 }
 
-caf::error read_pool::submit(caf::local_actor& facade, service_context& context, std::function<caf::message()> read) {
+caf::error read_pool::submit(caf::local_actor& facade, service_context& context, std::function<made_answer()> read) {
   job next{&context, facade.name(), facade.current_sender(), facade.current_message_id().response_id(),
            std::move(read)};
   std::unique_lock lock(mutex_);
@@ -59,7 +81,7 @@ caf::error read_pool::submit(caf::local_actor& facade, service_context& context,
 
 void read_pool::work() {
   std::unique_lock lock(mutex_);
-  for (;;) {
+  for (std::size_t ahead_bytes = 0;;) {
     changed_.wait(lock, [this] { return is_stopping_ || !waiting_.empty(); });
     if (is_stopping_) return;
     const job next = std::move(waiting_.front());
@@ -67,7 +89,11 @@ void read_pool::work() {
     *depth_ = waiting_.size();
     ++busy_;
     lock.unlock();
-    next.run();
+    ahead_bytes += next.run();
+    if (ahead_bytes > ahead_bytes_max) {
+      attempt_to(next.facade, [&] { await_network_turn(*next.asker->home_system); });
+      ahead_bytes = 0;
+    }
     lock.lock();
     --busy_;
   }

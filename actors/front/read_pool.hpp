@@ -43,7 +43,8 @@ class read_pool {
     auto refusal =
         submit(*state.self, *state.context, [store = state.context->store, request, query = std::move(query)] {
           auto found = query(*store->read(), request);
-          return found ? caf::make_message(std::move(*found)) : caf::make_message(make_error(found.failure()));
+          if (!found) return made_answer{0, caf::make_message(make_error(found.failure()))};
+          return made_answer{found->ByteSizeLong(), caf::make_message(std::move(*found))};
         });
     return refusal ? caf::result<response>(std::move(refusal)) : caf::result<response>(caf::delegated<response>{});
   }
@@ -55,18 +56,23 @@ class read_pool {
   }
 
  private:
+  struct made_answer {
+    std::size_t bytes;
+    caf::message content;
+  };
   struct job {
-    void run() const;
+    /// Returns the bytes that it has handed to the network.
+    std::size_t run() const;
     void reply(caf::message content) const;
 
     const service_context* context;
     const char* facade;
     caf::strong_actor_ptr asker;
     caf::message_id reply_id;
-    std::function<caf::message()> read;
+    std::function<made_answer()> read;
   };
 
-  caf::error submit(caf::local_actor& facade, service_context& context, std::function<caf::message()> read);
+  caf::error submit(caf::local_actor& facade, service_context& context, std::function<made_answer()> read);
   void work();
 
   const char* const name_;
