@@ -172,7 +172,6 @@ lmdb_write_transaction::lmdb_write_transaction(lmdb_context& context) : context_
   try {
     lmdb::txn_begin(context_.env, nullptr, 0, &transaction_);
   } catch (const lmdb::error& failure) {
-    if (failure.code() == MDB_PANIC) context_.is_broken.store(true);
     context_.is_writing.store(false);
     raise(failure.code(), "cannot open a write transaction", context_.file);
   }

@@ -50,8 +50,7 @@ struct lmdb_context {
   std::filesystem::path file;
   page_figures pages;
   std::atomic<bool> is_writing{false};
-  std::atomic<bool> is_broken{false};  // LMDB refuses all transactions until it is opened anew
-  MDB_txn* usage_reader = nullptr;     // the writer's own, reset between uses
+  MDB_txn* usage_reader = nullptr;  // the writer's own, reset between uses
 
   /// Reads page_figures anew. Called by the writer after a commit. O(number of tables).
   void refresh_pages();

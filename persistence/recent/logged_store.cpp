@@ -258,7 +258,7 @@ result<void> logged_store::write_ahead(transaction& changes) {
   if (auto written = log_.append(changes.newest().generation, before > 0 ? later_ : changes.record()); !written) {
     later_.cut(before);
     const std::lock_guard lock(mutex_);
-    log_failure_ = log_.failure();
+    note_failure(written.failure());
     return written;
   }
   forget_later();
@@ -289,7 +289,7 @@ result<void> logged_store::write_through(const layer& newest) {
       write_checkpoint(file_->context(), newest.rows, {{id_, checkpointed_, false}, {id_, newest.generation, false}});
   const std::lock_guard lock(mutex_);
   if (!written) {
-    if (written.failure().code != errc::resource_exhausted) failure_ = written.failure();
+    note_failure(written.failure());
     return written;
   }
   forget_later();  // it is older than what the data file holds now
@@ -332,8 +332,7 @@ result<void> logged_store::make_room(const transaction& changes) {
     std::unique_lock lock(mutex_);
     if (recent_.newer.rows.growth_bytes > braked_bytes)
       changed_.wait_for(lock, brake, [this] { return recent_.older.table == nullptr; });
-    // After a failure that no room mends the file is not to be trusted with more.
-    if (failure_ && failure_->code != errc::resource_exhausted) return *failure_;
+    if (disk_failure_) return *disk_failure_;
     if (!is_behind() && has_room(changes)) return {};
   }
   reader_->release();  // LMDB would keep all pages that it sees, and nobody reads from here on
@@ -403,7 +402,12 @@ bool logged_store::is_behind() const {
 
 std::optional<error> logged_store::broken() const {
   const std::lock_guard lock(mutex_);
-  return log_failure_ || !file_->context().is_broken ? log_failure_ : failure_;
+  return disk_failure_;
+}
+
+/// A later write that succeeds proves nothing: the kernel tells of a failed one once, and may have dropped its pages.
+void logged_store::note_failure(const error& why) {
+  if (!disk_failure_ && why.code != errc::resource_exhausted) disk_failure_ = why;
 }
 
 }  // namespace hive::persistence

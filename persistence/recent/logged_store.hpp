@@ -58,6 +58,8 @@ class logged_store final : public store {
   result<void> write_later(transaction& changes);
   result<void> write_through(const layer& newest);
   void publish(const layer& newest);
+  /// Of a write to the log or the data file. Under mutex_.
+  void note_failure(const error& why);
 
   void run();
   result<void> write_rows(const layer& rows);
@@ -90,8 +92,8 @@ class logged_store final : public store {
   bool is_busy_ = false;
   bool is_stopping_ = false;
   std::uint64_t failures_ = 0;
-  std::optional<error> failure_;      // of the last checkpoint
-  std::optional<error> log_failure_;  // that lasts
+  std::optional<error> failure_;       // of the last checkpoint
+  std::optional<error> disk_failure_;  // the first one, of the log or the data file, that no room mends
   std::thread thread_;
 };
 

@@ -1,5 +1,4 @@
 // The thread of a logged_store: it brings the rows in memory into the data file.
-#include <tuple>
 #include <utility>
 
 #include "persistence/recent/checkpoint.hpp"
@@ -76,8 +75,6 @@ result<void> logged_store::log_later() {
   if (later_.is_empty()) return {};
   auto written = log_.append(recent_.newer.generation, later_);
   if (written) forget_later();
-  const std::lock_guard lock(mutex_);
-  log_failure_ = log_.failure();
   return written;
 }
 
@@ -88,8 +85,8 @@ result<void> logged_store::freeze() {
   const std::lock_guard turn(commit_mutex_);
   // A checkpoint that is tried again goes on without room for what came after it: it may be what makes some.
   if (recent_.older.table != nullptr && logged_.generation > recent_.older.generation) {
-    std::ignore = log_later();
-    return {};
+    auto written = log_later();
+    return written || written.failure().code == errc::resource_exhausted ? result<void>{} : written;
   }
   // None may be left out between two others.
   if (!log_.has_begun(recent_.newer.generation)) {
@@ -136,6 +133,7 @@ void logged_store::run() {
       continue;
     }
     failure_ = written.failure();
+    note_failure(written.failure());
     ++failures_;
     changed_.notify_all();
     if (is_stopping_) return;

@@ -183,9 +183,18 @@ TEST_CASE("a node whose disk failed to make a write durable ends, and its next s
   node server({}, faults.environment());
   const auto kept = server.connect()->create_task(task_of("noop"));
   REQUIRE(kept);
-  faults.set("fail_sync");
+  // The data file is written by a checkpoint, or by the commit itself if that is large.
+  const auto [fault, payload_bytes] =
+      GENERATE(table<const char*, std::size_t>({{"fail_sync", 1}, {"fail_data_sync", 1}, {"fail_data_sync", 200'000}}));
+  CAPTURE(fault, payload_bytes);
+  REQUIRE(server.stop() == 0);  // so that no checkpoint is under way
+  server.start();
+  const auto payload = server.folder() / "payload";
+  std::ofstream(payload) << '"' << std::string(payload_bytes, 'x') << '"';
+  faults.set(fault);
   // Its answer may come before the end, and says that it is not known to be done.
-  static_cast<void>(server.ctl({"--timeout", "2s", "task", "create", "--type", "noop"}));
+  static_cast<void>(
+      server.ctl({"--timeout", "2s", "task", "create", "--type", "noop", "--payload", "@" + payload.string()}));
   CHECK(server.hived().wait(30s) == actor_ended_status);
   CHECK(log_of(server).find("a part of the node has ended part=storage") != std::string::npos);
   server.start();

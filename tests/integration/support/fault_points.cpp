@@ -4,7 +4,9 @@
 //   is gone then.
 // - lose: the next message of the type that the file names does not leave the process. The file is gone then.
 // - stuck: the actor that the file names waits in its next message for as long as the file is there.
-// - fail_sync: the next write to the redo log that is made durable meets a broken disk. The file is gone then.
+// - fail_sync, fail_data_sync: the next write to the redo log, or to data.mdb, that is made durable meets a broken
+// disk.
+//   The file is gone then.
 // - late_thread: the next thread is made at once, and begins a second later. The file is gone then.
 // - hang_open, hang_sync: whoever opens the storage, or makes a write durable, waits for as long as the file is there.
 // - hang_data: the same for writes to data.mdb alone. Somebody waits once there is a file hang_data_met.
@@ -86,9 +88,9 @@ void wait_for_data(int file) {
 }
 
 /// True once for each time that the fault is set.
-bool is_broken_now(int file) {
-  if (!is_named(file, "/redo.")) return false;
-  const std::string asked_for = fault("fail_sync");
+bool is_broken_now(int file, std::string_view file_name, const char* fault_name) {
+  if (!is_named(file, file_name)) return false;
+  const std::string asked_for = fault(fault_name);
   if (asked_for.empty() || ::unlink(asked_for.c_str()) != 0) return false;
   errno = EIO;
   return true;
@@ -145,7 +147,7 @@ int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*
 int fdatasync(int file) {
   wait_while("hang_sync");
   wait_for_data(file);
-  if (is_broken_now(file)) return -1;
+  if (is_broken_now(file, "/redo.", "fail_sync") || is_broken_now(file, "/data.mdb", "fail_data_sync")) return -1;
   return next_of<int(int)>("fdatasync")(file);
 }
 
