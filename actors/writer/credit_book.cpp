@@ -18,7 +18,8 @@ credit_book::credit credit_book::credit_of(worker_id worker, const entry& value,
   const core::worker_capacity capacity = capacity_of_(worker);
   const std::uint32_t used =
       capacity.held - std::min(capacity.held, ending) + static_cast<std::uint32_t>(value.stopping.size());
-  const std::uint32_t most = capacity.is_accepting ? capacity.slots + value.prefetch : 0;
+  const bool takes_any = capacity.is_accepting && value.unstarted_bytes < unstarted_bytes_max;
+  const std::uint32_t most = takes_any ? capacity.slots + value.prefetch : 0;
   return {capacity.slots, used, most - std::min(most, used), {load_of(used, capacity.slots), value.served_at, worker}};
 }
 
@@ -91,6 +92,19 @@ void credit_book::set_prefetch(worker_id worker, session_number session, std::ui
 
 void credit_book::note_served(worker_id worker) {
   change(worker, [this](entry& value) { value.served_at = ++served_count_; });
+}
+
+void credit_book::add_unstarted(worker_id worker, lease assigned, std::uint64_t bytes) {
+  if (bytes < large_bytes_min) return;
+  change(worker, [&](entry& value) {
+    if (value.unstarted.emplace(assigned, bytes).second) value.unstarted_bytes += bytes;
+  });
+}
+
+void credit_book::free_unstarted(worker_id worker, lease assigned) {
+  const auto found = entries_.find(worker);
+  if (found == entries_.end() || !found->second.unstarted.contains(assigned)) return;
+  change(worker, [assigned](entry& value) { value.unstarted_bytes -= value.unstarted.extract(assigned).mapped(); });
 }
 
 void credit_book::add_stopping(worker_id worker, lease ended) {

@@ -22,6 +22,9 @@ namespace hive {
 /// A lease that did not end by its worker's word (a timeout, say) leaves the slot taken: the handler still works until
 /// it has noticed. Such a slot is stopping, and free when the worker says that the attempt has ended.
 ///
+/// A worker has no credit while `unstarted_bytes_max` of large assignments are on their way to it, or wait there: until
+/// it reports on them they may take the memory of this node.
+///
 /// Changes between begin() and rollback() can be undone, as a batch that fails to commit must leave no trace.
 /// Single-threaded: owned by the ledger.
 class credit_book {
@@ -42,6 +45,9 @@ class credit_book {
   using lease_counts = std::map<worker_id, std::uint32_t>;
   /// Slots that are offered to a worker before the next one has its turn.
   static constexpr std::uint32_t turn_slots = 32;
+  static constexpr std::uint64_t unstarted_bytes_max = 32ULL << 20;
+  /// Smaller assignments are bounded by the worker's slots alone.
+  static constexpr std::uint64_t large_bytes_min = 16ULL << 10;
 
   explicit credit_book(std::function<core::worker_capacity(worker_id)> capacity_of)
       : capacity_of_(std::move(capacity_of)) {}
@@ -69,6 +75,10 @@ class credit_book {
   void set_prefetch(worker_id worker, session_number session, std::uint32_t tasks);
   /// It was offered slots: among equals it is the last one now.
   void note_served(worker_id worker);
+  /// It was leased a task whose assignment has this size.
+  void add_unstarted(worker_id worker, lease assigned, std::uint64_t bytes);
+  /// It has reported on this lease, or the lease has ended. Ignored if that is not unstarted.
+  void free_unstarted(worker_id worker, lease assigned);
   /// This lease ended without the worker's word: its slot is stopping.
   void add_stopping(worker_id worker, lease ended);
   /// The worker does not work on this attempt any more. Ignored if that is not stopping.
@@ -92,6 +102,8 @@ class credit_book {
     session_number session;
     std::uint32_t prefetch = 0;
     std::set<lease> stopping;
+    std::map<lease, std::uint64_t> unstarted = {};  // the large ones, with their bytes
+    std::uint64_t unstarted_bytes = 0;
     std::uint64_t served_at = 0;  // place in the order of service, not a time
     rank listed = {};             // as it stands in available_, if it does
   };

@@ -14,7 +14,9 @@
 #include "config/logging.hpp"
 #include "core/machine/commands.hpp"
 #include "core/machine/limit_rules.hpp"
+#include "core/machine/rules_level.hpp"
 #include "core/tables/keys.hpp"
+#include "core/workers/assignment_size.hpp"
 #include "hive/v1/replication.pb.h"
 
 #include <spdlog/spdlog.h>
@@ -22,8 +24,6 @@
 namespace hive {
 namespace {
 
-/// What an assignment costs besides payload and inputs.
-constexpr std::uint64_t assignment_overhead_bytes = 256;
 /// Who made it (a start of a node) and its number there stand before the commands.
 constexpr std::size_t head_bytes = 16;
 
@@ -40,12 +40,6 @@ std::uint64_t count_creates(const std::vector<pending_write>& batch) {
     for (const auto& command : write.request->commands) count += command.has_create_task() ? 1 : 0;
   }
   return count;
-}
-
-std::uint64_t size_of(const core::assignment& value) {
-  std::uint64_t bytes = assignment_overhead_bytes + value.message.spec().payload().size();
-  for (const auto& input : value.message.inputs()) bytes += input.result().payload().size();
-  return bytes;
 }
 
 /// A bug of this program, which cost its caller an answer and nobody else anything.
@@ -280,7 +274,13 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload) {
   v1::CommandBatch batch;
   if (!batch.ParseFromArray(payload.data() + head_bytes, static_cast<int>(payload.size() - head_bytes)))
     throw core::table_error{errc::data_loss, "commands of the log cannot be read"};
-  for (const auto& command : batch.commands()) apply_one(command);
+  std::uint64_t entry_bytes = 0;
+  for (const auto& command : batch.commands()) {
+    if (command.has_offer_slots() && !takes_offer(entry_bytes)) continue;
+    const std::size_t first = effects_.assignments.size();
+    apply_one(command);
+    entry_bytes += assigned_since(first);
+  }
   tell_state(applied_unix_ms_);
 }
 
@@ -317,9 +317,21 @@ void entry_machine::apply_write(pending_write& write, const std::vector<bool>& i
   }
 }
 
+bool entry_machine::takes_offer(std::uint64_t entry_bytes) const {
+  return entry_bytes < core::entry_assignment_bytes_max || machine_.rules_level() < core::assignment_bytes_level;
+}
+
+std::uint64_t entry_machine::assigned_since(std::size_t first) const {
+  std::uint64_t bytes = 0;
+  for (const auto& made : std::span{effects_.assignments}.subspan(first)) bytes += core::size_of(made);
+  return bytes;
+}
+
 void entry_machine::apply_offers() {
+  std::uint64_t entry_bytes = 0;
   for (const auto& command : offers_) {
-    // An entry that stands in no log yet may end here; the offers that are left are made anew.
+    // The offers that are left are made anew. An entry that stands in no log yet may end at a limit of this node, too.
+    if (!takes_offer(entry_bytes)) return;
     if (placement_ == placement::at_once && assigned_bytes_ >= context_->config.ledger.batch_bytes_max) return;
     const std::size_t first = effects_.assignments.size();
     const std::uint64_t ready = machine_.startable();
@@ -328,12 +340,16 @@ void entry_machine::apply_offers() {
     const v1::OfferSlots& offer = command.offer_slots();
     const worker_id worker{offer.worker_id()};
     book_.note_served(worker);
+    const std::uint64_t bytes = assigned_since(first);
     // Not if it has set steps aside, behind which others may stand; nor if it was of a session before this one.
-    const bool has_found_no_more = count < offer.slots() && ready - machine_.startable() <= count;
+    const bool has_found_no_more =
+        count < offer.slots() && bytes < core::offer_bytes_max && ready - machine_.startable() <= count;
     if (has_found_no_more && book_.is_current(worker, {offer.session()})) satisfied_.insert(worker);
     leased_ += count;
-    for (std::size_t i = first; i < effects_.assignments.size(); ++i)
-      assigned_bytes_ += size_of(effects_.assignments[i]);
+    entry_bytes += bytes;
+    assigned_bytes_ += bytes;
+    for (const auto& made : std::span{effects_.assignments}.subspan(first))
+      book_.add_unstarted(worker, {{made.message.task_id()}, {made.message.attempt()}}, core::size_of(made));
   }
 }
 

@@ -107,6 +107,10 @@ class entry_machine {
   void note_prefetch(const pending_write& write);
   void apply_write(pending_write& write, const std::vector<bool>& is_refused);
   void apply_offers();
+  /// Whether an entry whose assignments have this size takes a further offer. The same on all members.
+  [[nodiscard]] bool takes_offer(std::uint64_t entry_bytes) const;
+  /// The size of this cycle's assignments from the one at `first` on.
+  [[nodiscard]] std::uint64_t assigned_since(std::size_t first) const;
   /// Offers for what is ready, and for as many tasks as this entry is expected to make ready. `ending`: the leases that
   /// it is expected to end.
   void plan_offers(std::uint64_t tasks_expected, const credit_book::lease_counts& ending, std::int64_t now_unix_ms);

@@ -34,10 +34,14 @@ void account_slots(credit_book& book, const v1::Command& command, const v1::Outc
   for (const auto& slot : freed) {
     const bool is_by_worker = command.has_report() ? slot.task.value == report.task_id() : command.has_reclaim_leases();
     if (!is_by_worker) book.add_stopping(slot.worker, {slot.task, slot.attempt_number});
+    book.free_unstarted(slot.worker, {slot.task, slot.attempt_number});
   }
-  // Refused if the attempt is not the worker's any more: that it has ended is news all the same.
-  if (command.has_report() && is_end(report)) {
-    book.free_stopping({command.reporting_worker_id()}, {{report.task_id()}, {report.attempt()}});
+  if (command.has_report()) {
+    const worker_id reporter{command.reporting_worker_id()};
+    const credit_book::lease reported{{report.task_id()}, {report.attempt()}};
+    book.free_unstarted(reporter, reported);
+    // Refused if the attempt is not the worker's any more: that it has ended is news all the same.
+    if (is_end(report)) book.free_stopping(reporter, reported);
   }
   if (!is_ok(outcome.status())) return;
   switch (command.body_case()) {

@@ -22,6 +22,7 @@ namespace hive::core {
 //  15  expressions in what places a step and in allow_failure; retry.max_time; waits of items, for a cron line, with an
 //      early answer; a rule that breaks makes an event, and its timer is kept
 //  16  a retry of a plan also sets back what needs a step that is canceled in the middle of it
+//  17  the assignments of an offer, and those of an entry, are bounded in bytes
 //
 // No release has ended at 7 or 8: what applies from them on has changed since.
 //
@@ -41,6 +42,7 @@ inline constexpr std::uint32_t plan_head_level = 14;
 inline constexpr std::uint32_t placement_level = 15;
 inline constexpr std::uint32_t failed_rule_level = 15;
 inline constexpr std::uint32_t whole_retry_level = 16;
+inline constexpr std::uint32_t assignment_bytes_level = 17;
 /// Defined in a file of its own, so that a test can link a program that knows one more.
 extern const std::uint32_t rules_level_max;
 

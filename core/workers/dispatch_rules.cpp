@@ -11,6 +11,7 @@
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/workers/assignment_size.hpp"
 
 namespace hive::core {
 namespace {
@@ -222,11 +223,23 @@ v1::TaskAssignment describe(const context& on, task_id id, const v1::TaskStatus&
   return message;
 }
 
-void lease(context& on, task_id id, v1::TaskStatus& status, const v1::Worker& worker, v1::TaskAssignment&& described) {
+/// The worker that an offer leases to, and the size of what it has got by this offer.
+struct receiver {
+  const v1::Worker& worker;
+  std::uint64_t bytes = 0;
+
+  [[nodiscard]] bool takes_more(const context& on) const {
+    return bytes < offer_bytes_max || on.level() < assignment_bytes_level;
+  }
+};
+
+void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::TaskAssignment&& described) {
+  const v1::Worker& worker = to.worker;
   assignment& made = on.out.assignments.emplace_back();
   made.worker = worker_id{worker.id()};
   v1::TaskAssignment& message = made.message;
   message = std::move(described);
+  to.bytes += size_of(made);
   message.set_must_confirm_start(status.reason() == v1::REASON_WORKER_LOST || status.workers_lost() > 0);
   take_lease(on, id, status, made.worker, v1::TASK_STATE_LEASED, v1::REASON_ASSIGNED);
   message.set_task_id(id.value);
@@ -242,18 +255,16 @@ void lease(context& on, task_id id, v1::TaskStatus& status, const v1::Worker& wo
   emit_task(on, "task.leased", id, status, {.wait_ms = on.now - status.queued_unix_ms()});
 }
 
-std::uint32_t lease_items(context& on, task_id id, const v1::TaskStatus& array, const v1::Worker& worker,
-                          std::uint32_t count_max) {
+std::uint32_t lease_items(context& on, task_id id, const v1::TaskStatus& array, receiver& to, std::uint32_t count_max) {
   if (!admit_array(on, id, array)) return 0;
   item_source items{on, array};
   std::uint32_t count = 0;
-  // The templates of each item are expressions: one command evaluates only so many.
-  const std::uint32_t asked = array.signature_id();
-  for (; count < count_max && on.state.signatures.has_room(asked) && (count == 0 || on.work_done < expression_work_max);
-       ++count) {
+  for (; count < count_max && to.takes_more(on) && on.state.signatures.has_room(array.signature_id()); ++count) {
+    // The templates of each item are expressions: one command evaluates only so many.
+    if (count > 0 && on.work_done >= expression_work_max) break;
     auto item = items.start_next();
     if (!item) break;
-    lease(on, item->id, item->status, worker, std::move(item->message));
+    lease(on, item->id, item->status, to, std::move(item->message));
   }
   items.store();
   return count;
@@ -291,7 +302,8 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
   std::uint32_t held_back_left = on.state.limits.sweep_steps_max;
   std::uint32_t holds_left = holds_met_max;
   const std::size_t made_before = on.out.assignments.size();
-  while (outcome.count() < slots && held_back_left > 0 && holds_left > 0) {
+  receiver to{worker};
+  while (outcome.count() < slots && to.takes_more(on) && held_back_left > 0 && holds_left > 0) {
     const auto task = ready.next();
     if (!task) break;
     auto status = load_status(on, *task);
@@ -301,7 +313,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
     }
     if (status && status->is_array() && status->state() == v1::TASK_STATE_RUNNING) {
       const std::uint32_t portion = ready.portion(slots - outcome.count());
-      const std::uint32_t count = lease_items(on, *task, *status, worker, portion);
+      const std::uint32_t count = lease_items(on, *task, *status, to, portion);
       if (count == 0) --held_back_left;
       if (count == 0 || on.work_done >= expression_work_max) {
         ready.leave_out(status->signature_id());
@@ -321,7 +333,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
       continue;
     }
     const bool is_first = on.out.assignments.size() == made_before;
-    lease(on, *task, *status, worker,
+    lease(on, *task, *status, to,
           describe(on, *task, *status, is_first ? nullptr : &on.out.assignments.back().message));
     outcome.set_count(outcome.count() + 1);
   }

@@ -35,7 +35,7 @@ class relay {
  public:
   static constexpr std::size_t buffer_bytes_max = 256U << 10U;
   static constexpr std::size_t congestion_bytes = 32U << 20U;
-  /// If more waits for the peer, the connection ends. It leaves room for the payloads of a worker with 1,000 slots.
+  /// If more waits for the peer, the connection ends.
   static constexpr std::size_t backlog_bytes_max = 1U << 30U;
 
   /// BASP's end may come later: until then what comes in is checked and kept.

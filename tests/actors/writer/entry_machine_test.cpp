@@ -4,6 +4,7 @@
 
 #include "core/machine/rules_level.hpp"
 #include "core/tables/keys.hpp"
+#include "core/workers/assignment_size.hpp"
 #include "tests/actors/fixture.hpp"
 #include "tests/core/model/command_generator.hpp"
 #include "tests/core/model/task_model.hpp"
@@ -83,11 +84,11 @@ struct entry_fixture : test::node_fixture {
     seen_free += free.size();
   }
 
-  void register_worker() {
+  void register_worker(const std::string& name = "w", std::uint32_t slots = 2) {
     v1::Command command;
     v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-    spec.set_name("w");
-    spec.set_slots(2);
+    spec.set_name(name);
+    spec.set_slots(slots);
     spec.set_incarnation(++incarnation);
     cycle(command, entry_machine::placement::later, fate::applied);
   }
@@ -147,6 +148,26 @@ TEST_CASE_METHOD(entry_fixture,
   CHECK(store.tables().size(core::table::lease) == 1);
   register_worker();
   CHECK(store.tables().size(core::table::lease) == 2);
+}
+
+TEST_CASE_METHOD(entry_fixture, "an entry leases up to the same size on the node that made it and on others") {
+  const bool is_own = GENERATE(true, false);
+  for (int i = 0; i < 10; ++i) register_worker("w" + std::to_string(i), 8);
+  const auto request = std::make_shared<ledger_request>();
+  for (int i = 0; i < 40; ++i) {
+    v1::TaskSpec& spec = *request->commands.emplace_back().mutable_create_task()->mutable_spec();
+    spec.set_type("noop");
+    spec.set_payload(std::string(1 << 20, '1'));
+  }
+  std::vector<pending_write> batch;
+  batch.push_back({request, {}, {}, {}});
+  const auto transaction = store.write();
+  machine.begin(*transaction);
+  REQUIRE(machine.make_entry(std::move(batch), entry_machine::placement::later, std::nullopt));
+  const std::string payload = machine.entry_payload();
+  if (!is_own) static_cast<void>(machine.drop_entry());
+  machine.apply(++index, payload);
+  CHECK(transaction->size(core::table::lease) == core::entry_assignment_bytes_max >> 20);
 }
 
 TEST_CASE("free slots are those that the tables leave, through random lives") {

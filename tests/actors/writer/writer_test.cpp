@@ -6,6 +6,7 @@
 
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
+#include "core/workers/assignment_size.hpp"
 #include "tests/actors/writer/writing_node.hpp"
 #include "tests/scenario_files.hpp"
 
@@ -70,6 +71,31 @@ TEST_CASE_METHOD(writer_fixture, "ready tasks beyond the limit of a cycle are ha
   for (int i = 0; i < 5; ++i) create(2);
   const auto worker = connect_worker("w", 20);
   CHECK(worker.inbox->assignments.size() == 10);
+  check_tables();
+}
+
+TEST_CASE_METHOD(writer_fixture, "large assignments go out as their worker reports on those that it has") {
+  begin();
+  v1::CreateTasksRequest request;
+  auto& spec = *request.add_specs();
+  spec.set_type("noop");
+  spec.set_payload(std::string(1 << 20, '1'));
+  spec.mutable_fan_out()->set_range_first(1);
+  spec.mutable_fan_out()->set_range_last(80);
+  REQUIRE(ask<v1::CreateTasksResponse>(tasks(), request));
+  const auto worker = connect_worker("w", 100);
+  advance(std::chrono::milliseconds(300));
+  const auto& assigned = worker.inbox->assignments;
+  CHECK(assigned.size() == credit_book::unstarted_bytes_max >> 20);
+  for (std::size_t i = 0; i < assigned.size(); ++i) {
+    CHECK(assigned.size() - i <= (credit_book::unstarted_bytes_max + core::offer_bytes_max) >> 20);
+    v1::TaskReport news;
+    news.set_task_id(assigned[i].task_id());
+    news.set_attempt(1);
+    i % 2 == 0 ? static_cast<void>(news.mutable_started()) : static_cast<void>(news.mutable_completed());
+    REQUIRE(report(worker, news));
+  }
+  CHECK(assigned.size() == 80);
   check_tables();
 }
 

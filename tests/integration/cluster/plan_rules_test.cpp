@@ -84,7 +84,11 @@ TEST_CASE("an array loses no item when its nodes are killed while they start ite
   const plan_id plan{created->plan_id()};
   for (int i = 0; i < 2; ++i) {
     const std::size_t leader = i == 0 ? first_leader : members.wait_leader();
-    if (i == 0) CHECK(connection->get_execution_plan_status(plan)->steps(0).items().completed() < 10'000);
+    if (i == 0) {
+      const v1::ItemCounts items = connection->get_execution_plan_status(plan)->steps(0).items();
+      CHECK(items.completed() < 10'000);
+      CHECK(items.waiting() > 0);  // these are no tasks yet
+    }
     members.kill(leader);
     members.wait_leader();
     members.start(leader);
@@ -101,6 +105,32 @@ TEST_CASE("an array loses no item when its nodes are killed while they start ite
     INFO(checked.output);
     CHECK(checked.status == 0);
   }
+}
+
+TEST_CASE("large payloads for a worker that does not read are leased up to a bound, and the rest when it does") {
+  cluster members(3, {"--set", "workers.grace_ms=60000"});
+  const auto worker = members.start_worker("w1", 600);
+  const auto connection = members.connect();
+  const auto first = connection->create_task(task_of("noop"));
+  REQUIRE(first);
+  REQUIRE(connection->wait_task(first->id, 30s));
+  worker.signal(SIGSTOP);
+  v1::TaskSpec spec = task_of("noop");
+  spec.set_payload(std::string(1'000'000, '1'));
+  spec.mutable_fan_out()->set_range_first(1);
+  spec.mutable_fan_out()->set_range_last(600);
+  const auto array = connection->create_task(spec);
+  REQUIRE(array);
+  const auto under_way = [&] { return connection->get_task(array->id)->items().under_way(); };
+  REQUIRE(eventually([&] { return under_way() >= 32; }));
+  for (int i = 0; i < 10; ++i) REQUIRE(connection->create_task(task_of("other")));  // each of them is a chance for more
+  CHECK(under_way() < 40);
+  worker.signal(SIGCONT);
+  const auto ended = connection->wait_task(array->id, 120s);
+  REQUIRE(ended);
+  CHECK(ended->status().state() == v1::TASK_STATE_COMPLETED);
+  members.wait_caught_up({0, 1, 2});
+  for (std::size_t i = 0; i < 3; ++i) CHECK(members.ctl_at(i, {"debug", "check"}).status == 0);
 }
 
 TEST_CASE("a plan decides the same on every node, whoever leads") {

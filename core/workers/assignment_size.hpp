@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstdint>
+
+#include "core/machine/machine.hpp"
+
+namespace hive::core {
+
+// Every member builds the assignments of an entry that it applies, so these bounds are rules: they hold from
+// assignment_bytes_level on. The assignment that reaches one is the last; a single one is never too large.
+
+/// An offer leases no further task once its assignments have this size.
+inline constexpr std::uint64_t offer_bytes_max = 4ULL << 20;
+/// The further offers of an entry are left out once its assignments have this size.
+inline constexpr std::uint64_t entry_assignment_bytes_max = 16ULL << 20;
+
+/// Payload and inputs, and a fixed share for the rest. Not the size of the message, which differs between versions.
+[[nodiscard]] inline std::uint64_t size_of(const assignment& value) {
+  constexpr std::uint64_t overhead_bytes = 256;
+  std::uint64_t bytes = overhead_bytes + value.message.spec().payload().size();
+  for (const auto& input : value.message.inputs()) bytes += input.result().payload().size();
+  return bytes;
+}
+
+}  // namespace hive::core
