@@ -48,6 +48,8 @@ state_point read_point(const core::table_reader& tables, std::string_view row) {
 
 }  // namespace
 
+state_point read_applied(const core::table_reader& tables) { return read_point(tables, applied_row); }
+
 stored_state table_log_store::load() const {
   stored_state found;
   if (const auto value = tables_.get(table::log_meta, vote_row)) {

@@ -34,4 +34,7 @@ class table_log_store final : public log_store {
   core::table_transaction& tables_;
 };
 
+/// Up to which entry the state in these tables has come; index 0: they are not a member's. Throws as the store does.
+[[nodiscard]] state_point read_applied(const core::table_reader& tables);
+
 }  // namespace hive::replication

@@ -7,6 +7,7 @@
 #include "apps/hivectl/commands/restore.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/session.hpp"
+#include "base/time_text.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -74,6 +75,14 @@ int back_up(session& context, const backup_arguments& told) {
   return 0;
 }
 
+/// "2026-12-25T18:00:00Z, entry 812 of term 3".
+std::string describe_moment(const restored_store& restored) {
+  const std::string time = restored.time_unix_ms == 0 ? "its first start" : format_time(restored.time_unix_ms);
+  if (restored.applied_index == 0) return time;
+  return time + ", entry " + std::to_string(restored.applied_index) + " of term " +
+         std::to_string(restored.applied_term);
+}
+
 int restore(const session& context, const backup_arguments& told) {
   const auto restored = restore_store(told.file, told.data_dir);
   if (!restored) return fail(context, restored.failure());
@@ -83,12 +92,18 @@ int restore(const session& context, const backup_arguments& told) {
                              {"tasks", restored->tasks},
                              {"plans", restored->plans},
                              {"has_checksum", restored->has_checksum},
+                             {"time_unix_ms", restored->time_unix_ms},
+                             {"rules_level", restored->rules_level},
+                             {"applied_index", restored->applied_index},
+                             {"applied_term", restored->applied_term},
                              {"was_member", restored->was_member},
                              {"log_entries_removed", restored->log_entries}});
     return 0;
   }
   context.out.print_fields({{"restored", told.data_dir},
                             {"size", byte_count(restored->bytes)},
+                            {"as of", describe_moment(*restored)},
+                            {"rules", "level " + std::to_string(restored->rules_level)},
                             {"tasks", std::to_string(restored->tasks)},
                             {"plans", std::to_string(restored->plans)},
                             {"check", restored->has_checksum ? "every byte is as it was backed up, and its tables agree"

@@ -17,9 +17,11 @@
 
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
+#include "core/machine/machine.hpp"
 #include "gate/access/sha256.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/store.hpp"
+#include "replication/log/table_log_store.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -172,6 +174,13 @@ result<restored_store> check_tables(const core::table_reader& tables) {
   facts.plans = checked.plans();
   facts.log_entries = tables.size(core::table::log);
   facts.was_member = tables.size(core::table::log_meta) > 0;
+  core::machine rules;
+  if (auto loaded = rules.load(tables); !loaded) return loaded.failure();
+  facts.time_unix_ms = rules.applied_unix_ms();
+  facts.rules_level = rules.rules_level();
+  const replication::state_point applied = replication::read_applied(tables);
+  facts.applied_index = applied.index;
+  facts.applied_term = applied.term;
   return facts;
 }
 

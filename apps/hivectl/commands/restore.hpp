@@ -14,6 +14,10 @@ struct restored_store {
   std::uint64_t plans = 0;
   std::uint64_t log_entries = 0;  // of the cluster that it was a member of; taken out
   bool was_member = false;
+  std::int64_t time_unix_ms = 0;  // of the last change that it holds; 0: none
+  std::uint32_t rules_level = 0;
+  std::uint64_t applied_index = 0;  // of a member: the last entry of the cluster's log that it holds the effects of
+  std::uint64_t applied_term = 0;
 };
 
 /// Makes a data folder for a node that stands alone of a backup: the backup is copied into a folder beside, its tables

@@ -7,7 +7,9 @@
 
 #include <sys/stat.h>
 
+#include "core/machine/rules_level.hpp"
 #include "core/tables/keys.hpp"
+#include "hive/v1/replication.pb.h"
 #include "persistence/store.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 
@@ -287,9 +289,13 @@ TEST_CASE(
 TEST_CASE("a restored member of a cluster stands alone: its log and its vote are gone, its tasks are not") {
   const temporary_folder place;
   const auto source = place.path() / "member";
+  std::int64_t created_unix_ms = 0;
   {
     node alone;
-    REQUIRE(alone.connect()->create_tasks(std::vector<v1::TaskSpec>(7, task_of("noop"))));
+    REQUIRE(alone.connect()->create_tasks(std::vector<v1::TaskSpec>(6, task_of("noop"))));
+    const auto last = alone.connect()->create_task(task_of("noop"));
+    REQUIRE(last);
+    created_unix_ms = alone.connect()->get_task(last->id)->status().created_unix_ms();
     REQUIRE(alone.ctl({"backup", (place.path() / "alone").string()}).status == 0);
   }
   std::filesystem::create_directories(source);
@@ -302,6 +308,10 @@ TEST_CASE("a restored member of a cluster stands alone: its log and its vote are
     const auto change = (*opened)->write();
     for (std::uint64_t i = 1; i <= 25'000; ++i) change->put(core::table::log, core::key{}.u64(i).view(), "entry");
     change->put(core::table::log_meta, "vote", "x");
+    v1::LogStatePoint applied;
+    applied.set_index(24'000);
+    applied.set_term(3);
+    change->put(core::table::log_meta, "applied", applied.SerializeAsString());
     REQUIRE(change->commit());
   }
   const auto target = place.path() / "data";
@@ -312,6 +322,12 @@ TEST_CASE("a restored member of a cluster stands alone: its log and its vote are
   CHECK(told.at("was_member") == true);
   CHECK(told.at("log_entries_removed") == 25'000);
   CHECK(told.at("tasks") == 7);
+  CHECK(told.at("applied_index") == 24'000);
+  CHECK(told.at("applied_term") == 3);
+  CHECK(told.at("rules_level") == core::rules_level_max);
+  CHECK(told.at("time_unix_ms") >= created_unix_ms);
+  CHECK_THAT(run({program("hivectl"), "restore", source / "data.mdb", "--data-dir", place.path() / "again"}).output,
+             Catch::Contains("Z, entry 24000 of term 3"));
   persistence::store_options options;
   options.folder = target;
   const auto opened = persistence::store::open(options);
