@@ -5,6 +5,7 @@
 
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/small_disk.hpp"
+#include "tests/power_cut/power_cut.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -57,6 +58,38 @@ TEST_CASE("data of the former format are copied once, and are not of that format
   server.start();
   CHECK(server.connect()->get_task(before));
   CHECK_FALSE(server.connect()->get_task(after->id));
+}
+
+TEST_CASE("a conversion that loses its power at any write is finished by the next start") {
+  std::mt19937 random{1873};
+  node server;
+  const task_id before = leave_former_data(server);
+  const auto former = server.folder() / "former";
+  fs::copy(server.data_folder(), former);
+  std::size_t ends_at = 0;
+  for (bool has_served = false; !has_served;) {
+    REQUIRE(++ends_at < 100);
+    CAPTURE(ends_at);
+    fs::remove_all(server.data_folder());
+    fs::copy(former, server.data_folder());
+    power_cut power;
+    const auto ports = server.data_folder() / "ports.json";  // is there once the node serves
+    fs::remove(ports);
+    process first(
+        {program("hived"), "--data-dir", server.data_folder(), "--listen", "127.0.0.1:0", "--metrics-listen", ""},
+        server.folder() / "first.log", power.environment({ends_at}));
+    REQUIRE(eventually([&] { return (has_served = fs::exists(ports)) || !first.is_running(); }));
+    first.kill();
+    power.cut(server.data_folder(), random);
+
+    server.start();
+    CHECK(server.connect()->get_task(before));
+    CHECK(server.ctl({"debug", "check"}).status == 0);
+    REQUIRE(server.stop() == 0);
+    CHECK(format_of(server.data_folder()) == 2);
+    CHECK(format_of(server.data_folder() / "format-1") == 1);
+  }
+  CHECK(ends_at > 3);
 }
 
 TEST_CASE("without room for the copy nothing is converted, unless it is asked for in place") {
