@@ -1,11 +1,18 @@
 """Plans against a real node."""
 
 import time
-from typing import Any, Dict
+from typing import Any, Dict, List
 
 import pytest
 
-from hive_orchestration import FailedPreconditionError, PlanBuilder, TaskCanceledError, Worker, get_client
+from hive_orchestration import (
+    FailedPreconditionError,
+    InvalidArgumentError,
+    PlanBuilder,
+    TaskCanceledError,
+    Worker,
+    get_client,
+)
 from hive_orchestration.handles import Handle
 from hive_orchestration.testing import Server
 
@@ -98,6 +105,33 @@ def test_a_plan_decides_and_asks(hive_server: Server) -> None:
     assert (status.status, status.steps_completed) == ("completed", 3)
     assert shipped == ["docs", "me"]
     assert Handle[str](created.plan_id, client).result(SECONDS) == "docs by Carol"
+
+
+def test_a_matrix_leaves_out_and_adds_combinations_and_a_step_without_work_joins_them(hive_server: Server) -> None:
+    worker = Worker(slots=1)
+    tested: List[str] = []
+
+    @worker.task("test")
+    def run(on: str) -> None:
+        tested.append(on)
+
+    matrix = {
+        "name": "test",
+        "task_type": "test",
+        "payload": {"on": "${{ item.os }} ${{ item.py }}"},
+        "has_templates": True,
+        "items": {"os": ["linux", "mac"], "py": ["3.9"]},
+        "exclude": {"os": "mac"},
+        "include": [{"os": "beos", "py": "2.7"}],
+    }
+    plain = {"name": "plain", "task_type": "test", "payload": {"on": "${{ text }}"}}
+    client = get_client()
+    created = client.submit_plan([matrix, plain, {"name": "all", "needs": ["test", "plain"], "task": {}}])
+    with worker:
+        assert client.get_execution_plan_status(created.plan_id, wait=SECONDS).status == "completed"
+    assert sorted(tested) == ["${{ text }}", "beos 2.7", "linux 3.9"]
+    with pytest.raises(InvalidArgumentError, match="is for arrays"):
+        client.submit_plan([{**plain, "exclude": {"os": "mac"}}])
 
 
 def test_a_cancel_leaves_what_runs_after_it_unless_told(hive_server: Server) -> None:

@@ -62,7 +62,9 @@ _RULE_KEYS = (
 
 _NO_WORK_KEYS = ("wait", "ends_plan")
 
-_STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *_RULE_KEYS, "task"))
+_MATRIX_KEYS = ("exclude", "include")
+
+_STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *_RULE_KEYS, *_MATRIX_KEYS, "task"))
 
 
 def plan_document(plan: PlanLike) -> Document:
@@ -109,6 +111,12 @@ def _task(step: Mapping[str, Any], path: str) -> Mapping[str, Any]:
         failure.field = f"{path}.{failure.field}"
         raise
     del spec["idempotency_key"]  # the plan has one
+    for key in _MATRIX_KEYS:
+        if key not in step:
+            continue
+        if "fan_out" not in spec:
+            raise InvalidArgumentError("is for arrays", field=f"{path}.{key}", next_step="give items, too")
+        spec["fan_out"][key] = [step[key]] if isinstance(step[key], Mapping) else step[key]
     return spec
 
 
