@@ -19,7 +19,7 @@ const core::core_limits limits;
 /// The condition for a result of a task as `depends` names it.
 std::string condition_of(const argo_step& step, const std::string& result) {
   const std::string name = "steps" + member_named(step.name);
-  std::string succeeded = name + ".state == 'completed'";
+  std::string succeeded = has_succeeded(step);
   std::string failed = has_failed(step);
   std::string skipped = step.has_when ? name + ".reason == 'condition_false'" : "false";
   if (result.empty()) return one_holds(one_holds(succeeded, skipped), step.is_continued ? failed : "false");
@@ -29,8 +29,9 @@ std::string condition_of(const argo_step& step, const std::string& result) {
   if (result == "Omitted") return both_hold(name + ".state == 'skipped'", negated(skipped));
   if (result == "Daemoned") return "false";
   if (step.type != step_kind::array) return result == "AnySucceeded" ? succeeded : failed;
-  return result == "AnySucceeded" ? name + ".results.exists(r, r.state == 'completed')"
-                                  : name + ".results.all(r, r.state == 'failed')";
+  // An item that never began has no result.
+  if (result == "AnySucceeded") return name + ".results.exists(r, r != null && r.state == 'completed')";
+  return both_hold(failed, name + ".results.all(r, r != null && r.state == 'failed')");
 }
 
 }  // namespace
@@ -156,7 +157,7 @@ std::vector<std::size_t> argo_flattener::order_of(const std::vector<dag_task>& t
 /// Whether the DAG succeeds in Argo if just these tasks fail, as far as they run: if its last tasks do, whatever failed
 /// before. One that is omitted counts as what made it so.
 bool argo_flattener::succeeds(const std::vector<dag_task>& tasks, const std::vector<std::size_t>& order,
-                              std::initializer_list<std::size_t> failing) {
+                              std::initializer_list<std::size_t> failing, outcome how) {
   std::map<std::string_view, outcome> ends;
   std::set<std::string_view> failed_branches;  // tasks that failed, or were omitted because of it
   bool is_good = true;
@@ -168,7 +169,7 @@ bool argo_flattener::succeeds(const std::vector<dag_task>& tasks, const std::vec
     const bool has_failed_branch = runs ? fails : std::any_of(names.begin(), names.end(), [&](const std::string& name) {
       return failed_branches.contains(name);
     });
-    ends[task.name] = fails ? outcome::failed : runs ? outcome::succeeded : outcome::omitted;
+    ends[task.name] = fails ? how : runs ? outcome::succeeded : outcome::omitted;
     if (has_failed_branch) failed_branches.insert(task.name);
     is_good = is_good && !(has_failed_branch && task.dependents.empty());
   }
@@ -186,7 +187,15 @@ bool argo_flattener::find_tolerated(std::vector<dag_task>& tasks, const std::vec
   bool can_fail = false;
   for (const std::size_t at : order) {
     dag_task& task = tasks[at];
-    if (task.dependents.empty() || !succeeds(tasks, order, {at})) continue;
+    if (task.dependents.empty()) continue;
+    const bool is_good = succeeds(tasks, order, {at});
+    const bool is_loop = task.call.has("withItems") || task.call.has("withParam") || task.call.has("withSequence");
+    if (is_loop && succeeds(tasks, order, {at}, outcome::partly_failed) != is_good) {
+      task.is_tolerated = can_fail = true;  // it depends on how many items fail
+      tolerated.push_back(at);
+      continue;
+    }
+    if (!is_good) continue;
     const bool is_good_with_others = std::all_of(tolerated.begin(), tolerated.end(), [&](std::size_t other) {
       return succeeds(tasks, order, {at, other});
     });

@@ -126,10 +126,12 @@ bool argo_depends::holds(const node& from, const std::function<outcome(const std
   if (from.type == node::kind::none) return !is_true(from.parts[0]);
   const outcome end = end_of(from.name);
   if (from.result.empty()) return end == outcome::succeeded || end == outcome::skipped;
-  if (from.result == "Succeeded" || from.result == "AnySucceeded") return end == outcome::succeeded;
+  if (from.result == "Succeeded") return end == outcome::succeeded;
+  if (from.result == "AnySucceeded") return end == outcome::succeeded || end == outcome::partly_failed;
+  if (from.result == "AllFailed") return end == outcome::failed;
   if (from.result == "Skipped") return end == outcome::skipped;
   if (from.result == "Omitted") return end == outcome::omitted;
-  return from.result != "Daemoned" && end == outcome::failed;
+  return from.result != "Daemoned" && (end == outcome::failed || end == outcome::partly_failed);
 }
 
 bool argo_depends::holds(const std::function<outcome(const std::string& name)>& end_of) const {

@@ -10,7 +10,8 @@ namespace hive::plan_files {
 /// After which ends of other tasks a task of a DAG runs: what `depends` and `dependencies` say.
 class argo_depends {
  public:
-  enum class outcome { succeeded, failed, skipped, omitted };
+  /// partly_failed: a loop with items that failed and items that succeeded.
+  enum class outcome { succeeded, failed, partly_failed, skipped, omitted };
 
   /// Nothing: at once.
   argo_depends() = default;

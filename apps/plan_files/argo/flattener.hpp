@@ -99,7 +99,8 @@ class argo_flattener {
                            const std::map<std::string, std::size_t>& places);
   static std::vector<std::size_t> order_of(const std::vector<dag_task>& tasks);
   static bool succeeds(const std::vector<dag_task>& tasks, const std::vector<std::size_t>& order,
-                       std::initializer_list<std::size_t> failing);
+                       std::initializer_list<std::size_t> failing,
+                       argo_depends::outcome how = argo_depends::outcome::failed);
   static bool runs_without_failure(const std::vector<dag_task>& tasks, const std::vector<std::size_t>& order,
                                    std::size_t wanted);
   static bool find_tolerated(std::vector<dag_task>& tasks, const std::vector<std::size_t>& order);

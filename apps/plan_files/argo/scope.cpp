@@ -45,10 +45,14 @@ argo_text look_up_item(const std::vector<std::string>& path, const argo_scope& s
   return value_expression(path.size() == 1 ? "item" : "item" + member_named(rest_of(path, 1)));
 }
 
+/// A loop whose failure is allowed: its step completes also with items that have failed.
+bool hides_failed_items(const argo_step& step) {
+  return step.type == step_kind::array && (step.is_tolerated || step.is_continued);
+}
+
 argo_text status_of(const argo_step& step, const std::string& name) {
-  return choice({{"Succeeded", name + ".state == 'completed'"},
-                 {"Failed", has_failed(step)},
-                 {"Skipped", name + ".state == 'skipped'"}});
+  return choice(
+      {{"Succeeded", has_succeeded(step)}, {"Failed", has_failed(step)}, {"Skipped", name + ".state == 'skipped'"}});
 }
 
 argo_text look_up_output(const std::vector<std::string>& path, const argo_step& step, const std::string& name) {
@@ -165,9 +169,16 @@ argo_text replace_tags(
 
 }  // namespace
 
+std::string has_succeeded(const argo_step& step) {
+  const std::string name = "steps" + member_named(step.name);
+  return both_hold(name + ".state == 'completed'",
+                   hides_failed_items(step) ? "size(" + name + ".failed_items) == 0" : "");
+}
+
 std::string has_failed(const argo_step& step) {
   const std::string name = "steps" + member_named(step.name);
   std::string failed = name + ".state == 'failed'";
+  if (hides_failed_items(step)) return one_holds(failed, "size(" + name + ".failed_items) > 0");
   if (step.type != step_kind::group) return failed;
   const std::string has_begun =
       step.start_step.empty() ? "" : "steps" + member_named(step.start_step) + ".state == 'completed'";

@@ -58,6 +58,8 @@ struct argo_scope {
   bool is_after_attempt = false;                 // in a condition for another attempt
 };
 
+/// The condition under which it has succeeded.
+std::string has_succeeded(const argo_step& step);
 /// The condition under which it has failed. A template of several steps has if something in it has.
 std::string has_failed(const argo_step& step);
 
