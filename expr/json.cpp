@@ -118,7 +118,7 @@ void write_string(std::string& out, std::string_view text) {
   out += '"';
 }
 
-void write(std::string& out, const value& what) {
+void write(std::string& out, const value& what, whole_double form) {
   if (what.is_null()) {
     out += "null";
   } else if (what.is_bool()) {
@@ -126,14 +126,16 @@ void write(std::string& out, const value& what) {
   } else if (what.is_int()) {
     out += std::to_string(what.as_int());
   } else if (what.is_double()) {
-    out += double_text(what.as_double());
+    const std::string text = double_text(what.as_double());
+    out += text;
+    if (form == whole_double::with_point && text.find_first_of(".e") == std::string::npos) out += ".0";
   } else if (what.is_string()) {
     write_string(out, what.as_string());
   } else if (what.is_list()) {
     char before = '[';
     for (const value& element : what.as_list()) {
       out += std::exchange(before, ',');
-      write(out, element);
+      write(out, element, form);
     }
     out += what.as_list().empty() ? "[]" : "]";
   } else {
@@ -142,7 +144,7 @@ void write(std::string& out, const value& what) {
       out += std::exchange(before, ',');
       write_string(out, key);
       out += ':';
-      write(out, member);
+      write(out, member, form);
     }
     out += what.as_map().empty() ? "{}" : "}";
   }
@@ -156,9 +158,9 @@ result<value> read_json(std::string_view text, budget& cost) {
   return json_reader{text, cost}.document();
 }
 
-std::string write_json(const value& what) {
+std::string write_json(const value& what, whole_double form) {
   std::string out;
-  write(out, what);
+  write(out, what, form);
   return out;
 }
 

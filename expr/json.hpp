@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -18,7 +19,13 @@ constexpr std::size_t json_depth_max = 64;
 /// as live yet.
 result<value> read_json(std::string_view text, budget& cost);
 
+/// How a double without a fraction is written.
+enum class whole_double : std::uint8_t {
+  plain,       // 2, for people and programs
+  with_point,  // 2.0, which read_json() takes for a double again
+};
+
 /// Without spaces, maps in the order of their keys' bytes, doubles as ECMAScript's Number::toString writes them.
-std::string write_json(const value& what);
+std::string write_json(const value& what, whole_double form = whole_double::plain);
 
 }  // namespace hive::expr

@@ -6,7 +6,6 @@
 
 #include "base/utf8.hpp"
 #include "expr/functions/functions.hpp"
-#include "expr/json.hpp"
 #include "expr/language/reference_list.hpp"
 #include "expr/notation/characters.hpp"
 #include "expr/notation/json_scanner.hpp"
@@ -159,7 +158,7 @@ result<std::vector<std::vector<std::string>>> check_json_template(std::string_vi
   return std::move(paths).take();
 }
 
-result<std::string> fill_json_template(std::string_view json, scope& from, budget& cost) {
+result<std::string> fill_json_template(std::string_view json, scope& from, budget& cost, whole_double form) {
   if (!may_have_templates(json)) return std::string{json};
   if (!is_utf8(json)) return error{errc::invalid_argument, "the JSON is not UTF-8", {}};
   if (!cost.spend_bytes(json.size())) return out_of_work(cost);
@@ -168,7 +167,7 @@ result<std::string> fill_json_template(std::string_view json, scope& from, budge
     const auto what = found.evaluate(from, cost);
     if (!what) return what.failure();
     if (!pay_for_text(*what, cost)) return out_of_work(cost);
-    replacement made{write_json(*what), what->is_null()};
+    replacement made{write_json(*what, form), what->is_null()};
     filled_in += made.json.size();
     if (!cost.spend_bytes(made.json.size())) return out_of_work(cost);
     if (!cost.has_room(filled_in)) return out_of_room();

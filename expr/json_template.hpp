@@ -6,6 +6,7 @@
 
 #include "base/result.hpp"
 #include "expr/expression.hpp"
+#include "expr/json.hpp"
 
 namespace hive::expr {
 
@@ -22,6 +23,7 @@ result<std::vector<std::vector<std::string>>> check_json_template(std::string_vi
 /// expression and comes out null is left out. A document without templates comes back byte for byte, and is not even
 /// read. Errors as expression::evaluate(), with the place; resource_exhausted also if the document grows by more than 4
 /// MiB.
-result<std::string> fill_json_template(std::string_view json, scope& from, budget& cost);
+result<std::string> fill_json_template(std::string_view json, scope& from, budget& cost,
+                                       whole_double form = whole_double::plain);
 
 }  // namespace hive::expr

@@ -139,6 +139,9 @@ class output_log {
 task_outcome execute(task_context& task, executor::workplace& place, const run_settings& settings) {
   auto payload = executor::parse_process_payload(task.payload(), task.spec().content_type());
   if (!payload) return start_failure(payload.failure());
+  const executor::run_identity identity = identity_of(task);
+  if (identity.item.find('\0') != std::string::npos)
+    return task_failure{"the item holds a zero byte, which HIVE_ITEM cannot", false, {}, {}};
   const auto secrets = executor::resolve_secrets(payload->secrets, settings.secrets_folder);
   if (!secrets) return task_failure{secrets.failure().message, false, {}, {}};
   payload->env.insert(payload->env.end(), secrets->begin(), secrets->end());
@@ -151,7 +154,6 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   options.kill_grace = settings.kill_grace;
   output_log log{task, *secrets};
   options.on_output = [&log](executor::output_stream stream, std::string_view bytes) { log.write(stream, bytes); };
-  const executor::run_identity identity = identity_of(task);
   auto outcome = executor::run_process(place, *payload, identity, *inputs, options);
   log.finish();
   if (!outcome) return start_failure(outcome.failure());

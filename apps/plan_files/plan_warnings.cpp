@@ -113,6 +113,10 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
     } else if (step.trigger() == v1::STEP_TRIGGER_UNSPECIFIED && !step.needs().empty()) {
       plain.push_back(i);
     }
+    if (step.trigger() == v1::STEP_TRIGGER_FAILED && step.needs().empty())
+      warnings.push_back("step " + step.name() +
+                         ": 'when: failed' looks at what it needs, which is nothing, so it never runs; " +
+                         (step.is_finally() ? "say \"if: plan.state == 'failed'\"" : "name steps in 'needs'"));
     if (const std::string how = find_injection(step, plan.head(), types); !how.empty())
       warnings.push_back("step " + step.name() + ": " + how);
   }
@@ -124,6 +128,7 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
                          ": all that it needs has an 'if', so it is passed over when none of them runs; say 'when: "
                          "completed' if that is meant, else 'when: none_failed'");
   }
+  warnings.resize(std::min(warnings.size(), warnings_max + 1));
   if (warnings.size() > warnings_max) warnings.back() = "there are more warnings than these";
   return warnings;
 }

@@ -7,6 +7,7 @@
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
+#include "core/steps/step_values.hpp"
 
 namespace hive::core {
 namespace {
@@ -68,21 +69,33 @@ bool has_run_all(const v1::Array& row) {
          (row.ending().reason() == v1::REASON_PLAN_FAILED && waiting_items(row) == 0 && row.canceled() == 0);
 }
 
+/// The text of such an ending has the counts of the moment at which it was decided.
+bool tells_losses(v1::Reason reason) {
+  return reason == v1::REASON_ITEMS_FAILED || reason == v1::REASON_PLAN_FAILED || reason == v1::REASON_PLAN_CANCELED ||
+         reason == v1::REASON_PLAN_DEADLINE || reason == v1::REASON_PLAN_ENDED_EARLY;
+}
+
 /// All that it started has ended, and it starts nothing more.
 void end_array(context& on, const v1::Array& row) {
   const task_id id{row.task_id()};
   v1::TaskStatus status = require_step(on, id);
   if (is_final(status.state())) return;
-  if (row.has_ending() && !has_run_all(row)) {
-    const v1::Array::Ending how = row.ending();
-    return finish_task(on, id, status, {how.state(), how.reason(), how.text()});
+  const std::string text = describe_losses(row);
+  const bool is_stopped = row.has_ending() && !has_run_all(row);
+  const v1::Array::Ending& how = row.ending();
+  if (on.level() >= array_end_level) {
+    // What somebody has canceled is no failure that could be allowed.
+    const bool is_by_items = !is_stopped || how.reason() == v1::REASON_ITEMS_FAILED;
+    if (is_by_items && status.allows_failure() && row.canceled() > 0)
+      return finish_task(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text});
+    if (is_stopped && tells_losses(how.reason())) return finish_task(on, id, status, {how.state(), how.reason(), text});
   }
+  if (is_stopped) return finish_task(on, id, status, {how.state(), how.reason(), std::string{how.text()}});
   const bool is_unanswered = row.are_items_queued() && row.skipped() == row.count() &&
                              require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_wait();
   if (is_unanswered)
     return finish_task(on, id, status, {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED, "nobody answered in time"});
   const bool has_failed = has_lost_too_many(row);
-  const std::string text = describe_losses(row);
   finish_task(on, id, status,
               {has_failed ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED,
                has_failed ? v1::REASON_ITEMS_FAILED : v1::REASON_UNSPECIFIED, text});
@@ -107,7 +120,7 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
   row.set_is_held_up(true);
   row.set_takes_places(policy.takes_places);
   row.set_are_items_queued(policy.queues_items);
-  put_items(on.tables, array.id, spec, items);
+  put_items(on.tables, array.id, spec, items, stored_doubles(on));
   store_array(on, array);
   status.set_array_id(array.id);
 }

@@ -6,6 +6,7 @@
 #include "base/result.hpp"
 #include "core/tables/table.hpp"
 #include "expr/budget.hpp"
+#include "expr/json.hpp"
 #include "expr/value.hpp"
 #include "hive/v1/task.pb.h"
 
@@ -23,6 +24,7 @@ struct item_values {
 result<item_values> list_items(const v1::FanOut& made, expr::budget& cost);
 
 /// The rows of table::array_value: the values, and what the items have of their array's `spec`.
-void put_items(table_transaction& tables, std::uint64_t array, const v1::TaskSpec& spec, const item_values& items);
+void put_items(table_transaction& tables, std::uint64_t array, const v1::TaskSpec& spec, const item_values& items,
+               expr::whole_double form);
 
 }  // namespace hive::core

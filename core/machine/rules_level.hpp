@@ -23,6 +23,8 @@ namespace hive::core {
 //      early answer; a rule that breaks makes an event, and its timer is kept
 //  16  a retry of a plan also sets back what needs a step that is canceled in the middle of it
 //  17  the assignments of an offer, and those of an entry, are bounded in bytes
+//  18  no value becomes the name of a secret; items and answers keep whole doubles; retry.when is asked after a run
+//      timeout; an array ends with its last counts, and allow_failure does not cover its canceled items
 //
 // No release has ended at 7 or 8: what applies from them on has changed since.
 //
@@ -43,6 +45,10 @@ inline constexpr std::uint32_t placement_level = 15;
 inline constexpr std::uint32_t failed_rule_level = 15;
 inline constexpr std::uint32_t whole_retry_level = 16;
 inline constexpr std::uint32_t assignment_bytes_level = 17;
+inline constexpr std::uint32_t own_secrets_level = 18;
+inline constexpr std::uint32_t whole_doubles_level = 18;
+inline constexpr std::uint32_t timeout_retry_level = 18;
+inline constexpr std::uint32_t array_end_level = 18;
 /// Defined in a file of its own, so that a test can link a program that knows one more.
 extern const std::uint32_t rules_level_max;
 

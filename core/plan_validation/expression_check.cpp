@@ -7,6 +7,7 @@
 
 #include "base/nearest_name.hpp"
 #include "core/plan_validation/expression_names.hpp"
+#include "core/plan_validation/matrix_rules.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/text_rules.hpp"
@@ -24,6 +25,11 @@ constexpr std::size_t suggestion_steps_max = 10'000;
 using position = std::uint32_t;
 
 std::vector<std::string> to_strings(std::span<const std::string_view> names) { return {names.begin(), names.end()}; }
+
+result<void> check_plain(const std::string& name, const char* path) {
+  if (name.find("${{") == std::string::npos) return {};
+  return invalid(path, "a name cannot hold an expression");
+}
 
 /// Which steps come before which.
 class ancestry {
@@ -75,6 +81,7 @@ class expression_checker {
   }
 
   result<void> check() {
+    if (auto plain = check_plain(graph_.steps.head().name(), "name"); !plain && has_parameters()) return plain;
     for (position at = 0; at < graph_.needs.size(); ++at) {
       if (auto checked = check_step(at); !checked) return within("steps" + index_path(at) + ".", checked.failure());
     }
@@ -83,10 +90,19 @@ class expression_checker {
   }
 
  private:
+  [[nodiscard]] bool has_parameters() const { return !graph_.steps.head().parameters().empty(); }
+
   result<void> check_step(position at) {
     const v1::PlanStepSpec& step = graph_.steps.step(at);
-    if (!has_rules(step) && !step.task().has_fan_out()) return {};
+    const bool is_ruled = has_rules(step) || step.task().has_fan_out();
+    // In a plan that has nothing for an expression to name, such a name is text, as it always was.
+    if (auto plain = check_plain(step.name(), "name"); !plain && (is_ruled || has_parameters())) return plain;
+    if (!is_ruled) return {};
+    for (const std::string& approver : step.wait().approvers()) {
+      if (auto plain = check_plain(approver, "wait.approvers"); !plain) return plain;
+    }
     own_names_ = {};
+    item_fields_ = fields_of_items(step.task().fan_out());
     if (auto checked = check_expression(step.condition(), &at, "condition"); !checked) return checked;
     const auto name = [this](const auto& names) { own_names_.insert(own_names_.end(), names.begin(), names.end()); };
     name(attempt_names);
@@ -185,12 +201,19 @@ class expression_checker {
     if (root == "plan" && reference.size() > 1 && reference[1] == "labels" && graph_.steps.head().labels().empty())
       return "the plan has no labels";
     if (root == "plan") return field_fault(reference, 1, plan_fields, "plan");
-    if (std::find(own_names_.begin(), own_names_.end(), root) != own_names_.end()) return {};
+    if (std::find(own_names_.begin(), own_names_.end(), root) != own_names_.end())
+      return root == "item" ? item_fault(reference) : std::string{};
     std::vector<std::string> names = to_strings(expression_roots);
     names.insert(names.end(), own_names_.begin(), own_names_.end());
     std::string known;
     for (const std::string& name : names) known += (known.empty() ? "" : ", ") + name;
     return "there is no '" + root + "' here" + did_you_mean(root, names) + "; there are " + known;
+  }
+
+  [[nodiscard]] std::string item_fault(const std::vector<std::string>& reference) const {
+    if (reference.size() < 2 || item_fields_.empty()) return {};
+    const std::vector<std::string_view> fields(item_fields_.begin(), item_fields_.end());
+    return field_fault(reference, 1, fields, "item");
   }
 
   std::string parameter_fault(const std::vector<std::string>& reference) const {
@@ -246,6 +269,7 @@ class expression_checker {
   ancestry ancestry_;
   expr::type_lookup types_;
   std::vector<std::string_view> own_names_;  // of the step itself, where it has some
+  std::vector<std::string> item_fields_;     // of its items, if they are known
   bool followed_too_much_ = false;
   std::set<std::string> secrets_;  // names of parameters
 };

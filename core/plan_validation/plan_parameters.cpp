@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/nearest_name.hpp"
+#include "core/plan_validation/secret_rules.hpp"
 #include "core/validation/text_rules.hpp"
 #include "expr/json.hpp"
 #include "expr/regex/regex.hpp"
@@ -95,6 +96,8 @@ result<void> check_reference(const expr::value& value, const std::string& path) 
 result<void> check_value(const checked_parameter& parameter, const expr::value& value, const std::string& path,
                          expr::budget& cost) {
   if (parameter.says.is_secret()) return check_reference(value, path);
+  if (is_secret_reference(value))
+    return invalid(path, "has the one key 'secret', and would be taken for a secret: declare it with secret: true");
   const type::Type is = type_of_value(value);
   const bool is_number = is == type::TYPE_INTEGER || is == type::TYPE_NUMBER;
   const bool fits = parameter.wanted == type::TYPE_UNSPECIFIED || is == parameter.wanted ||
@@ -185,8 +188,24 @@ std::optional<error> find_unknown(const v1::PlanDocument& document, const expr::
   return std::nullopt;
 }
 
-/// As expressions see it. A secret is a map, which its worker knows how to read (apps/executor).
+/// By `type`, by its default, or by the values that it allows if they are of one kind.
+type::Type stated_type(const v1::PlanParameter& parameter) {
+  if (parameter.type() != type::TYPE_UNSPECIFIED) return parameter.type();
+  expr::budget cost = value_budget();
+  const auto fallback = expr::read_json(parameter.default_value(), cost);
+  if (fallback && !fallback->is_null()) return type_of_value(*fallback);
+  const auto allowed = expr::read_json(parameter.allowed_values(), cost);
+  if (!allowed || !allowed->is_list()) return type::TYPE_UNSPECIFIED;
+  std::set<type::Type> types;
+  for (const expr::value& one : allowed->as_list()) types.insert(type_of_value(one));
+  if (types.contains(type::TYPE_NUMBER)) types.erase(type::TYPE_INTEGER);
+  return types.size() == 1 ? *types.begin() : type::TYPE_UNSPECIFIED;
+}
+
+/// As expressions see it. A number is a double however it was written, so that the same arithmetic works with each of
+/// its values. A secret is a map, which its worker knows how to read (apps/executor).
 expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given) {
+  if (given.is_int() && stated_type(parameter) == type::TYPE_NUMBER) return as_number(given);
   if (!parameter.is_secret() || given.is_null()) return given;
   return expr::map{{"secret", given}};
 }
@@ -194,11 +213,7 @@ expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& g
 }  // namespace
 
 v1::PlanParameter::Type type_of(const v1::PlanParameter& parameter) {
-  if (parameter.type() != type::TYPE_UNSPECIFIED) return parameter.type();
-  expr::budget cost = value_budget();
-  const auto fallback = expr::read_json(parameter.default_value(), cost);
-  const type::Type is = fallback ? type_of_value(*fallback) : type::TYPE_UNSPECIFIED;
-  if (is != type::TYPE_UNSPECIFIED) return is;
+  if (const type::Type stated = stated_type(parameter); stated != type::TYPE_UNSPECIFIED) return stated;
   if (parameter.has_minimum() || parameter.has_maximum()) return type::TYPE_NUMBER;
   return parameter.pattern().empty() ? type::TYPE_UNSPECIFIED : type::TYPE_STRING;
 }
@@ -243,7 +258,7 @@ result<std::string> resolve_arguments(const v1::PlanDocument& document, const co
     }
     values[says.name()] = as_argument(says, found->second);
   }
-  std::string text = expr::write_json(expr::value{std::move(values)});
+  std::string text = expr::write_json(expr::value{std::move(values)}, expr::whole_double::with_point);
   if (text.size() > arguments_bytes_max) {
     return invalid("arguments", "have " + std::to_string(text.size()) + " bytes together; at most " +
                                     std::to_string(arguments_bytes_max) + " are allowed");

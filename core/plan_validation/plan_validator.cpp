@@ -12,6 +12,7 @@
 #include "base/nearest_name.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plan_validation/expression_check.hpp"
+#include "core/plan_validation/matrix_rules.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/plan_steps.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -91,6 +92,13 @@ std::optional<error> check_rules(const v1::PlanStepSpec& step) {
   if (!step.on_exit().empty() && step.task().type() != "process") {
     return invalid("on_exit", "is for steps that run a process");
   }
+  const bool ends_plan = std::any_of(step.on_exit().begin(), step.on_exit().end(), [](const v1::ExitRule& rule) {
+    return rule.action() == v1::ExitRule::ACTION_COMPLETE_PLAN || rule.action() == v1::ExitRule::ACTION_FAIL_PLAN;
+  });
+  if (ends_plan && step.is_finally())
+    return invalid("on_exit",
+                   "the plan has ended when `finally` steps run; with fails_plan such a step can still fail it");
+  if (auto wrong = check_matrix(step.task().fan_out())) return within("task.fan_out.", *wrong);
   return check_cron_wait(step.wait());
 }
 
@@ -229,7 +237,7 @@ result<std::vector<bool>> find_targeted(const v1::PlanDocument& document, const 
   for (position at = 0; at < graph.needs.size(); ++at) {
     const auto& step = document.steps(static_cast<int>(at));
     is_targeted[at] = step.is_finally();
-    if (!step.is_finally()) positions.emplace(step.name(), at);
+    positions.emplace(step.name(), at);
   }
   std::vector<position> open;
   for (int i = 0; i < document.targets_size(); ++i) {
@@ -239,6 +247,9 @@ result<std::vector<bool>> find_targeted(const v1::PlanDocument& document, const 
       return invalid("targets" + index_path(i),
                      "there is no step " + in_quotes(document.targets(i)) + did_you_mean(document.targets(i), names));
     }
+    if (is_targeted[found->second])
+      return invalid("targets" + index_path(i),
+                     in_quotes(document.targets(i)) + " is a `finally` step: it runs after any target");
     open.push_back(found->second);
   }
   while (!open.empty()) {

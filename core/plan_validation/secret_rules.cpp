@@ -23,7 +23,18 @@ std::string_view parameter_of(std::string_view text) {
   return name.starts_with(root) ? name.substr(root.size()) : std::string_view{};
 }
 
+/// Null if there is none.
+expr::value member(const expr::value& of, std::string_view name) {
+  if (!of.is_map()) return {};
+  const auto found = of.as_map().find(std::string{name});
+  return found == of.as_map().end() ? expr::value{} : found->second;
+}
+
 }  // namespace
+
+bool is_secret_reference(const expr::value& value) {
+  return value.is_map() && value.as_map().size() == 1 && value.as_map().contains("secret");
+}
 
 std::string without_secret_variables(const std::string& payload,
                                      const std::function<bool(const std::string& parameter)>& is_secret) {
@@ -40,6 +51,34 @@ std::string without_secret_variables(const std::string& payload,
   });
   env->second = std::move(variables);
   return expr::write_json(expr::value{std::move(root)});
+}
+
+result<void> with_own_secrets_only(const std::string& source, const std::string& arguments, std::string& filled,
+                                   expr::budget& cost) {
+  if (filled.find(R"({"secret":)") == std::string::npos) return {};  // values are written without spaces
+  const auto payload = expr::read_json(filled, cost);
+  const auto written = expr::read_json(source, cost);
+  const auto parameters = expr::read_json(arguments.empty() ? "{}" : arguments, cost);
+  for (const auto* read : {&payload, &written, &parameters}) {
+    if (!*read) return read->failure();
+  }
+  const expr::value env = member(*payload, "env");
+  if (!env.is_map()) return {};
+  expr::map variables = env.as_map();
+  bool has_others = false;
+  for (auto& [name, value] : variables) {
+    const expr::value says = member(member(*written, "env"), name);
+    const bool is_own =
+        is_secret_reference(says.is_string() ? member(*parameters, parameter_of(says.as_string())) : says);
+    if (is_own || !is_secret_reference(value)) continue;
+    value = expr::write_json(value);
+    has_others = true;
+  }
+  if (!has_others) return {};
+  expr::map root = payload->as_map();
+  root["env"] = std::move(variables);
+  filled = expr::write_json(expr::value{std::move(root)});
+  return {};
 }
 
 }  // namespace hive::core

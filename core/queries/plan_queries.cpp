@@ -335,9 +335,10 @@ result<task_id> find_approval(const table_reader& tables, plan_id plan, const st
   if (!step.wait().is_approval()) return refusal("is no approval");
   if (status.is_array()) return refusal("has items, each of which is answered by itself: " + step.name() + "[0]");
   const bool is_early = status.state() == v1::TASK_STATE_BLOCKED && status.reason() != v1::REASON_WAITS_FOR_APPROVAL;
-  if (is_early && !step.wait().allows_early_answer())
-    return refusal("does not wait for an answer yet; with `early: true` a step takes one before");
-  return id;
+  if (!is_early || step.wait().allows_early_answer()) return id;
+  if (status.reason() == v1::REASON_PLAN_PAUSED)
+    return refusal("begins to wait for an answer when its plan is resumed");
+  return refusal("does not wait for an answer yet; with `early: true` a step takes one before");
 }
 
 result<v1::CheckDependenciesResponse> check_dependencies(const table_reader& tables, task_id step) {

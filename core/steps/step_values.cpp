@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/admission/admission.hpp"
+#include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/validation/limit_checks.hpp"
@@ -114,11 +115,20 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
 }
 
 result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
+  const std::string source = step.has_templates() ? spec.payload() : std::string{};
   if (step.has_templates()) {
     if (auto filled = fill_templates(spec); !filled) return filled;
   }
-  auto placed = step.has_placement() ? fill_placement(step.placement(), spec) : result<void>{};
-  return placed ? placed : without_own_name(placed.failure());
+  if (step.has_placement()) {
+    if (auto placed = fill_placement(step.placement(), spec); !placed) return without_own_name(placed.failure());
+  }
+  return step.has_templates() ? keep_own_secrets(source, spec) : result<void>{};
+}
+
+result<void> step_values::keep_own_secrets(const std::string& source, v1::TaskSpec& spec) {
+  if (on_.level() < own_secrets_level || spec.type() != "process") return {};
+  auto kept = with_own_secrets_only(source, plan_.spec.arguments(), *spec.mutable_payload(), cost_);
+  return kept ? kept : in_field(kept.failure(), "payload");
 }
 
 result<void> step_values::fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec) {
@@ -215,7 +225,7 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
 
 result<void> step_values::fill_json(std::string& json, const char* field) {
   if (json.empty()) return {};
-  auto filled = expr::fill_json_template(json, scope_, cost_);
+  auto filled = expr::fill_json_template(json, scope_, cost_, stored_doubles(on_));
   if (!filled) return in_field(filled.failure(), field);
   json = *std::move(filled);
   return {};

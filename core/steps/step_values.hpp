@@ -8,6 +8,7 @@
 #include "core/plans/plan_record.hpp"
 #include "core/scope/plan_scope.hpp"
 #include "expr/budget.hpp"
+#include "expr/json.hpp"
 
 namespace hive::core {
 
@@ -49,6 +50,8 @@ class step_values {
   result<expr::value> evaluate(const std::string& expression, const char* field);
   result<void> fill_templates(v1::TaskSpec& spec);
   result<void> fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec);
+  /// `source`: the payload before it was filled.
+  result<void> keep_own_secrets(const std::string& source, v1::TaskSpec& spec);
   result<void> fill_json(std::string& json, const char* field);
   /// What a worker must have. An expression that gives null asks for nothing.
   result<void> fill_requirements(v1::TaskSpec& spec);
@@ -59,6 +62,11 @@ class step_values {
   plan_scope scope_;
   expr::budget cost_;
 };
+
+/// How values are written that expressions read again: items, answers.
+inline expr::whole_double stored_doubles(const context& on) {
+  return on.level() >= whole_doubles_level ? expr::whole_double::with_point : expr::whole_double::plain;
+}
 
 /// A task that stands in no line asks for what its filled spec says from now on. Nothing is changed after a failure.
 std::optional<error> place_task(context& on, const v1::PlanStep& step, v1::TaskStatus& status,

@@ -8,6 +8,7 @@
 #include "core/machine/rules.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/steps/step_values.hpp"
 #include "core/validation/text_rules.hpp"
 #include "expr/json.hpp"
 
@@ -65,7 +66,7 @@ result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus
   if (!update.message().empty()) text += ": " + update.message();
   v1::StepAnswer answer;
   answer.set_is_approved(is_approved);
-  answer.set_result(expr::write_json(expr::value{std::move(fields)}));
+  answer.set_result(expr::write_json(expr::value{std::move(fields)}, stored_doubles(on)));
   answer.set_text(std::string{cut_text(text, on.state.limits.reason_text_bytes_max)});
   return answer;
 }

@@ -189,8 +189,12 @@ result<std::vector<v1::StepView>> read_steps(client& connection, plan_id id) {
 
 std::string describe_reason(const v1::StepView& step) {
   if (step.reason() == v1::REASON_WAITS_FOR_APPROVAL && !step.title().empty()) return "asks: " + step.title();
-  if (step.reason() == v1::REASON_CONDITION_FALSE) return name_of(step.reason()) + ": " + step.reason_text();
   if (step.has_items() && !is_final(step.state())) return describe_items(step.items());
+  // These texts, a condition and the counts of items, do not say why it has ended.
+  const bool is_stopped_array =
+      step.has_items() && step.state() == v1::TASK_STATE_CANCELED && !step.reason_text().empty();
+  if (step.reason() == v1::REASON_CONDITION_FALSE || is_stopped_array)
+    return name_of(step.reason()) + ": " + step.reason_text();
   return step.reason_text().empty() ? name_of(step.reason()) : step.reason_text();
 }
 

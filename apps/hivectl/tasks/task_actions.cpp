@@ -69,6 +69,12 @@ std::string limits_text(const v1::TaskSpec& spec) {
   return text;
 }
 
+/// Either part may be missing: an array that has completed says only how many of its items have failed.
+std::string describe_reason(const v1::TaskStatus& status) {
+  const std::string name = name_of(status.reason());
+  return name + (name.empty() || status.reason_text().empty() ? "" : ": ") + status.reason_text();
+}
+
 void print_task(const session& context, const v1::Task& task) {
   if (!context.out.is_table()) {
     context.out.print(task);
@@ -88,7 +94,7 @@ void print_task(const session& context, const v1::Task& task) {
       {"title", spec.title()},
       {"type", spec.type()},
       {"state", name_of(status.state())},
-      {"reason", name_of(status.reason()) + (status.reason_text().empty() ? "" : ": " + status.reason_text())},
+      {"reason", describe_reason(status)},
       {"attempt", status.attempt() > 0 ? std::to_string(status.attempt()) : ""},
       {"failures",
        status.attempt() > 0 && !task.has_items() ? failures_text(status.failures(), spec.retry().max_attempts()) : ""},

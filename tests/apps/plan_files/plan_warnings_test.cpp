@@ -46,6 +46,14 @@ TEST_CASE("what cannot hold commands, is quoted, or meets no shell is not warned
   CHECK(warnings_of(step).empty());
 }
 
+TEST_CASE("a step that waits for a failure of nothing is warned of") {
+  CHECK_THAT(warnings_of("when: failed").at(0), Catch::Contains("never runs"));
+  CHECK(warnings_of("when: failed, needs: a").empty());
+  const auto plan = plan_files::read_plan("steps: [{name: a}]\nfinally: [{name: page, when: failed}]", "plan.yaml");
+  REQUIRE(plan);
+  CHECK_THAT(plan_files::find_warnings(*plan).at(0), Catch::Contains("if: plan.state == 'failed'"));
+}
+
 TEST_CASE("ten warnings are told, and that there are more") {
   const auto told = warnings_of("needs: maybe", 100);
   REQUIRE(told.size() == 11);

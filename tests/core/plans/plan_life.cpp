@@ -261,7 +261,10 @@ void plan_life::note_event(const v1::TaskEvent& event) {
   const bool is_unwanted_end = is_over && event.reason() == v1::REASON_CANCELED_BY_CLIENT;
   if (event.name() == "task.leased") note(moment::what::started, step);
   if (is_step) {
-    CHECK((!is_unwanted_end || is_unwanted(name)));
+    const auto is_own_item = [&](const std::string& task) { return task.starts_with(name + "["); };
+    const bool is_by_item =
+        plan_.steps[step].allows_failure && std::any_of(unwanted_.begin(), unwanted_.end(), is_own_item);
+    CHECK((!is_unwanted_end || is_unwanted(name) || is_by_item));
     if (event.name() == "task.leased") story_.steps[step].tasks[0].has_started = true;
     if (!is_over) return;
     note(moment::what::ended, step);

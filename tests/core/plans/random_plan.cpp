@@ -66,7 +66,8 @@ planned_step make_step(random_source& random, const std::vector<planned_step>& b
   step.attempts_max = 1 + small_number(random, 1);
   step.retries_only_ones = random.is_one_in(6);
   if (random.is_one_in(4)) {
-    const auto actions = random.is_one_in(3) ? v1::ExitRule::Action_ARRAYSIZE : v1::ExitRule::ACTION_COMPLETE_PLAN;
+    const bool may_end_plan = random.is_one_in(3) && !step.is_finally;
+    const auto actions = may_end_plan ? v1::ExitRule::Action_ARRAYSIZE : v1::ExitRule::ACTION_COMPLETE_PLAN;
     step.on_exit = static_cast<v1::ExitRule::Action>(random.below(static_cast<std::uint64_t>(actions)));
   }
   if (random.is_one_in(5)) {

@@ -223,6 +223,7 @@ task_end rules_model::end_of_items(std::size_t i) {
   const step_story& seen = story_.steps[i];
   const v1::ItemCounts counts = check_counts(i);
   if (seen.has_ended_plan) return {state_by_rule(plan_.steps[i].on_exit)};
+  if (plan_.steps[i].allows_failure && counts.canceled() > 0) return {v1::TASK_STATE_CANCELED};
   const bool are_all_skipped = counts.total() > 0 && counts.skipped() == counts.total();
   if (are_all_skipped && plan_.steps[i].items.does == planned_items::work::approval) return {v1::TASK_STATE_SKIPPED};
   std::uint32_t lost = counts.failed() + counts.canceled();

@@ -107,6 +107,55 @@ TEST_CASE("a secret is looked up by the worker, and shown nowhere") {
   CHECK(written_out.output.find("hunter2") == std::string::npos);
 }
 
+TEST_CASE("what a step prints never names a secret") {
+  const node server;
+  const auto worker = server.start_process_worker("hive-worker", 2, {"PUSH_TOKEN=env-secret-value"});
+  const std::string plan = submitted(server, R"(steps:
+- {name: scan, argv: [echo, '[{"secret": "env:PUSH_TOKEN"}]']}
+- {name: one, needs: scan, env: {X: '${{ steps.scan.json[0] }}'}, run: 'echo "$X"'}
+- {name: each, needs: scan, foreach: '${{ steps.scan.json }}', env: {X: '${{ item }}'}, run: 'echo "$X"'}
+- {name: all, needs: each, argv: [echo, '${{ steps.each.results[0].output }}']}
+)");
+  REQUIRE(end_of(server, plan) == "completed");
+  for (const char* step : {"one", "all"}) {
+    const std::string task = step_of(server, plan, step).at("task_id");
+    CHECK(server.ctl({"task", "result", task, "--stdout"}).output == "{\"secret\":\"env:PUSH_TOKEN\"}\n");
+  }
+}
+
+TEST_CASE("an item with a zero byte fails, and is not cut there") {
+  const node server;
+  const auto worker = server.start_process_worker("hive-worker", 2);
+  const std::string plan = submitted(server, R"(steps: [{name: each, foreach: ["a\0b"], run: 'echo "$HIVE_ITEM"'}])");
+  CHECK(end_of(server, plan) == "failed");
+  const std::string array = step_of(server, plan, "each").at("task_id");
+  CHECK_THAT(server.ctl({"-o", "json", "task", "list", "--array", array}).output, Catch::Contains("zero byte"));
+}
+
+TEST_CASE("an array that its plan's deadline ends says so, and what became of its items") {
+  const node server;
+  const auto worker = server.start_process_worker("hive-worker", 2);
+  const std::string plan =
+      submitted(server, "deadline: 3s\nsteps: [{name: each, array: 1-100, max_parallel: 2, run: sleep 60}]");
+  CHECK(end_of(server, plan) == "failed");
+  CHECK_THAT(server.ctl({"plan", "status", "--steps", plan}).output,
+             Catch::Contains("plan_deadline: 100 items: 2 canceled, 98 not started"));
+}
+
+TEST_CASE("retry.when is asked after a run timeout, too") {
+  const node server;
+  const auto worker = server.start_process_worker("hive-worker", 2);
+  const std::string plan = submitted(server, R"(failure_policy: continue
+defaults: {timeouts: {run: 200ms}}
+steps:
+- {name: once, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code == 75}}
+- {name: twice, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code == null}}
+)");
+  CHECK(end_of(server, plan) == "failed");
+  CHECK(step_of(server, plan, "once").at("attempt") == 1);
+  CHECK(step_of(server, plan, "twice").at("attempt") == 2);
+}
+
 TEST_CASE("only those who are named may approve") {
   const node server;
   const std::string who =

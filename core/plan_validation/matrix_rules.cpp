@@ -1,0 +1,77 @@
+#include "core/plan_validation/matrix_rules.hpp"
+
+#include <map>
+#include <set>
+
+#include "base/nearest_name.hpp"
+#include "base/utf8.hpp"
+#include "core/validation/text_rules.hpp"
+#include "expr/json.hpp"
+
+namespace hive::core {
+namespace {
+
+/// None: an expression has a part in it, or it is no list.
+std::optional<expr::list> written_list(const std::string& json) {
+  if (json.find("${{") != std::string::npos) return std::nullopt;
+  expr::budget cost;
+  const auto parsed = expr::read_json(json, cost);
+  return parsed && parsed->is_list() ? std::optional{parsed->as_list()} : std::nullopt;
+}
+
+std::vector<std::string> names_of_axes(const v1::FanOut& fan_out) {
+  std::vector<std::string> names;
+  for (const auto& axis : fan_out.axes()) names.push_back(axis.name());
+  return names;
+}
+
+/// Of each axis its values as JSON, which is how `exclude` compares them; none if they are not known yet.
+using axis_values = std::map<std::string, std::set<std::string>>;
+
+axis_values values_of_axes(const v1::FanOut& fan_out) {
+  axis_values axes;
+  for (const auto& axis : fan_out.axes()) {
+    std::set<std::string>& values = axes[axis.name()];
+    for (const expr::value& one : written_list(axis.values()).value_or(expr::list{}))
+      values.insert(expr::write_json(one));
+  }
+  return axes;
+}
+
+std::optional<error> check_excluded(const expr::value& pairs, const axis_values& axes, const v1::FanOut& fan_out) {
+  if (!pairs.is_map())
+    return invalid("exclude", "names combinations such as {os: mac}, not " + std::string{pairs.type_name()});
+  for (const auto& [name, value] : pairs.as_map()) {
+    const auto axis = axes.find(name);
+    if (axis == axes.end())
+      return invalid("exclude", "there is no list " + in_quotes(name) + did_you_mean(name, names_of_axes(fan_out)));
+    const std::string text = expr::write_json(value);
+    if (axis->second.empty() || axis->second.contains(text)) continue;
+    const std::string quoted = expr::write_json(text);
+    return invalid("exclude", "the list " + in_quotes(name) + " has no " + std::string{cut_utf8(text, 64)} +
+                                  (axis->second.contains(quoted) ? "; did you mean the text " + quoted + "?" : ""));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<error> check_matrix(const v1::FanOut& fan_out) {
+  for (const auto& axis : fan_out.axes()) {
+    if (axis.name() == "include" || axis.name() == "exclude")
+      return invalid("axes", in_quotes(axis.name()) + " stands beside the lists, not among them");
+  }
+  const auto excluded = fan_out.axes().empty() ? std::nullopt : written_list(fan_out.exclude());
+  if (!excluded) return std::nullopt;
+  const axis_values axes = values_of_axes(fan_out);
+  for (const expr::value& pairs : *excluded) {
+    if (auto wrong = check_excluded(pairs, axes, fan_out)) return wrong;
+  }
+  return std::nullopt;
+}
+
+std::vector<std::string> fields_of_items(const v1::FanOut& fan_out) {
+  return fan_out.include().empty() ? names_of_axes(fan_out) : std::vector<std::string>{};
+}
+
+}  // namespace hive::core

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/errc.hpp"
+#include "hive/v1/task.pb.h"
+
+namespace hive::core {
+
+/// Finds what would silently run other combinations than were meant: an `exclude` with a key that is no axis or a value
+/// that its axis does not have, and an axis named `include` or `exclude`. What expressions give is not looked at.
+/// invalid_argument, with a field of the FanOut.
+std::optional<error> check_matrix(const v1::FanOut& fan_out);
+
+/// The fields that every item has, and no others; none if they are not known before the plan runs.
+std::vector<std::string> fields_of_items(const v1::FanOut& fan_out);
+
+}  // namespace hive::core
