@@ -1,5 +1,6 @@
 #include "persistence/lmdb/lmdb_tables.hpp"
 
+#include <cerrno>
 #include <string>
 
 #include "core/tables/keys.hpp"
@@ -276,7 +277,10 @@ result<void> lmdb_write_transaction::commit() {
   }
   result<void> outcome;
   try {
-    lmdb::txn_commit(transaction_);  // frees it, whether it succeeds or not
+    errno = 0;
+    const int code = ::mdb_txn_commit(transaction_);  // frees it, whether it succeeds or not
+    // An EIO that is not the kernel's is LMDB's word for a write that was cut short: the rest had no room.
+    if (code != MDB_SUCCESS) lmdb::error::raise("mdb_txn_commit", code == EIO && errno != EIO ? ENOSPC : code);
     if (has_changes_) {
       context_.pages.commits.fetch_add(1, std::memory_order_relaxed);
       context_.refresh_pages();

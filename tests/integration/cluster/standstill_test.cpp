@@ -203,6 +203,17 @@ TEST_CASE("a node whose disk failed to make a write durable ends, and its next s
   CHECK(server.ctl({"debug", "check"}).status == 0);
 }
 
+TEST_CASE("a write to the data file that is cut short is a disk without room for a moment, and ends no node") {
+  const fault_folder faults;
+  node server({}, faults.environment());
+  const auto connection = server.connect();
+  faults.set("short_write");
+  REQUIRE(eventually([&] { return connection->create_task(task_of("noop")) && !faults.is_set("short_write"); }));
+  CHECK(server.hived().wait(2s) == -1);  // it looks at its storage once a second
+  CHECK(connection->create_task(task_of("noop")));
+  CHECK(server.stop() == 0);
+}
+
 TEST_CASE("a node whose disk failed three times within ten minutes waits for a person") {
   const fault_folder faults;
   node server({}, faults.environment());

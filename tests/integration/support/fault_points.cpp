@@ -7,6 +7,9 @@
 // - fail_sync, fail_data_sync: the next write to the redo log, or to data.mdb, that is made durable meets a broken
 // disk.
 //   The file is gone then.
+// - short_write: the next write of several pages to data.mdb ends after the first one, as at the end of a quota. The
+// file
+//   is gone then.
 // - late_thread: the next thread is made at once, and begins a second later. The file is gone then.
 // - hang_open, hang_sync: whoever opens the storage, or makes a write durable, waits for as long as the file is there.
 // - hang_data: the same for writes to data.mdb alone. Somebody waits once there is a file hang_data_met.
@@ -16,6 +19,7 @@
 #include <lmdb.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <array>
@@ -88,12 +92,10 @@ void wait_for_data(int file) {
 }
 
 /// True once for each time that the fault is set.
-bool is_broken_now(int file, std::string_view file_name, const char* fault_name) {
+bool is_met_now(int file, std::string_view file_name, const char* fault_name) {
   if (!is_named(file, file_name)) return false;
   const std::string asked_for = fault(fault_name);
-  if (asked_for.empty() || ::unlink(asked_for.c_str()) != 0) return false;
-  errno = EIO;
-  return true;
+  return !asked_for.empty() && ::unlink(asked_for.c_str()) == 0;
 }
 
 struct thread_begin {
@@ -147,8 +149,16 @@ int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*
 int fdatasync(int file) {
   wait_while("hang_sync");
   wait_for_data(file);
-  if (is_broken_now(file, "/redo.", "fail_sync") || is_broken_now(file, "/data.mdb", "fail_data_sync")) return -1;
+  if (is_met_now(file, "/redo.", "fail_sync") || is_met_now(file, "/data.mdb", "fail_data_sync")) {
+    errno = EIO;
+    return -1;
+  }
   return next_of<int(int)>("fdatasync")(file);
+}
+
+ssize_t writev(int file, const iovec* parts, int count) {
+  const bool is_short = count > 1 && is_met_now(file, "/data.mdb", "short_write");
+  return next_of<ssize_t(int, const iovec*, int)>("writev")(file, parts, is_short ? 1 : count);
 }
 
 int fsync(int file) {
