@@ -218,7 +218,11 @@ void entry_machine::plan_offers(std::uint64_t tasks_expected, const credit_book:
   const std::uint64_t wanted = std::min<std::uint64_t>(ready, limits.batch_commands_max - leased_);
   // At once: the next entry of the cycle goes on, if there is room for more.
   const std::uint64_t slots_max = placement_ == placement::at_once ? credit_book::turn_slots : wanted;
-  for (const auto& offer : book_.plan(wanted, slots_max, is_wanted, ending)) {
+  auto planned = book_.plan(wanted, slots_max, is_wanted, ending);
+  const auto first =
+      std::lower_bound(planned.begin(), planned.end(), credit_book::offer{std::exchange(left_out_, {}), {}});
+  std::rotate(planned.begin(), first, planned.end());
+  for (const auto& offer : planned) {
     v1::Command& command = offers_.emplace_back();
     command.set_time_unix_ms(now_unix_ms);
     v1::OfferSlots& body = *command.mutable_offer_slots();
@@ -331,14 +335,17 @@ void entry_machine::apply_offers() {
   std::uint64_t entry_bytes = 0;
   for (const auto& command : offers_) {
     // The offers that are left are made anew. An entry that stands in no log yet may end at a limit of this node, too.
-    if (!takes_offer(entry_bytes)) return;
-    if (placement_ == placement::at_once && assigned_bytes_ >= context_->config.ledger.batch_bytes_max) return;
+    const v1::OfferSlots& offer = command.offer_slots();
+    const worker_id worker{offer.worker_id()};
+    if (!takes_offer(entry_bytes) ||
+        (placement_ == placement::at_once && assigned_bytes_ >= context_->config.ledger.batch_bytes_max)) {
+      left_out_ = worker;
+      return;
+    }
     const std::size_t first = effects_.assignments.size();
     const std::uint64_t ready = machine_.startable();
     const v1::Outcome outcome = apply_one(command);
     const std::uint32_t count = is_ok(outcome.status()) ? outcome.count() : 0;
-    const v1::OfferSlots& offer = command.offer_slots();
-    const worker_id worker{offer.worker_id()};
     book_.note_served(worker);
     const std::uint64_t bytes = assigned_since(first);
     // Not if it has set steps aside, behind which others may stand; nor if it was of a session before this one.

@@ -147,6 +147,7 @@ class entry_machine {
   std::vector<pending_write> writes_;
   std::vector<std::vector<bool>> is_refused_;  // of each write, by command; empty: none is
   std::vector<v1::Command> offers_;
+  worker_id left_out_;             // whose offer was the first that an entry had no room for: the next one begins there
   std::set<worker_id> satisfied_;  // took less than they were offered, and nothing has changed since
 };
 

@@ -14,11 +14,14 @@ inline constexpr std::uint64_t offer_bytes_max = 4ULL << 20;
 /// The further offers of an entry are left out once its assignments have this size.
 inline constexpr std::uint64_t entry_assignment_bytes_max = 16ULL << 20;
 
-/// Payload and inputs, and a fixed share for the rest. Not the size of the message, which differs between versions.
+/// Payload, item and inputs, and a fixed share for the rest. Not the size of the message, which differs between
+/// versions.
 [[nodiscard]] inline std::uint64_t size_of(const assignment& value) {
   constexpr std::uint64_t overhead_bytes = 256;
-  std::uint64_t bytes = overhead_bytes + value.message.spec().payload().size();
-  for (const auto& input : value.message.inputs()) bytes += input.result().payload().size();
+  constexpr std::uint64_t input_overhead_bytes = 64;
+  std::uint64_t bytes = overhead_bytes + value.message.spec().payload().size() + value.message.item().size();
+  for (const auto& input : value.message.inputs())
+    bytes += input_overhead_bytes + input.step_name().size() + input.result().payload().size();
   return bytes;
 }
 

@@ -99,6 +99,45 @@ TEST_CASE_METHOD(writer_fixture, "large assignments go out as their worker repor
   check_tables();
 }
 
+TEST_CASE_METHOD(writer_fixture, "workers take turns when an entry has no room for the assignments of all") {
+  begin();
+  std::vector<decltype(connect_worker("w", 1))> workers;
+  for (int i = 0; i < 8; ++i) workers.push_back(connect_worker("w" + std::to_string(i), 32));
+  v1::CreateTasksRequest request;
+  auto& spec = *request.add_specs();
+  spec.set_type("noop");
+  spec.set_payload(std::string(1 << 20, '1'));
+  spec.mutable_fan_out()->set_range_first(1);
+  spec.mutable_fan_out()->set_range_last(96);
+  REQUIRE(ask<v1::CreateTasksResponse>(tasks(), request));
+  advance(std::chrono::milliseconds(300));
+  // The first entries go to all of them, and not to those with the lowest ids until they are full.
+  const auto first_task = workers[0].inbox->assignments.at(0).task_id();
+  for (const auto& worker : workers) CHECK(worker.inbox->assignments.at(0).task_id() - first_task < 36);
+}
+
+TEST_CASE_METHOD(writer_fixture, "the names of inputs count to the size of an assignment") {
+  begin();
+  v1::CreatePlanRequest plan;
+  v1::PlanStepSpec each;
+  for (int i = 0; i < 900; ++i) {
+    each.add_needs(std::string(100, 'n') + std::to_string(i));
+    plan.mutable_document()->add_steps()->set_name(each.needs(i));
+  }
+  each.set_name("each");
+  each.mutable_task()->set_type("noop");
+  each.mutable_task()->mutable_fan_out()->set_range_first(1);
+  each.mutable_task()->mutable_fan_out()->set_range_last(400);
+  *plan.mutable_document()->add_steps() = each;
+  REQUIRE(ask<v1::CreatePlanResponse>(of<caf::actor>(runtime->directory().plan_supervisor), plan));
+  const auto worker = connect_worker("w", 400);
+  advance(std::chrono::milliseconds(300));
+  std::uint64_t bytes = 0;
+  for (const auto& assigned : worker.inbox->assignments) bytes += assigned.ByteSizeLong();
+  CHECK(bytes > credit_book::unstarted_bytes_max / 2);
+  CHECK(bytes < credit_book::unstarted_bytes_max);
+}
+
 TEST_CASE_METHOD(writer_fixture, "a task that is created, or made ready by an end, is leased in the same commit") {
   begin();
   const auto worker = connect_worker("w", 1);
