@@ -23,7 +23,7 @@ namespace hive::core {
 //      early answer; a rule that breaks makes an event, and its timer is kept
 //  16  a retry of a plan also sets back what needs a step that is canceled in the middle of it
 //  17  the assignments of an offer, and those of an entry, are bounded in bytes
-//  18  no value becomes the name of a secret; items and answers keep whole doubles; retry.when is asked after a run
+//  18  data in env are not taken for secrets; items and answers keep whole doubles; retry.when is asked after a run
 //      timeout; an array ends with its last counts, and allow_failure does not cover its canceled items
 //
 // No release has ended at 7 or 8: what applies from them on has changed since.

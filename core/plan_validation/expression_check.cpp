@@ -7,7 +7,6 @@
 
 #include "base/nearest_name.hpp"
 #include "core/plan_validation/expression_names.hpp"
-#include "core/plan_validation/matrix_rules.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/text_rules.hpp"
@@ -102,7 +101,6 @@ class expression_checker {
       if (auto plain = check_plain(approver, "wait.approvers"); !plain) return plain;
     }
     own_names_ = {};
-    item_fields_ = fields_of_items(step.task().fan_out());
     if (auto checked = check_expression(step.condition(), &at, "condition"); !checked) return checked;
     const auto name = [this](const auto& names) { own_names_.insert(own_names_.end(), names.begin(), names.end()); };
     name(attempt_names);
@@ -201,19 +199,12 @@ class expression_checker {
     if (root == "plan" && reference.size() > 1 && reference[1] == "labels" && graph_.steps.head().labels().empty())
       return "the plan has no labels";
     if (root == "plan") return field_fault(reference, 1, plan_fields, "plan");
-    if (std::find(own_names_.begin(), own_names_.end(), root) != own_names_.end())
-      return root == "item" ? item_fault(reference) : std::string{};
+    if (std::find(own_names_.begin(), own_names_.end(), root) != own_names_.end()) return {};
     std::vector<std::string> names = to_strings(expression_roots);
     names.insert(names.end(), own_names_.begin(), own_names_.end());
     std::string known;
     for (const std::string& name : names) known += (known.empty() ? "" : ", ") + name;
     return "there is no '" + root + "' here" + did_you_mean(root, names) + "; there are " + known;
-  }
-
-  [[nodiscard]] std::string item_fault(const std::vector<std::string>& reference) const {
-    if (reference.size() < 2 || item_fields_.empty()) return {};
-    const std::vector<std::string_view> fields(item_fields_.begin(), item_fields_.end());
-    return field_fault(reference, 1, fields, "item");
   }
 
   std::string parameter_fault(const std::vector<std::string>& reference) const {
@@ -269,7 +260,6 @@ class expression_checker {
   ancestry ancestry_;
   expr::type_lookup types_;
   std::vector<std::string_view> own_names_;  // of the step itself, where it has some
-  std::vector<std::string> item_fields_;     // of its items, if they are known
   bool followed_too_much_ = false;
   std::set<std::string> secrets_;  // names of parameters
 };

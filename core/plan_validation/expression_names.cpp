@@ -19,8 +19,8 @@ expr::value type_of_parameter(const v1::PlanParameter& parameter) {
       return expr::list{};
     case v1::PlanParameter::TYPE_OBJECT:
       return expr::map{};
-    default:  // a number may be an integer or a double
-      return {};
+    default:  // with limits alone it may be an integer or a double
+      return stated_type(parameter) == v1::PlanParameter::TYPE_NUMBER ? expr::value{0.0} : expr::value{};
   }
 }
 

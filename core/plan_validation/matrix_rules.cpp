@@ -2,6 +2,8 @@
 
 #include <map>
 #include <set>
+#include <string>
+#include <vector>
 
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
@@ -68,10 +70,6 @@ std::optional<error> check_matrix(const v1::FanOut& fan_out) {
     if (auto wrong = check_excluded(pairs, axes, fan_out)) return wrong;
   }
   return std::nullopt;
-}
-
-std::vector<std::string> fields_of_items(const v1::FanOut& fan_out) {
-  return fan_out.include().empty() ? names_of_axes(fan_out) : std::vector<std::string>{};
 }
 
 }  // namespace hive::core

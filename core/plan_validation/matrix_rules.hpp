@@ -1,8 +1,6 @@
 #pragma once
 
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "base/errc.hpp"
 #include "hive/v1/task.pb.h"
@@ -13,8 +11,5 @@ namespace hive::core {
 /// that its axis does not have, and an axis named `include` or `exclude`. What expressions give is not looked at.
 /// invalid_argument, with a field of the FanOut.
 std::optional<error> check_matrix(const v1::FanOut& fan_out);
-
-/// The fields that every item has, and no others; none if they are not known before the plan runs.
-std::vector<std::string> fields_of_items(const v1::FanOut& fan_out);
 
 }  // namespace hive::core

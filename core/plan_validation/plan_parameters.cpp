@@ -188,8 +188,17 @@ std::optional<error> find_unknown(const v1::PlanDocument& document, const expr::
   return std::nullopt;
 }
 
-/// By `type`, by its default, or by the values that it allows if they are of one kind.
-type::Type stated_type(const v1::PlanParameter& parameter) {
+/// As expressions see it. A number is a double however it was written, so that the same arithmetic works with each of
+/// its values. A secret is a map, which its worker knows how to read (apps/executor).
+expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given) {
+  if (given.is_int() && stated_type(parameter) == type::TYPE_NUMBER) return as_number(given);
+  if (!parameter.is_secret() || given.is_null()) return given;
+  return expr::map{{"secret", given}};
+}
+
+}  // namespace
+
+v1::PlanParameter::Type stated_type(const v1::PlanParameter& parameter) {
   if (parameter.type() != type::TYPE_UNSPECIFIED) return parameter.type();
   expr::budget cost = value_budget();
   const auto fallback = expr::read_json(parameter.default_value(), cost);
@@ -201,16 +210,6 @@ type::Type stated_type(const v1::PlanParameter& parameter) {
   if (types.contains(type::TYPE_NUMBER)) types.erase(type::TYPE_INTEGER);
   return types.size() == 1 ? *types.begin() : type::TYPE_UNSPECIFIED;
 }
-
-/// As expressions see it. A number is a double however it was written, so that the same arithmetic works with each of
-/// its values. A secret is a map, which its worker knows how to read (apps/executor).
-expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given) {
-  if (given.is_int() && stated_type(parameter) == type::TYPE_NUMBER) return as_number(given);
-  if (!parameter.is_secret() || given.is_null()) return given;
-  return expr::map{{"secret", given}};
-}
-
-}  // namespace
 
 v1::PlanParameter::Type type_of(const v1::PlanParameter& parameter) {
   if (const type::Type stated = stated_type(parameter); stated != type::TYPE_UNSPECIFIED) return stated;

@@ -16,8 +16,12 @@ result<std::string> resolve_arguments(const v1::PlanDocument& document, const co
 /// Whether the parameters contradict themselves; without their values.
 result<void> check_parameters(const v1::PlanDocument& document, const core_limits& limits);
 
-/// The type that a parameter's values have: what it says, or that of its default, or that which its limits or its
-/// pattern are about. Unspecified if none says one.
+/// What it says, or the type of its default, or that of the values that it allows if they are of one kind. Expressions
+/// see a parameter that is a number by this as a double.
+v1::PlanParameter::Type stated_type(const v1::PlanParameter& parameter);
+
+/// The type that a parameter's values have: the stated one, or that which its limits or its pattern are about.
+/// Unspecified if none says one.
 v1::PlanParameter::Type type_of(const v1::PlanParameter& parameter);
 
 }  // namespace hive::core

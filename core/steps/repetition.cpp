@@ -111,4 +111,13 @@ bool may_retry(context& on, task_id id, const v1::TaskStatus& status, bool is_re
   return holds && *holds;
 }
 
+bool may_retry_out_of_time(context& on, task_id id, v1::TaskStatus status) {
+  if (!status.has_rules() || on.level() < timeout_retry_level) return true;
+  const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+  if (step.retry_condition().empty()) return true;
+  status.set_has_result(false);  // it is that of an earlier attempt, or of a process that was killed
+  const result<bool> holds = ask(on, id, status, step.retry_condition(), "retry.when");
+  return !holds || *holds;
+}
+
 }  // namespace hive::core

@@ -15,6 +15,8 @@ bool begin_next_round(context& on, task_id id, v1::TaskStatus& status);
 /// Whether another attempt may help, after one that failed and left its result: what the step says of it, else
 /// `is_retryable`. An expression without a value says no.
 bool may_retry(context& on, task_id id, const v1::TaskStatus& status, bool is_retryable);
+/// The same after a run timeout, which leaves no result to ask about: yes, unless the step's expression is false.
+bool may_retry_out_of_time(context& on, task_id id, v1::TaskStatus status);
 
 /// Whether an attempt that is due then is within the step's retry_time_ms. The first failure notes when that is over.
 bool is_in_retry_time(const context& on, v1::TaskStatus& status, std::int64_t due_unix_ms);

@@ -169,10 +169,7 @@ run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
 }
 
 void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  // It has left nothing to ask about: a result is that of an earlier attempt, or of a process that was killed.
-  v1::TaskStatus without_result = status;
-  without_result.set_has_result(false);
-  const bool is_retryable = on.level() < timeout_retry_level || may_retry(on, id, without_result, true);
+  const bool is_retryable = may_retry_out_of_time(on, id, status);
   fail_attempt(on, id, status,
                {v1::REASON_RUN_TIMEOUT, "the attempt ran longer than timeouts.run_ms", is_retryable, is_revoked});
 }

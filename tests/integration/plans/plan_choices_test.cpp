@@ -149,7 +149,7 @@ TEST_CASE("retry.when is asked after a run timeout, too") {
 defaults: {timeouts: {run: 200ms}}
 steps:
 - {name: once, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code == 75}}
-- {name: twice, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code == null}}
+- {name: twice, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code > 1}}
 )");
   CHECK(end_of(server, plan) == "failed");
   CHECK(step_of(server, plan, "once").at("attempt") == 1);
