@@ -15,6 +15,17 @@ namespace {
 
 struct writer_fixture : test::writing_node {
   writer_fixture() : writing_node(GENERATE(false, true)) {}
+
+  /// An array of so many items of 1 MiB.
+  void create_large_items(int count) {
+    v1::CreateTasksRequest request;
+    auto& spec = *request.add_specs();
+    spec.set_type("noop");
+    spec.set_payload(std::string(1 << 20, '1'));
+    spec.mutable_fan_out()->set_range_first(1);
+    spec.mutable_fan_out()->set_range_last(count);
+    REQUIRE(ask<v1::CreateTasksResponse>(tasks(), request));
+  }
 };
 
 }  // namespace
@@ -76,13 +87,7 @@ TEST_CASE_METHOD(writer_fixture, "ready tasks beyond the limit of a cycle are ha
 
 TEST_CASE_METHOD(writer_fixture, "large assignments go out as their worker reports on those that it has") {
   begin();
-  v1::CreateTasksRequest request;
-  auto& spec = *request.add_specs();
-  spec.set_type("noop");
-  spec.set_payload(std::string(1 << 20, '1'));
-  spec.mutable_fan_out()->set_range_first(1);
-  spec.mutable_fan_out()->set_range_last(80);
-  REQUIRE(ask<v1::CreateTasksResponse>(tasks(), request));
+  create_large_items(80);
   const auto worker = connect_worker("w", 100);
   advance(std::chrono::milliseconds(300));
   const auto& assigned = worker.inbox->assignments;
@@ -103,13 +108,7 @@ TEST_CASE_METHOD(writer_fixture, "workers take turns when an entry has no room f
   begin();
   std::vector<decltype(connect_worker("w", 1))> workers;
   for (int i = 0; i < 8; ++i) workers.push_back(connect_worker("w" + std::to_string(i), 32));
-  v1::CreateTasksRequest request;
-  auto& spec = *request.add_specs();
-  spec.set_type("noop");
-  spec.set_payload(std::string(1 << 20, '1'));
-  spec.mutable_fan_out()->set_range_first(1);
-  spec.mutable_fan_out()->set_range_last(96);
-  REQUIRE(ask<v1::CreateTasksResponse>(tasks(), request));
+  create_large_items(96);
   advance(std::chrono::milliseconds(300));
   // The first entries go to all of them, and not to those with the lowest ids until they are full.
   const auto first_task = workers[0].inbox->assignments.at(0).task_id();
