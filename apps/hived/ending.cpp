@@ -1,6 +1,7 @@
 #include "apps/hived/ending.hpp"
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <cstdlib>
 #include <string_view>
@@ -24,10 +25,13 @@ constexpr std::chrono::milliseconds log_patience{1'000};
 /// As exit_status() has it, which a signal handler must not call.
 constexpr int unavailable_exit_status = 16;
 
+std::atomic<const char*> stopping_part{"the node"};
+
 void end_now(int) {
-  constexpr std::string_view text =
-      "hived: something does not come to an end, such as a write to the disk: gone without it\n";
-  static_cast<void>(!::write(STDERR_FILENO, text.data(), text.size()));
+  for (const std::string_view text :
+       {"hived: something does not come to an end, such as a write to the disk, while stopping ", stopping_part.load(),
+        ": gone without it\n"})
+    static_cast<void>(!::write(STDERR_FILENO, text.data(), text.size()));
   ::_exit(unavailable_exit_status);
 }
 
@@ -57,6 +61,8 @@ void end_within(std::chrono::milliseconds time) {
   const itimerval once{{0, 0}, {static_cast<time_t>(us / 1'000'000), static_cast<suseconds_t>(us % 1'000'000)}};
   ::setitimer(ITIMER_REAL, &once, nullptr);
 }
+
+void note_stopping(const char* part) { stopping_part = part; }
 
 startup_watch::startup_watch(const sigset_t& signals) {
   sigset_t ending = signals;

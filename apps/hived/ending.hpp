@@ -16,6 +16,8 @@ void let_signals_kill(const sigset_t& signals);
 /// Ends the process after `time`, with a message, if it has not ended by then: a thread that waits for a disk cannot be
 /// ended otherwise. What was acknowledged is on disk.
 void end_within(std::chrono::milliseconds time);
+/// What that message names as the part that was being stopped. `part` is a literal.
+void note_stopping(const char* part);
 
 /// While the node starts, SIGTERM and SIGINT end the process at once, however long the storage takes to open and
 /// whether its disk answers or not: nothing was acknowledged yet, and a storage that is half made is made anew. A

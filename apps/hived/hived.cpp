@@ -272,12 +272,16 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
     config::logger("node")->info("stopping signal={}", signal);
     member.hand_over(system, **runtime);
   }
+  note_stopping("the connections");
   if (web) web->reset();
   if (clients) (*clients)->close();
   // The pages are served to the end: load balancers read there that the node is stopping.
+  note_stopping("the actors");
   (*runtime)->stop(stop_patience);
+  note_stopping("what it sends to others");
   context->poster.reset();  // its answers are for actors of this system
   member.close();
+  note_stopping("its threads");
   return done;
 }
 
@@ -383,6 +387,7 @@ int run(int argc, char** argv) {
   std::error_code ignored;
   std::filesystem::remove(std::filesystem::path(settings->node.data_dir) / "ports.json", ignored);
   const auto served = serve(*settings, **store, signals, watch);
+  note_stopping("the storage");
   if (!served) return fail(served.failure());
   config::logger("node")->info("stopped");
   return 0;

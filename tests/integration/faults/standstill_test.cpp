@@ -263,6 +263,7 @@ TEST_CASE("SIGTERM ends a node within seconds while its disk does not answer") {
   CHECK(server.stop(20s) == exit_status(errc::unavailable));
   CHECK(std::chrono::steady_clock::now() - asked_at < 12s);
   CHECK(log_of(server).find("something does not come to an end") != std::string::npos);
+  CHECK_THAT(log_of(server), Catch::Contains("while stopping its threads"));  // that of the ledger waits for the disk
   faults.clear("hang_sync");
   server.start();
   CHECK(server.ctl({"debug", "check"}).status == 0);
