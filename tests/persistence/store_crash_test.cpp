@@ -132,20 +132,22 @@ void put_value(store& tables, const std::string& value, bool may_wait) {
 
 TEST_CASE("what is committed for later is seen at once, and durable with the next commit or checkpoint") {
   const temporary_folder folder;
-  const auto lost = after_kill(folder.path() / "lost", [](store& tables) {
+  auto lost = after_kill(folder.path() / "lost", [](store& tables) {
     put_value(tables, "a", false);
     put_value(tables, "b", true);
   });
   // On a busy machine a checkpoint may have come before the end.
   const bool has_later = lost->read()->get(table::meta, "b").has_value();
   CHECK(lost->read()->get(table::meta, "row") == (has_later ? "b" : "a"));
-  const auto followed = after_kill(folder.path() / "followed", [](store& tables) {
+  lost.reset();  // a process with threads must not fork
+  auto followed = after_kill(folder.path() / "followed", [](store& tables) {
     put_value(tables, "a", true);
     put_value(tables, "b", true);
     put_value(tables, "c", false);
   });
   CHECK(followed->read()->get(table::meta, "row") == "c");
   CHECK(followed->read()->get(table::meta, "b"));
+  followed.reset();
   const auto kept = after_kill(folder.path() / "kept", [](store& tables) {
     put_value(tables, "a", true);
     if (!tables.checkpoint()) ::_exit(5);
