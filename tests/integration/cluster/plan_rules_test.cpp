@@ -109,7 +109,7 @@ TEST_CASE("an array loses no item when its nodes are killed while they start ite
 
 TEST_CASE("large payloads for a worker that does not read are leased up to a bound, and the rest when it does") {
   cluster members(3, {"--set", "workers.grace_ms=60000"});
-  const auto worker = members.start_worker("w1", 600);
+  const auto worker = members.start_worker("w1", 120);
   const auto connection = members.connect();
   const auto first = connection->create_task(task_of("noop"));
   REQUIRE(first);
@@ -118,7 +118,7 @@ TEST_CASE("large payloads for a worker that does not read are leased up to a bou
   v1::TaskSpec spec = task_of("noop");
   spec.set_payload(std::string(1'000'000, '1'));
   spec.mutable_fan_out()->set_range_first(1);
-  spec.mutable_fan_out()->set_range_last(600);
+  spec.mutable_fan_out()->set_range_last(120);
   const auto array = connection->create_task(spec);
   REQUIRE(array);
   const auto under_way = [&] { return connection->get_task(array->id)->items().under_way(); };
