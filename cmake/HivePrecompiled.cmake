@@ -24,9 +24,13 @@ set(hive_actor_headers
   <caf/actor.hpp> <caf/actor_cast.hpp> <caf/actor_system.hpp> <caf/actor_system_config.hpp> <caf/event_based_actor.hpp>
   <caf/io/middleman.hpp> <caf/make_message.hpp> <caf/message.hpp> <caf/response_promise.hpp> <caf/result.hpp>
   <caf/scoped_actor.hpp> <caf/send.hpp> <caf/stateful_actor.hpp> <caf/typed_actor.hpp> <caf/typed_event_based_actor.hpp>
-  <caf/typed_response_promise.hpp>)
+  <caf/typed_response_promise.hpp> <spdlog/spdlog.h>)
 set(hive_command_headers <CLI/CLI.hpp>)  # not for all: whoever reads it makes its validators
 set(hive_test_headers <catch2/catch.hpp>)
+
+# Their definitions must be the same for the header and for whoever uses it.
+set(hive_actors_links spdlog::spdlog)
+set(hive_actor_tests_links spdlog::spdlog)
 
 # To optimise a test takes as long as to read it, and saves nothing: what it tests is optimised. Property tests have
 # models of their own that run millions of times.
@@ -48,7 +52,7 @@ function(hive_precompile_once name is_program)
     add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp)
   endif()
   target_precompile_headers(${target} PRIVATE ${ARGN})
-  target_link_libraries(${target} PRIVATE hive::proto CAF::io CLI11::CLI11 nlohmann_json::nlohmann_json)
+  target_link_libraries(${target} PRIVATE hive::proto CAF::io CLI11::CLI11 nlohmann_json::nlohmann_json ${hive_${name}_links})
   target_compile_options(${target} PRIVATE ${hive_precompile_options} ${hive_${name}_options})
   hive_warnings(${target})
 endfunction()
@@ -74,6 +78,7 @@ endif()
 function(hive_precompiled target name)
   if(TARGET hive_precompiled_${name})
     target_precompile_headers(${target} REUSE_FROM hive_precompiled_${name})
+    target_link_libraries(${target} PRIVATE ${hive_${name}_links})
     target_compile_options(${target} PRIVATE ${hive_precompile_options} ${hive_${name}_options})
   endif()
 endfunction()
