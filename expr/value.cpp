@@ -44,6 +44,12 @@ value::value(map what) {
   what_ = std::make_shared<const counted<map>>(counted<map>{std::move(what), bytes});
 }
 
+value value::member(std::string_view name) const {
+  if (!is_map()) return {};
+  const auto found = as_map().find(std::string{name});
+  return found == as_map().end() ? value{} : found->second;
+}
+
 std::uint64_t value::bytes() const {
   if (const auto* text = std::get_if<held<std::string>>(&what_)) return (*text)->bytes;
   if (const auto* elements = std::get_if<held<list>>(&what_)) return (*elements)->bytes;

@@ -46,6 +46,9 @@ class value {
   [[nodiscard]] const list& as_list() const { return (*std::get_if<held<list>>(&what_))->what; }
   [[nodiscard]] const map& as_map() const { return (*std::get_if<held<map>>(&what_))->what; }
 
+  /// Null if it is no map, or has none of this name.
+  [[nodiscard]] value member(std::string_view name) const;
+
   /// What it counts in a budget: 16 for each value in it, and the bytes of its texts and keys. What stands in it twice
   /// counts twice. O(1).
   [[nodiscard]] std::uint64_t bytes() const;

@@ -23,13 +23,6 @@ std::string_view parameter_of(std::string_view text) {
   return name.starts_with(root) ? name.substr(root.size()) : std::string_view{};
 }
 
-/// Null if there is none.
-expr::value member(const expr::value& of, std::string_view name) {
-  if (!of.is_map()) return {};
-  const auto found = of.as_map().find(std::string{name});
-  return found == of.as_map().end() ? expr::value{} : found->second;
-}
-
 }  // namespace
 
 bool is_secret_reference(const expr::value& value) {
@@ -62,14 +55,14 @@ result<void> with_own_secrets_only(const std::string& source, const std::string&
   for (const auto* read : {&payload, &written, &parameters}) {
     if (!*read) return read->failure();
   }
-  const expr::value env = member(*payload, "env");
+  const expr::value env = payload->member("env");
   if (!env.is_map()) return {};
   expr::map variables = env.as_map();
   bool has_others = false;
   for (auto& [name, value] : variables) {
-    const expr::value says = member(member(*written, "env"), name);
+    const expr::value says = written->member("env").member(name);
     const bool is_own =
-        is_secret_reference(says.is_string() ? member(*parameters, parameter_of(says.as_string())) : says);
+        is_secret_reference(says.is_string() ? parameters->member(parameter_of(says.as_string())) : says);
     if (is_own || !is_secret_reference(value)) continue;
     value = expr::write_json(value);
     has_others = true;

@@ -13,12 +13,6 @@ constexpr std::string_view process_type = "process";
 
 error unreadable(std::string why) { return {errc::invalid_argument, std::move(why), {}}; }
 
-expr::value member(const expr::value& of, const char* name) {
-  if (!of.is_map()) return {};
-  const auto found = of.as_map().find(name);
-  return found == of.as_map().end() ? expr::value{} : found->second;
-}
-
 void drop_newline(std::string& text) {
   if (text.ends_with('\n')) text.pop_back();
   if (text.ends_with('\r')) text.pop_back();
@@ -27,15 +21,15 @@ void drop_newline(std::string& text) {
 /// As shells have it: a process that a signal has ended has 128 more than that.
 expr::value exit_code_of(const expr::value& outcome) {
   constexpr std::int64_t by_signal = 128;
-  const expr::value signal = member(outcome, "signal");
-  return signal.is_int() ? expr::value{by_signal + signal.as_int()} : member(outcome, "exit_code");
+  const expr::value signal = outcome.member("signal");
+  return signal.is_int() ? expr::value{by_signal + signal.as_int()} : outcome.member("exit_code");
 }
 
 /// The standard output of a process, whose result says more than that.
 result<std::string> read_process_output(const expr::value& outcome) {
-  const expr::value is_cut = member(outcome, "stdout_truncated");
+  const expr::value is_cut = outcome.member("stdout_truncated");
   if (is_cut.is_bool() && is_cut.as_bool()) return unreadable("was cut, since it is longer than output_bytes_max");
-  const expr::value text = member(outcome, "stdout");
+  const expr::value text = outcome.member("stdout");
   if (!text.is_string()) return unreadable("is not UTF-8");
   std::string output = text.as_string();
   drop_newline(output);
