@@ -4,6 +4,7 @@
 
 #include <cstring>
 #include <new>
+#include <utility>
 
 namespace hive::persistence {
 
@@ -26,8 +27,9 @@ std::uint64_t word_of(std::string_view key, std::size_t at) {
   return be64toh(word);
 }
 
-int compare(const recent_key& key, const recent_row& row) {
-  if (key.head != row.head) return key.head < row.head ? -1 : 1;
+[[gnu::always_inline]] inline int compare(const recent_key& key, const recent_row& row) {
+  if (key.head.first != row.head.first) return key.head.first < row.head.first ? -1 : 1;
+  if (key.head.second != row.head.second) return key.head.second < row.head.second ? -1 : 1;
   if (key.text.size() > sizeof(key_head) && row.key_bytes > sizeof(key_head)) return key.text.compare(row.key());
   return static_cast<int>(key.text.size()) - static_cast<int>(row.key_bytes);  // zeros at the end of one of them
 }
@@ -54,69 +56,73 @@ const recent_row* find_row(const recent_row* root, const recent_key& key) {
 }
 
 void memtable::put(recent_rows& rows, core::table where, std::string_view key, std::string_view value) {
-  recent_row*& root = rows.tables[static_cast<std::size_t>(where)];
-  root = insert(root, key, keep(value));
+  recent_row*& root = enter(rows, where);
+  const std::string_view kept = keep(value);
+  recent_row& row = insert(root, key);
+  row.is_erased = false;
+  row.value_begin = kept.data();
+  row.value_bytes = static_cast<std::uint32_t>(kept.size());
   ++rows.changes;
   rows.growth_bytes += file_bytes_of(key, value);
 }
 
 void memtable::mark_erased(recent_rows& rows, core::table where, std::string_view key) {
-  recent_row*& root = rows.tables[static_cast<std::size_t>(where)];
-  root = insert(root, key, std::nullopt);
+  recent_row& row = insert(enter(rows, where), key);
+  row.is_erased = true;
+  row.value_bytes = 0;
   ++rows.changes;
 }
 
 void memtable::remove(recent_rows& rows, core::table where, std::string_view key) {
-  recent_row*& root = rows.tables[static_cast<std::size_t>(where)];
+  recent_row*& root = enter(rows, where);
   if (find_row(root, key) != nullptr) root = cut(root, key);
   ++rows.changes;
 }
 
-recent_row* memtable::own(recent_row* row) {
-  if (row->transaction == transaction_) return row;
-  auto* copy = new (memory_.allocate(sizeof(recent_row), alignof(recent_row))) recent_row(*row);
-  copy->transaction = transaction_;
-  return copy;
+recent_row*& memtable::enter(recent_rows& rows, core::table where) {
+  auto& memory = memories_[static_cast<std::size_t>(where)];
+  if (!memory) memory = std::make_unique<table_memory>();
+  memory_ = memory.get();
+  return rows.tables[static_cast<std::size_t>(where)];
 }
 
-recent_row* memtable::insert(recent_row* root, const recent_key& key, std::optional<std::string_view> value) {
-  const auto write = [&value](recent_row& row) {
-    row.is_erased = !value;
-    row.value_begin = value ? value->data() : nullptr;
-    row.value_bytes = value ? static_cast<std::uint32_t>(value->size()) : 0;
-  };
-  if (root == nullptr) {
-    auto* made = new (memory_.allocate(sizeof(recent_row), alignof(recent_row))) recent_row;
-    made->head = key.head;
-    made->key_begin = keep(key.text).data();
-    made->key_bytes = static_cast<std::uint16_t>(key.text.size());
-    write(*made);
-    made->priority = next_priority();
-    made->transaction = transaction_;
-    return made;
+recent_row* memtable::copy(const recent_row& row) {
+  auto* made = new (memory_->rows.allocate(sizeof(recent_row), alignof(recent_row))) recent_row(row);
+  made->transaction = transaction_;
+  return made;
+}
+
+/// From the root down, without rotations: a new row takes the place of the first one with a lower priority, whose tree
+/// is split into its two children.
+recent_row& memtable::insert(recent_row*& root, const recent_key& key) {
+  const std::uint32_t priority = next_priority();
+  recent_row** place = nullptr;
+  recent_row** link = &root;
+  while (*link != nullptr) {
+    recent_row* row = *link = own(*link);
+    const int order = compare(key, *row);
+    if (order == 0) return *row;
+    if (place == nullptr && row->priority < priority) place = link;
+    link = order < 0 ? &row->left : &row->right;
   }
-  root = own(root);
-  const int order = compare(key, *root);
-  if (order == 0) {
-    write(*root);
-  } else if (order < 0) {
-    recent_row* child = insert(root->left, key, value);
-    root->left = child;
-    if (child->priority > root->priority) {  // it goes up
-      root->left = child->right;
-      child->right = root;
-      return child;
-    }
-  } else {
-    recent_row* child = insert(root->right, key, value);
-    root->right = child;
-    if (child->priority > root->priority) {
-      root->right = child->left;
-      child->left = root;
-      return child;
-    }
+  if (place == nullptr) place = link;
+  recent_row* made = copy({});
+  made->head = key.head;
+  made->key_begin = keep(key.text).data();
+  made->key_bytes = static_cast<std::uint16_t>(key.text.size());
+  made->priority = priority;
+  // All rows on this way are the transaction's own by now.
+  recent_row** smaller = &made->left;
+  recent_row** larger = &made->right;
+  for (recent_row* row = std::exchange(*place, made); row != nullptr;) {
+    const bool is_smaller = compare(key, *row) > 0;
+    recent_row**& end = is_smaller ? smaller : larger;
+    *end = row;
+    end = is_smaller ? &row->right : &row->left;
+    row = *end;
   }
-  return root;
+  *smaller = *larger = nullptr;
+  return *made;
 }
 
 recent_row* memtable::cut(recent_row* root, const recent_key& key) {
@@ -143,7 +149,7 @@ recent_row* memtable::join(recent_row* left, recent_row* right) {
 
 std::string_view memtable::keep(std::string_view text) {
   if (text.empty()) return {};
-  auto* bytes = static_cast<char*>(memory_.allocate(text.size(), 1));
+  auto* bytes = static_cast<char*>(memory_->bytes.allocate(text.size(), 1));
   std::memcpy(bytes, text.data(), text.size());
   return {bytes, text.size()};
 }

@@ -1,10 +1,9 @@
 #pragma once
 
 #include <array>
-#include <compare>
 #include <cstdint>
+#include <memory>
 #include <memory_resource>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -17,8 +16,6 @@ namespace hive::persistence {
 struct key_head {
   std::uint64_t first = 0;
   std::uint64_t second = 0;
-
-  friend auto operator<=>(const key_head&, const key_head&) = default;
 };
 
 struct recent_key {
@@ -30,7 +27,7 @@ struct recent_key {
 
 /// A row as it was written last, or the mark that it was erased. Never changes once its transaction has ended. Whoever
 /// looks for a key reads one line of the processor's cache of each row on the way.
-struct recent_row {
+struct alignas(64) recent_row {
   key_head head;
   recent_row* left = nullptr;
   recent_row* right = nullptr;
@@ -84,16 +81,27 @@ class memtable {
   void remove(recent_rows& rows, core::table where, std::string_view key);
 
  private:
-  recent_row* own(recent_row* row);
-  /// `value`: not set for a mark.
-  recent_row* insert(recent_row* root, const recent_key& key, std::optional<std::string_view> value);
+  /// Each table has its own, so that rows which follow each other by their keys mostly do so in memory: a checkpoint
+  /// reads them at the pace of the processor's prefetching.
+  struct table_memory {
+    std::pmr::monotonic_buffer_resource rows{4UL << 10};
+    std::pmr::monotonic_buffer_resource bytes{4UL << 10};
+  };
+
+  /// The root of this table, in whose memory all that follows is made.
+  recent_row*& enter(recent_rows& rows, core::table where);
+  recent_row* own(recent_row* row) { return row->transaction == transaction_ ? row : copy(*row); }
+  recent_row* copy(const recent_row& row);
+  /// The row of this key, which is made if there is none, to be changed.
+  recent_row& insert(recent_row*& root, const recent_key& key);
   recent_row* cut(recent_row* root, const recent_key& key);
   recent_row* join(recent_row* left, recent_row* right);
   std::string_view keep(std::string_view text);
   std::uint32_t next_priority();
 
-  std::pmr::monotonic_buffer_resource memory_{64UL << 10};
-  std::uint32_t transaction_ = 0;  // a memtable lives for a moment
+  std::array<std::unique_ptr<table_memory>, core::table_count> memories_;
+  table_memory* memory_ = nullptr;  // of the table that is being changed
+  std::uint32_t transaction_ = 0;   // a memtable lives for a moment
   std::uint32_t random_ = 0x9E3779B9;
 };
 
