@@ -51,7 +51,7 @@ result<std::unique_ptr<store>> store::open(const store_options& options) {
   if (!lock) return lock.failure();
   auto file = lmdb_file::open(options);
   if (!file) return file.failure();
-  auto opened = std::make_unique<logged_store>(std::move(*lock), std::move(*file), options.folder);
+  auto opened = std::make_unique<logged_store>(std::move(*lock), std::move(*file), options);
   if (auto good = opened->start(); !good) return good.failure();
   return result<std::unique_ptr<store>>{std::move(opened)};
 }

@@ -20,6 +20,9 @@ struct store_options {
   /// If set, a data file of the former format is copied before it is converted; called before that with the folder of
   /// the copy.
   std::function<void(const std::filesystem::path&)> on_conversion_copy = {};
+  /// A commit of large rows goes straight to the data file, which takes longer than the log but spares a second write.
+  /// Not for a writer that others wait to hear from.
+  bool writes_through = true;
 };
 
 struct storage_figures {

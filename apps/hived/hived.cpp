@@ -372,6 +372,7 @@ int run(int argc, char** argv) {
   storage.folder = settings->node.data_dir;
   storage.map_bytes_max = settings->storage.map_bytes_max;
   storage.readers_max = settings->storage.readers_max;
+  storage.writes_through = !settings->cluster.is_on();
   if (!parsed->is_upgrading_in_place) {
     storage.on_conversion_copy = [](const std::filesystem::path& copy) {
       config::logger("node")->info(

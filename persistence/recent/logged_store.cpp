@@ -139,11 +139,12 @@ class logged_store::transaction final : public write_transaction {
 
 // ---- opening and closing
 
-logged_store::logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file, const std::filesystem::path& folder)
+logged_store::logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file, const store_options& options)
     : lock_(std::move(lock)),
       file_(std::move(file)),
       id_(file_->redo().id != 0 ? file_->redo().id : system_random() | 1U),
-      log_(folder, id_) {}
+      writes_through_(options.writes_through),
+      log_(options.folder, id_) {}
 
 result<void> logged_store::start() {
   checkpointed_ = file_->redo().generation;
@@ -233,7 +234,7 @@ result<void> logged_store::commit(transaction& changes, bool may_wait) {
   {
     const std::lock_guard lock(mutex_);
     // While a checkpoint is under way the data file would have to be waited for.
-    is_through = recent_.older.table == nullptr && is_bulky(changes);
+    is_through = writes_through_ && recent_.older.table == nullptr && is_bulky(changes);
     if (changes.newest().table != recent_.newer.table) {  // a checkpoint has begun meanwhile
       reader_->release();
       reader_->renew();

@@ -20,7 +20,7 @@ namespace hive::persistence {
 /// data file, until a thread of the store's own has written it there: a checkpoint.
 class logged_store final : public store {
  public:
-  logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file, const std::filesystem::path& folder);
+  logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file, const store_options& options);
   ~logged_store() override;
 
   /// Takes in what the redo log has beyond the data file.
@@ -72,6 +72,7 @@ class logged_store final : public store {
   file_descriptor lock_;  // released last
   std::unique_ptr<lmdb_file> file_;
   const std::uint64_t id_;  // of the redo log
+  const bool writes_through_;
   redo_log log_;
   std::optional<lmdb_snapshot> reader_;  // of the write transaction
   gap_memory gaps_;                      // the same

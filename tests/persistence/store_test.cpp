@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/tables/keys.hpp"
+#include "persistence/recent/redo_log.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/temporary_folder.hpp"
 
@@ -351,6 +352,20 @@ TEST_CASE("a copy that is under way ends at once when it is told to, leaves no f
   CHECK(copied.failure().code == errc::unavailable);
   CHECK(std::filesystem::is_empty(target));
   CHECK(opened->copy_to(target));
+}
+
+TEST_CASE("a commit of large rows goes straight to the data file, unless the writer must not wait for that") {
+  const temporary_folder folder;
+  auto options = options_for(folder.path());
+  options.writes_through = GENERATE(true, false);
+  const auto opened = store::open(options);
+  REQUIRE(opened);
+  const auto writer = (*opened)->write();
+  writer->put(table::task_payload, "large", std::string(1 << 20, '1'));
+  REQUIRE(writer->commit());
+  std::size_t batches = 0;
+  REQUIRE(visit_batches(folder.path(), [&](const logged_batch&) { ++batches; }));
+  CHECK(batches == (options.writes_through ? 0 : 1));
 }
 
 }  // namespace hive::persistence
