@@ -66,9 +66,9 @@ void load_workers(machine_state& state, const table_reader& tables) {
 }
 
 /// All that is left of a command whose rule has thrown. Why it did is left out: programs may say it in other words.
-void note_failed_rule(context& on, const v1::Command& command) {
+void note_failed_rule(context& on, const v1::Command& command, std::string_view timer) {
   const bool is_told = on.level() >= failed_rule_level;
-  if (const std::string& timer = on.state.timer_at_work; !timer.empty()) {
+  if (!timer.empty()) {
     if (is_told)
       on.tables.put(table::failed_timer, timer, std::string{on.tables.get(table::timer, timer).value_or("")});
     // Or it would be the first one again, and none behind it had its turn.
@@ -85,7 +85,9 @@ void note_failed_rule(context& on, const v1::Command& command) {
 
 }  // namespace
 
-struct machine::state : machine_state {};
+struct machine::state : machine_state {
+  std::optional<std::string> failed_at;
+};
 
 machine::machine(core_limits limits, std::uint16_t shard) : state_(std::make_unique<state>()) {
   state_->limits = state_->given_limits = limits;
@@ -123,6 +125,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   const meta_values meta = state_->meta;
   state_->undo.clear();
   state_->timer_at_work.clear();
+  state_->failed_at.reset();
   state_->changed_workers.clear();
   state_->counters.begin_changes();
   content_hash digest{meta.digest};
@@ -145,14 +148,20 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
     state_->undo.take_back(tables);
     state_->counters.take_back();
     state_->meta = meta;
-    state_->undo.clear();
-    note_failed_rule(on, command);
-    state_->undo.finish(tables);
+    state_->failed_at = state_->timer_at_work;
+    skip(command, *state_->failed_at, tables, out);
     // The other caches are read anew. Whatever fails now is the store's.
     flush(tables);
     if (auto loaded = load(tables); !loaded) throw table_error(loaded.failure().code, loaded.failure().message);
     return refuse(errc::internal, "a rule of this program failed, and nothing was done: " + why);
   }
+}
+
+const std::optional<std::string>& machine::failed_at() const { return state_->failed_at; }
+
+void machine::skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out) {
+  context on{*state_, tables, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
+  note_failed_rule(on, command, timer);
 }
 
 void machine::flush(table_transaction& tables) {

@@ -2,6 +2,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -87,6 +90,10 @@ class machine {
   result<void> load(const table_reader& tables);
 
   v1::Outcome apply(const v1::Command& command, table_transaction& tables, effects& out);
+  /// Set if the rule of the last apply() has thrown: the key of the timer at which it did, or an empty one.
+  [[nodiscard]] const std::optional<std::string>& failed_at() const;
+  /// Does what apply() has left on a machine where the rule has thrown, without running it. `timer`: its failed_at().
+  void skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out);
 
   /// Writes the changed counters and ids. Call once before each commit.
   void flush(table_transaction& tables);

@@ -148,9 +148,19 @@ TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
   v1::Command tick;
   tick.set_time_unix_ms(hive.now);
   tick.mutable_tick()->set_limit(100);
+  hive.rules.flush(hive.tables);
+  memory_tables skipped = hive.tables;
   CHECK(hive.rules.apply(tick, tables, hive.out).status().code() == v1::ERROR_CODE_INTERNAL);
+  // Who is told where it has failed comes to the same tables without running it.
+  machine follower;
+  effects told;
+  REQUIRE(follower.load(skipped));
+  follower.skip(tick, hive.rules.failed_at().value(), skipped, told);
+  follower.flush(skipped);
+  CHECK((skipped == hive.tables));
   CHECK(hive.out.events.back().rule().command() == (is_told ? "tick" : ""));
   CHECK(is_ok(hive.rules.apply(tick, tables, hive.out).status()));
+  CHECK_FALSE(hive.rules.failed_at());
   CHECK(hive.status(tasks[0]).state() == v1::TASK_STATE_QUEUED);
   CHECK(hive.status(tasks[1]).state() == v1::TASK_STATE_SCHEDULED);
   CHECK(hive.status(tasks[2]).state() == v1::TASK_STATE_QUEUED);
