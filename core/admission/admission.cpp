@@ -102,7 +102,7 @@ void count_ready(context& on, std::uint32_t signature, std::int64_t delta) {
 
 void ask_for_limits(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec* spec) {
   if (!status.has_limits() || on.state.signatures.at(status.signature_id()).has_limits()) return;
-  const v1::TaskSpec read = spec != nullptr ? v1::TaskSpec{} : require_spec(on, id);
+  const v1::TaskSpec read = spec != nullptr ? v1::TaskSpec{} : require_spec_without_payload(on, id);
   const v1::TaskSpec& asked = spec != nullptr ? *spec : read;
   // Its plan may hold all that it asks for.
   if (!asked.limits().empty() || asked.has_fairness()) ask_for_holds(on, status, asked, {});

@@ -110,7 +110,7 @@ void on_hold_timer(context& on, std::string_view name) {
 bool stop_at_holds(context& on, task_id id, v1::TaskStatus& status) {
   const limit_table& limits = on.state.signatures.limits();
   if (!limits.has_label_holds()) return false;
-  const v1::TaskSpec spec = require_spec(on, id);
+  const v1::TaskSpec spec = require_spec_without_payload(on, id);
   std::vector<std::string> holds;
   for (const v1::Label& label : spec.labels()) {
     std::string name = label_hold(label);
@@ -125,7 +125,7 @@ const v1::Hold* find_hold(const context& on, task_id id, const std::string& type
   const limit_table& limits = on.state.signatures.limits();
   const v1::Hold* hold = limits.hold(type_hold(type));
   if (hold != nullptr || !limits.has_label_holds()) return hold;
-  const v1::TaskSpec spec = require_spec(on, id);
+  const v1::TaskSpec spec = require_spec_without_payload(on, id);
   for (const v1::Label& label : spec.labels()) {
     if (hold == nullptr) hold = limits.hold(label_hold(label));
   }

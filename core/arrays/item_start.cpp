@@ -61,7 +61,7 @@ result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::Ta
   if (item.array.are_items_queued()) {
     if (auto failure = place_task(on, step, status, spec)) return *failure;
   }
-  replace_message(on, table::task_spec, key{}.u64(id.value), spec);
+  replace_spec(on, id, spec);
   return {};
 }
 

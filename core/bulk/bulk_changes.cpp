@@ -154,7 +154,7 @@ class selection {
     const bool is_move = change_.action() == v1::BulkChange::ACTION_MOVE;
     if (!status) return false;
     if (!filter_.passes(id, *status) && !(is_move && is_array_in_line(id, *status))) return false;
-    if (filter_.needs_spec() && !filter_.passes(require_spec(on_, task_id{id}))) return false;
+    if (filter_.needs_spec() && !filter_.passes(require_spec_without_payload(on_, task_id{id}))) return false;
     if (is_move) return !status->is_plan_parent() && !is_item(*status);
     return !goes_with_its_whole(*status);
   }
@@ -174,7 +174,7 @@ class selection {
     if (change_.action() == v1::BulkChange::ACTION_PURGE) return true;
     const auto its_status = load_status(on_, task_id{whole});
     return its_status && filter_.passes_in_any_state(whole, *its_status) &&
-           (!filter_.needs_spec() || filter_.passes(require_spec(on_, task_id{whole})));
+           (!filter_.needs_spec() || filter_.passes(require_spec_without_payload(on_, task_id{whole})));
   }
 
   const context& on_;

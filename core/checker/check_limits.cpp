@@ -40,7 +40,7 @@ void check_unique_keys(check_run& run) {
   run.tables.scan(table::unique, {}, [&](std::string_view name, std::string_view value) {
     const std::uint64_t id = read_u64(value, 0);
     const auto status = read_status(run.tables, id);
-    const auto spec = status ? read_spec(run.tables, id) : std::nullopt;
+    const auto spec = status ? read_spec_without_payload(run.tables, id) : std::nullopt;
     const std::string subject = "unique key '" + std::string{name} + "'";
     run.expect(spec && spec->unique().key() == name, subject, "leads to no task that has it");
     if (!status) return !run.is_full();

@@ -274,7 +274,7 @@ void check_tasks(check_run& run) {
   run.for_each<v1::TaskStatus>(table::task_status, [&](std::string_view at, const v1::TaskStatus& status) {
     const auto id = read_u64(at, 0);
     run.response.set_tasks(run.response.tasks() + 1);
-    const auto spec = read_spec(run.tables, id);
+    const auto spec = read_spec_without_payload(run.tables, id);
     if (!spec) {
       run.violate(task_name(id) + ": has a status, but no spec");
       return;
@@ -285,8 +285,16 @@ void check_tasks(check_run& run) {
 
 void check_task_rows(check_run& run) {
   const auto status_of = [&](std::string_view at) { return read_status(run.tables, read_u64(at, 0)); };
-  run.tables.scan(table::task_spec, "", [&](std::string_view at, std::string_view) {
+  run.tables.scan(table::task_spec, "", [&](std::string_view at, std::string_view spec) {
+    run.expect(find_payload(spec) != payload_mark || run.has(table::task_payload, at), task_name(read_u64(at, 0)),
+               "has lost its payload");
     run.expect(run.has(table::task_status, at), task_name(read_u64(at, 0)), "has a spec, but no status");
+    return !run.is_full();
+  });
+  run.tables.scan(table::task_payload, "", [&](std::string_view at, std::string_view) {
+    const auto spec = run.tables.get(table::task_spec, at);
+    run.expect(spec && find_payload(*spec) == payload_mark, task_name(read_u64(at, 0)),
+               "has a payload that belongs to no spec");
     return !run.is_full();
   });
   run.for_each<v1::TaskResult>(table::task_result, [&](std::string_view at, const v1::TaskResult&) {
@@ -316,7 +324,7 @@ void check_task_rows(check_run& run) {
   run.tables.scan(table::idempotency, "", [&](std::string_view at, std::string_view value) {
     const auto id = read_u64(value, 0);
     const bool is_task = !at.empty() && at[0] == 't';
-    const auto spec = is_task ? read_spec(run.tables, id) : std::nullopt;
+    const auto spec = is_task ? read_spec_without_payload(run.tables, id) : std::nullopt;
     const bool holds =
         is_task ? spec && spec->idempotency_key() == at.substr(1) : run.has(table::plan_status, key{}.u64(id));
     run.expect(holds, "idempotency key '" + std::string{at.substr(at.empty() ? 0 : 1)} + "'",

@@ -65,12 +65,48 @@ void insert_status(context& on, task_id id, const v1::TaskStatus& status) {
   on.tables.insert(table::task_status, key{}.u64(id.value), on.state.scratch);
 }
 
-std::optional<v1::TaskSpec> load_spec(const context& on, task_id id) { return views::read_spec(on.tables, id.value); }
+namespace {
 
-v1::TaskSpec require_spec(const context& on, task_id id) {
-  auto spec = load_spec(on, id);
+/// Smaller ones take less than a row of their own would.
+constexpr std::size_t apart_bytes_min = 512;
+
+v1::TaskSpec required(std::optional<v1::TaskSpec>&& spec, task_id id) {
   if (!spec) throw table_error(errc::data_loss, to_string(id) + " has no spec");
   return *std::move(spec);
+}
+
+/// The row of a spec, into the scratch buffer. True: a mark stands in the place of its payload.
+bool serialize_spec(context& on, const v1::TaskSpec& spec) {
+  std::string& row = on.state.scratch;
+  spec.SerializeToString(&row);
+  if (spec.payload().size() < apart_bytes_min || on.level() < payload_table_level) return false;
+  const std::string_view payload = views::find_payload(row);
+  row.replace(static_cast<std::size_t>(payload.data() - row.data()), payload.size(), views::payload_mark);
+  return true;
+}
+
+}  // namespace
+
+v1::TaskSpec require_spec(const context& on, task_id id) { return required(views::read_spec(on.tables, id.value), id); }
+
+v1::TaskSpec require_spec_without_payload(const context& on, task_id id) {
+  return required(views::read_spec_without_payload(on.tables, id.value), id);
+}
+
+void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {
+  const key row = key{}.u64(id.value);
+  if (serialize_spec(on, spec)) on.tables.insert(table::task_payload, row, spec.payload());
+  on.tables.insert(table::task_spec, row, on.state.scratch);
+}
+
+void replace_spec(context& on, task_id id, const v1::TaskSpec& spec) {
+  const key row = key{}.u64(id.value);
+  if (!serialize_spec(on, spec)) {
+    on.tables.erase(table::task_payload, row);
+  } else if (on.tables.get(table::task_payload, row) != spec.payload()) {
+    on.tables.replace(table::task_payload, row, spec.payload());
+  }
+  on.tables.replace(table::task_spec, row, on.state.scratch);
 }
 
 std::optional<v1::TaskResult> load_result(const context& on, task_id id) {

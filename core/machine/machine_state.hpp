@@ -101,15 +101,19 @@ std::optional<v1::TaskStatus> load_status(const context& on, task_id id);
 void store_status(context& on, task_id id, const v1::TaskStatus& status);
 /// The same for a task that has none yet.
 void insert_status(context& on, task_id id, const v1::TaskStatus& status);
-std::optional<v1::TaskSpec> load_spec(const context& on, task_id id);
-/// load_spec for a task whose status exists: data_loss if there is none.
+/// Of a task whose status exists: data_loss if there is none.
 v1::TaskSpec require_spec(const context& on, task_id id);
+v1::TaskSpec require_spec_without_payload(const context& on, task_id id);
+/// For a task that has none yet. A large payload gets a row of its own.
+void insert_spec(context& on, task_id id, const v1::TaskSpec& spec);
+/// The same for one that may have one.
+void replace_spec(context& on, task_id id, const v1::TaskSpec& spec);
 std::optional<v1::TaskResult> load_result(const context& on, task_id id);
 
 /// Any message, serialized through the scratch buffer.
 void put_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);
 void append_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);
-/// Of a spec that is there already.
+/// Of a step that is there already.
 void replace_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);
 /// False if there is no such row; data_loss if it cannot be parsed.
 bool read_message(const table_reader& tables, table where, std::string_view at, google::protobuf::MessageLite& message);

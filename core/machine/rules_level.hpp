@@ -25,6 +25,7 @@ namespace hive::core {
 //  17  the assignments of an offer, and those of an entry, are bounded in bytes
 //  18  data in env are not taken for secrets; items and answers keep whole doubles; retry.when is asked after a run
 //      timeout; an array ends with its last counts, and allow_failure does not cover its canceled items
+//  19  large payloads stand apart from their specs
 //
 // No release has ended at 7 or 8: what applies from them on has changed since.
 //
@@ -49,6 +50,7 @@ inline constexpr std::uint32_t own_secrets_level = 18;
 inline constexpr std::uint32_t whole_doubles_level = 18;
 inline constexpr std::uint32_t timeout_retry_level = 18;
 inline constexpr std::uint32_t array_end_level = 18;
+inline constexpr std::uint32_t payload_table_level = 19;
 /// Defined in a file of its own, so that a test can link a program that knows one more.
 extern const std::uint32_t rules_level_max;
 

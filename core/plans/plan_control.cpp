@@ -73,7 +73,7 @@ v1::Outcome retry(context& on, plan_record& plan, std::string_view message) {
   plan.status.clear_is_cut_short();
   arm_deadline(on, plan);
   emit_plan(on, "plan.retried", plan, cut_text(message, on.state.limits.reason_text_bytes_max));
-  if (parent->has_timeouts()) arm_total_timeout(on, plan.id, *parent, require_spec(on, plan.id));
+  if (parent->has_timeouts()) arm_total_timeout(on, plan.id, *parent, require_spec_without_payload(on, plan.id));
   if (obstacle != v1::REASON_UNSPECIFIED) {
     transition(on, plan.id, *parent, v1::TASK_STATE_BLOCKED, obstacle);
     parent->set_finished_unix_ms(0);

@@ -181,7 +181,7 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   spec.set_step_index(index);
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
   leave_out_held(plan.spec.staged_parent().limits(), *spec.mutable_limits());
-  put_message(on, table::task_spec, key{}.u64(id.value), spec);
+  insert_spec(on, id, spec);
 
   v1::TaskStatus status = new_status(on, spec);
   status.set_state(v1::TASK_STATE_BLOCKED);
@@ -231,7 +231,7 @@ void disarm_upload(context& on, const plan_record& plan) {
 /// The parent is made at the commit, under the id that was kept for it. It runs at once, unless the plan has to wait
 /// for the end of `after`, or for its limits. True: it runs.
 bool create_parent(context& on, task_id id, const v1::TaskSpec& spec, task_id after) {
-  put_message(on, table::task_spec, key{}.u64(id.value), spec);
+  insert_spec(on, id, spec);
   v1::TaskStatus status = new_status(on, spec);
   ask_for_limits(on, id, status, &spec);
   status.set_is_plan_parent(true);

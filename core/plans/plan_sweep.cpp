@@ -30,7 +30,7 @@ void start_step(context& on, plan_record& plan, std::uint32_t index, std::deque<
   v1::TaskStatus status = require_step(on, id);
   if (is_final(status.state())) return;
   if (status.has_timeouts()) {
-    arm_total_timeout(on, id, status, require_spec(on, id));
+    arm_total_timeout(on, id, status, require_spec_without_payload(on, id));
     store_status(on, id, status);
   }
   const bool is_waiting = status.state() == v1::TASK_STATE_BLOCKED && status.reason() == v1::REASON_DEPENDENCIES;
@@ -40,7 +40,7 @@ void start_step(context& on, plan_record& plan, std::uint32_t index, std::deque<
 /// The start of the plan, which arms it, has not come to this step before another sweep took its place.
 void arm_if_unarmed(context& on, task_id id, v1::TaskStatus& status) {
   if (!status.has_timeouts() || status.total_since_unix_ms() != 0) return;
-  arm_total_timeout(on, id, status, require_spec(on, id));
+  arm_total_timeout(on, id, status, require_spec_without_payload(on, id));
   store_status(on, id, status);
 }
 

@@ -36,7 +36,7 @@ std::uint64_t bytes_of_all(const table_reader& tables, std::uint64_t first, std:
 /// What is free once the task is purged, about.
 std::uint64_t bytes_of(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status) {
   std::uint64_t bytes = small_rows_bytes + status.log_bytes();
-  for (const table where : {table::task_spec, table::task_status, table::task_result})
+  for (const table where : {table::task_spec, table::task_payload, table::task_status, table::task_result})
     bytes += value_bytes(tables, where, id);
   if (status.is_plan_parent()) {
     if (const auto plan = views::read_plan(tables, id))

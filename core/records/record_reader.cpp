@@ -24,7 +24,14 @@ CodedInputStream stream_of(std::string_view bytes) {
   return CodedInputStream{reinterpret_cast<const std::uint8_t*>(bytes.data()), static_cast<int>(bytes.size())};
 }
 
-/// Where the payload stands in the row of a spec, with its tag and length; empty: there is none.
+/// Items without a spec of their own have the one that all of their array share.
+std::optional<v1::TaskSpec> read_spec_of_item(const table_reader& tables, std::uint64_t id) {
+  const auto status = read_status(tables, id);
+  return status && is_item(*status) ? read_shared_spec(tables, status->array_id()) : std::nullopt;
+}
+
+}  // namespace
+
 std::string_view find_payload(std::string_view row) {
   using google::protobuf::internal::WireFormatLite;
   CodedInputStream in = stream_of(row);
@@ -38,17 +45,18 @@ std::string_view find_payload(std::string_view row) {
   return {};
 }
 
-/// Items without a spec of their own have the one that all of their array share.
-std::optional<v1::TaskSpec> read_spec_of_item(const table_reader& tables, std::uint64_t id) {
-  const auto status = read_status(tables, id);
-  return status && is_item(*status) ? read_shared_spec(tables, status->array_id()) : std::nullopt;
-}
-
-}  // namespace
-
 std::optional<v1::TaskSpec> read_spec(const table_reader& tables, std::uint64_t id) {
-  auto spec = read_record<v1::TaskSpec>(tables, table::task_spec, key{}.u64(id));
-  return spec ? std::move(spec) : read_spec_of_item(tables, id);
+  const key at = key{}.u64(id);
+  const auto row = tables.get(table::task_spec, at);
+  if (!row) return read_spec_of_item(tables, id);
+  std::optional<v1::TaskSpec> spec{std::in_place};
+  if (!spec->ParseFromArray(row->data(), static_cast<int>(row->size())))
+    throw table_error(errc::data_loss, "table task_spec: a record cannot be parsed");
+  if (!spec->payload().empty() || find_payload(*row) != payload_mark) return spec;
+  const auto payload = tables.get(table::task_payload, at);
+  if (!payload) throw table_error(errc::data_loss, to_string(task_id{id}) + " has lost its payload");
+  spec->set_payload(payload->data(), payload->size());
+  return spec;
 }
 
 std::optional<v1::TaskSpec> read_spec_without_payload(const table_reader& tables, std::uint64_t id) {

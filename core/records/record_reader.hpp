@@ -33,6 +33,12 @@ constexpr std::uint32_t shared_spec_index = ~std::uint32_t{0};
 inline std::optional<v1::TaskSpec> read_shared_spec(const table_reader& tables, std::uint64_t array) {
   return read_record<v1::TaskSpec>(tables, table::array_value, key{}.u64(array).u32(shared_spec_index));
 }
+/// In the row of a spec whose payload stands in table::task_payload: the field with no bytes, which protobuf never
+/// writes.
+inline constexpr std::string_view payload_mark{"\x1a\0", 2};
+static_assert(payload_mark[0] == (v1::TaskSpec::kPayloadFieldNumber << 3 | 2));
+/// Where the payload stands in a serialized spec, with its tag and length; empty: there is none.
+std::string_view find_payload(std::string_view row);
 /// An item has the spec that all of its array share, unless templates have made one of its own.
 std::optional<v1::TaskSpec> read_spec(const table_reader& tables, std::uint64_t id);
 /// The same without the payload, of which nothing is read: a list of tasks takes as long, however large they are.

@@ -109,7 +109,7 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
   if (has_requirements || step.has_placement()) {
     if (auto failure = place_task(on_, step, status, spec)) return *failure;
   }
-  replace_message(on_, table::task_spec, key{}.u64(id.value), spec);
+  replace_spec(on_, id, spec);
   replace_message(on_, table::plan_step, step_key(plan_.id, index), step);
   return {};
 }

@@ -57,9 +57,10 @@ enum class table : std::uint8_t {
   bulk_change,     // number -> BulkChange; those that have ended are kept for a day
   webhook,         // name -> Webhook
   failed_timer,    // as `timer`: those whose rule failed; they are tried again at the next level of the rules
+  task_payload,    // task -> its payload, if that is large
 };
 
-constexpr std::size_t table_count = 42;
+constexpr std::size_t table_count = 43;
 
 /// Names as they stand in LMDB and in docs/storage_format.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{
@@ -68,7 +69,8 @@ constexpr std::array<std::string_view, table_count> table_names{
     "plan",          "plan_status",  "plan_step",    "plan_step_name", "plan_edge",    "plan_parked",   "event",
     "log",           "log_meta",     "token",        "plan_bad_step",  "plan_waiting", "array",         "array_item",
     "array_value",   "limit",        "limit_key",    "fair_key",       "unique",       "schedule",      "schedule_work",
-    "schedule_name", "schedule_due", "schedule_run", "plan_line",      "bulk_change",  "webhook",       "failed_timer"};
+    "schedule_name", "schedule_due", "schedule_run", "plan_line",      "bulk_change",  "webhook",       "failed_timer",
+    "task_payload"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.

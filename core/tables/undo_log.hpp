@@ -73,13 +73,14 @@ constexpr bool is_plain_index(table where) {
 
 /// Tables whose rows are put only where there is none.
 constexpr bool is_put_once(table where) {
-  return is_plain_index(where) || where == table::task_spec || where == table::plan_step ||
-         where == table::plan_step_name || where == table::plan_edge;
+  return is_plain_index(where) || where == table::task_spec || where == table::task_payload ||
+         where == table::plan_step || where == table::plan_step_name || where == table::plan_edge;
 }
 
 /// Tables of large rows. What a command erases there is erased at its end.
 constexpr bool is_bulky(table where) {
-  return where == table::task_spec || where == table::task_result || where == table::task_log;
+  return where == table::task_spec || where == table::task_payload || where == table::task_result ||
+         where == table::task_log;
 }
 
 /// A transaction whose changes are noted.

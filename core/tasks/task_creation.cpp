@@ -192,7 +192,7 @@ v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, st
                            const item_values* items, task_id after) {
   v1::TaskStatus status = new_status(on, spec);
   const key row = key{}.u64(id.value);
-  append_message(on, table::task_spec, row, spec);
+  insert_spec(on, id, spec);
   if (items != nullptr) put_array(on, id, status, spec, *items, {/*goes_on=*/true});
   if (!spec.idempotency_key().empty()) {
     put_key_holder(on, task_idempotency_key(spec.idempotency_key()), id.value, content_hash);

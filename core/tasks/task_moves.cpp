@@ -76,7 +76,7 @@ void change_place(context& on, task_id id, v1::TaskStatus& status, const v1::Tas
 }
 
 void change_spec(context& on, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& spec) {
-  replace_message(on, table::task_spec, key{}.u64(id.value), spec);
+  replace_spec(on, id, spec);
   if (status.array_id() == 0) return;
   v1::TaskSpec shared = spec;
   shared.clear_fan_out();

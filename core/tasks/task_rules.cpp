@@ -77,7 +77,7 @@ void set_progress(context& on, v1::TaskStatus& status, const v1::UpdateTaskStatu
 void drive_task(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update) {
   if (update.state() == v1::TASK_STATE_RUNNING) {
     take_lease(on, id, status, worker_id{}, v1::TASK_STATE_RUNNING, v1::REASON_DRIVEN_BY_CLIENT);
-    if (status.has_timeouts()) arm_run_timeout(on, id, status, require_spec(on, id));
+    if (status.has_timeouts()) arm_run_timeout(on, id, status, require_spec_without_payload(on, id));
     emit_task(on, "task.started", id, status, {.wait_ms = on.now - status.queued_unix_ms()});
     return;
   }

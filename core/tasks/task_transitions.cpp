@@ -158,7 +158,7 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   status.set_queued_unix_ms(on.now);
   if (!status.has_timeouts()) return;
   const std::int64_t queue_ms =
-      spec != nullptr ? spec->timeouts().queue_ms() : require_spec(on, id).timeouts().queue_ms();
+      spec != nullptr ? spec->timeouts().queue_ms() : require_spec_without_payload(on, id).timeouts().queue_ms();
   if (queue_ms > 0) arm_timer(on, due_after(on.now, queue_ms), timer_kind::queue_timeout, id.value);
 }
 
@@ -249,7 +249,7 @@ void begin_anew(context& on, task_id id, v1::TaskStatus& status) {
   status.set_workers_lost(0);
   status.set_returns(0);
   status.set_round(0);
-  if (status.has_timeouts()) arm_total_timeout(on, id, status, require_spec(on, id));
+  if (status.has_timeouts()) arm_total_timeout(on, id, status, require_spec_without_payload(on, id));
 }
 
 void return_task(context& on, task_id id, v1::TaskStatus& status, std::string_view text, bool is_pausing,
@@ -281,7 +281,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
     return;
   }
   if (how.is_retryable) {
-    const v1::TaskSpec spec = require_spec(on, id);
+    const v1::TaskSpec spec = require_spec_without_payload(on, id);
     const std::int64_t due =
         due_after(on.now, backoff_ms(spec.retry(), on.state.limits, status.failures(), id, status.attempt()));
     if (status.failures() < attempts_of(spec.retry(), on.state.limits) && is_in_retry_time(on, status, due)) {
@@ -336,7 +336,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
     drop_array(on, array);
   }
   if (status.plan_id() == 0 && !is_item(status)) {  // a step's key is never registered
-    const v1::TaskSpec spec = require_spec(on, id);
+    const v1::TaskSpec spec = require_spec_without_payload(on, id);
     if (!spec.idempotency_key().empty()) {
       on.tables.erase(table::idempotency, task_idempotency_key(spec.idempotency_key()));
     }
@@ -353,6 +353,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   }
   release_unique_key(on, id, status, v1::Unique::ALWAYS);
   on.tables.erase(table::task_spec, row);
+  on.tables.erase(table::task_payload, row);
   on.tables.erase(table::task_status, row);
   on.state.signatures.count_task(status.signature_id(), -1, on.state.counters);
 }

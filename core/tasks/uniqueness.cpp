@@ -103,7 +103,7 @@ void take_unique_key(context& on, task_id id, v1::TaskStatus& status, const v1::
 
 std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& status) {
   if (status.unique_while() == v1::Unique::WHILE_UNSPECIFIED) return std::nullopt;
-  const v1::Unique unique = require_spec(on, id).unique();
+  const v1::Unique unique = require_spec_without_payload(on, id).unique();
   const auto holder = find_holder(on, unique.key());
   if (holder && *holder != id) {
     const auto other = load_status(on, *holder);
@@ -115,7 +115,7 @@ std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& 
 
 void release_unique_key(context& on, task_id id, const v1::TaskStatus& status, v1::Unique::While reached) {
   if (status.unique_while() == v1::Unique::WHILE_UNSPECIFIED || status.unique_while() > reached) return;
-  const std::string name = require_spec(on, id).unique().key();
+  const std::string name = require_spec_without_payload(on, id).unique().key();
   const auto row = on.tables.get(table::unique, name);
   // Another one has it if it had the key for a time only.
   if (!row || read_u64(*row, 0) != id.value) return;
@@ -123,7 +123,8 @@ void release_unique_key(context& on, task_id id, const v1::TaskStatus& status, v
   // It has waited for the end of the one that had the key before: that one has it again until then.
   const task_id before{status.after_task_id()};
   const auto other = before.is_set() ? load_status(on, before) : std::nullopt;
-  if (other && !is_final(other->state())) put_holder(on, before, require_spec(on, before).unique(), on.now);
+  if (other && !is_final(other->state()))
+    put_holder(on, before, require_spec_without_payload(on, before).unique(), on.now);
 }
 
 }  // namespace hive::core

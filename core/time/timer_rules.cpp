@@ -35,13 +35,13 @@ std::vector<due_timer> collect_due(const context& on, std::uint32_t count_max) {
 
 // The task's timeouts, or none if it has no such timer for now; read from the spec, so only when a timer fires.
 bool is_over(const context& on, task_id id, std::int64_t since, std::int64_t (v1::Timeouts::*length)() const) {
-  const std::int64_t length_ms = (require_spec(on, id).timeouts().*length)();
+  const std::int64_t length_ms = (require_spec_without_payload(on, id).timeouts().*length)();
   return length_ms > 0 && due_after(since, length_ms) <= on.now;
 }
 
 void on_queue_timeout(context& on, task_id id, v1::TaskStatus& status) {
   if (status.state() != v1::TASK_STATE_QUEUED) return;
-  const v1::TaskSpec spec = require_spec(on, id);
+  const v1::TaskSpec spec = require_spec_without_payload(on, id);
   if (spec.timeouts().queue_ms() <= 0) return;
   // What waits for people who hold it counts anew from the end of that.
   const auto since = waits_since(on, status, spec);

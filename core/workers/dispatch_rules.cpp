@@ -210,9 +210,7 @@ class offered_tasks {
 v1::TaskAssignment describe(const context& on, task_id id, const v1::TaskStatus& status,
                             const v1::TaskAssignment* before) {
   v1::TaskAssignment message;
-  // Items may share theirs.
-  if (is_item(status) || !read_message(on.tables, table::task_spec, key{}.u64(id.value), *message.mutable_spec()))
-    *message.mutable_spec() = require_spec(on, id);
+  *message.mutable_spec() = require_spec(on, id);
   task_id step = id;
   if (is_item(status)) {
     const item_of_array item = read_item(on, id, status);

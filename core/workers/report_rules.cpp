@@ -160,7 +160,7 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
       if (failed.hold_limits_ms() > 0 && on.has_limits()) hold_limits_of(on, status, failed);
       if (end_by_exit_rule(on, id, status, failed.result())) return;
       if (failed.is_time_over() && status.has_timeouts()) {
-        const run_limit limit = run_limit_of(status, require_spec(on, id));
+        const run_limit limit = run_limit_of(status, require_spec_without_payload(on, id));
         if (limit.is_total) return end_out_of_time(on, id, status, /*is_revoked=*/false);
         if (limit.due_unix_ms != run_limit{}.due_unix_ms) return fail_out_of_time(on, id, status, /*is_revoked=*/false);
       }

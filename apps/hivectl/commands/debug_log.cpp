@@ -31,6 +31,7 @@ struct row_form {
 };
 
 constexpr std::array row_forms{row_form{core::table::task_spec, key_form::task, "TaskSpec"},
+                               row_form{core::table::task_payload, key_form::task, ""},
                                row_form{core::table::task_status, key_form::task, "TaskStatus"},
                                row_form{core::table::task_result, key_form::task, "TaskResult"},
                                row_form{core::table::task_log, key_form::task, "TaskLogRow"},

@@ -70,7 +70,7 @@ TEST_CASE("the rules of each level do what they always did") {
       {5, 0x81c7588c8701cf23},  {6, 0xdd796b5fd5eab9ee},  {7, 0xafca416e2d223d18},  {8, 0x91ea1add777ec10e},
       {9, 0x8009e6755466f7a4},  {10, 0x7b438492db137f30}, {11, 0x4c7506707384b6f4}, {12, 0x103f0f2c09c6289f},
       {13, 0xc683ee654f1f708d}, {14, 0x999bb4848575da15}, {15, 0x0afb45c860422d39}, {16, 0x923ffda4f9305a1},
-      {17, 0x867fc7728653f455}, {18, 0xb2dbea6af80587e5}};
+      {17, 0x867fc7728653f455}, {18, 0xb2dbea6af80587e5}, {19, 0x5fb0e533461b5c79}};
   for (std::uint32_t level = rules_level_min; level <= rules_level_max; ++level) {
     digest sum;
     for (std::uint64_t seed = 1; seed <= 500; ++seed) add_life(seed, level, sum);
