@@ -47,7 +47,7 @@ std::optional<std::string_view> layered_view::get(core::table where, std::string
 
 std::optional<std::string_view> layered_view::get_older(core::table where, std::string_view key) const {
   const recent_row* row = find_row(recent_.older.rows.root(where), key);
-  if (row == nullptr) return file_.get(where, key);
+  if (row == nullptr) return file_->get(where, key);
   return row->is_erased ? std::nullopt : std::optional{row->value()};
 }
 
@@ -117,28 +117,28 @@ void layered_view::scan_rows(core::table where, std::string_view from, const cor
                              std::size_t& marks) const {
   const recent_row* newer = recent_.newer.rows.root(where);
   const recent_row* older = recent_.older.rows.root(where);
-  if (newer == nullptr && older == nullptr) return file_.scan(where, from, visit);
+  if (newer == nullptr && older == nullptr) return file_->scan(where, from, visit);
   merge(
       recent_cursor::from(newer, from), recent_cursor::from(older, from), true,
-      [&](const core::scan_visitor& visit_row) { file_.scan(where, from, visit_row); }, visit, marks);
+      [&](const core::scan_visitor& visit_row) { file_->scan(where, from, visit_row); }, visit, marks);
 }
 
 void layered_view::scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const {
   const recent_row* newer = recent_.newer.rows.root(where);
   const recent_row* older = recent_.older.rows.root(where);
-  if (newer == nullptr && older == nullptr) return file_.scan_back(where, before, visit);
+  if (newer == nullptr && older == nullptr) return file_->scan_back(where, before, visit);
   std::size_t marks = 0;
   merge(
       recent_cursor::before(newer, before), recent_cursor::before(older, before), false,
-      [&](const core::scan_visitor& visit_row) { file_.scan_back(where, before, visit_row); }, visit, marks);
+      [&](const core::scan_visitor& visit_row) { file_->scan_back(where, before, visit_row); }, visit, marks);
 }
 
 std::uint64_t layered_view::size(core::table where) const {
-  std::uint64_t count = file_.size(where);
+  std::uint64_t count = file_->size(where);
   pair_cursor recent{recent_cursor::from(recent_.newer.rows.root(where), std::string_view{}),
                      recent_cursor::from(recent_.older.rows.root(where), std::string_view{}), true};
   for (; recent.row() != nullptr; recent.next()) {
-    const bool is_in_file = file_.get(where, recent.row()->key()).has_value();
+    const bool is_in_file = file_->get(where, recent.row()->key()).has_value();
     if (recent.row()->is_erased && is_in_file) --count;
     if (!recent.row()->is_erased && !is_in_file) ++count;
   }

@@ -30,7 +30,10 @@ class layered_view {
   /// `file` must stay open as long as this is used.
   /// `gaps`: of the writer.
   layered_view(layers recent, const core::table_reader& file, gap_memory* gaps = nullptr)
-      : recent_(std::move(recent)), file_(file), gaps_(gaps) {}
+      : recent_(std::move(recent)), file_(&file), gaps_(gaps) {}
+
+  /// `file` holds the same rows as the one before.
+  void lay_over(const core::table_reader& file) { file_ = &file; }
 
   [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const;
   void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const;
@@ -54,7 +57,7 @@ class layered_view {
   void scan_rows(core::table where, std::string_view from, const core::scan_visitor& visit, std::size_t& marks) const;
 
   layers recent_;
-  const core::table_reader& file_;
+  const core::table_reader* file_;
   gap_memory* gaps_;
 };
 

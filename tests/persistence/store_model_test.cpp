@@ -1,7 +1,9 @@
 #include <catch2/catch.hpp>
+#include <deque>
 #include <random>
 
 #include "core/tables/memory_tables.hpp"
+#include "persistence/recent/overlay.hpp"
 #include "persistence/store.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/temporary_folder.hpp"
@@ -21,7 +23,7 @@ class model_run {
  public:
   explicit model_run(unsigned seed) : random_(seed) {}
 
-  void change(write_transaction& writer, core::memory_tables& model) {
+  void change(core::table_transaction& writer, core::memory_tables& model) {
     const auto where = some_table();
     const auto name = some_key();
     switch (pick(10)) {
@@ -129,6 +131,50 @@ TEST_CASE("the store behaves as ordered maps do, over commits, aborts, snapshots
       run.look(*(*opened)->read(), committed);
     }
   }
+}
+
+TEST_CASE("overlays behave as ordered maps do, over each other and over one transaction after the other") {
+  const auto seed = GENERATE(1U, 2U, 3U, 4U);
+  const temporary_folder folder;
+  model_run run{seed};
+  const auto opened = store::open(options_for(folder.path()));
+  REQUIRE(opened);
+  core::memory_tables committed;
+  std::deque<overlay> overlays;
+  std::deque<core::memory_tables> models;  // of each
+  for (int round = 0; round < 300; ++round) {
+    const auto writer = (*opened)->write();
+    if (!overlays.empty() && run.pick(2) == 0) {
+      overlays.front().write_to(*writer);
+      committed = models.front();
+      overlays.pop_front();
+      models.pop_front();
+    }
+    if (run.pick(20) == 0) {
+      overlays.clear();
+      models.clear();
+    }
+    if (!overlays.empty()) overlays.front().lay_over(*writer);
+    if (overlays.size() < 3) {
+      const core::table_reader& below = overlays.empty() ? static_cast<core::table_reader&>(*writer) : overlays.back();
+      overlays.emplace_back(below);
+      models.push_back(models.empty() ? committed : models.back());
+      for (unsigned i = 0, count = run.pick(80); i < count; ++i) {
+        run.change(overlays.back(), models.back());
+        if (i % 8 == 0) run.look(overlays.back(), models.back());
+      }
+    }
+    for (std::size_t i = 0; i < overlays.size(); ++i) run.look(overlays[i], models[i]);
+    REQUIRE(writer->commit());
+    run.look(*(*opened)->read(), committed);
+  }
+}
+
+TEST_CASE("an overlay refuses a key that the store would refuse later") {
+  const core::memory_tables below;
+  overlay changes{below};
+  CHECK_THROWS_AS(changes.put(table::meta, std::string(512, 'k'), "value"), core::table_error);
+  CHECK(changes.size(table::meta) == 0);
 }
 
 }  // namespace hive::persistence
