@@ -64,3 +64,17 @@ TEST_CASE("members that agree behind the last entry differ no more, and old entr
   states.note(three, {256, 8});
   CHECK_FALSE(states.find_difference(one, members));
 }
+
+TEST_CASE("a difference is undecided once no state can get a majority, until a member has started anew") {
+  const auto members = members_of(member_role::voter);
+  state_check states;
+  states.note(one, {256, 7});
+  states.note(two, {256, 8});
+  CHECK_FALSE(states.find_difference(one, members)->is_undecided);  // the third one will tell
+  CHECK(states.find_difference(one, members, {three})->is_undecided);
+  CHECK(states.find_difference(one, members_of(member_role::stand_by))->is_undecided);
+  states.note(three, {256, 9});
+  CHECK(states.find_difference(one, members)->is_undecided);
+  states.note(three, {});
+  CHECK_FALSE(states.find_difference(one, members)->is_undecided);
+}
