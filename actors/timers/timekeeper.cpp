@@ -61,7 +61,9 @@ void timekeeper_state::propose() {
       [this](caf::error& failure) {
         is_proposing = false;
         if (due_unix_ms < 0) return arrange();  // another node leads by now
-        config::logger(name)->warn("timers could not fire: {}", to_string(to_error(failure)));
+        if (const std::string why = to_string(to_error(failure));
+            failure_line.allows(why, std::chrono::steady_clock::now()))
+          config::logger(name)->warn("timers could not fire: {}", why);
         due_unix_ms = std::max(due_unix_ms, log_now_unix_ms(*context) + failure_pause_ms);
         arrange();
       });

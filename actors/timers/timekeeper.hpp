@@ -8,6 +8,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "config/repeated_line.hpp"
 
 namespace hive {
 
@@ -31,6 +32,7 @@ struct timekeeper_state {
   std::int64_t due_unix_ms = -1;
   std::optional<caf::actor_clock::time_point> wakes_at;  // of the earliest delayed message under way
   caf::actor_clock::time_point last_tick;
+  config::repeated_line failure_line;
   bool is_proposing = false;
 };
 

@@ -364,8 +364,9 @@ void worker_registry_state::declare_lost(worker_id worker) {
         forget(worker, "nothing was heard of this worker for its grace period");
       },
       [this, worker, session](caf::error& failure) {
-        config::logger(name)->error("cannot end the session of a lost worker worker={}: {}", to_string(worker),
-                                    to_string(to_error(failure)));
+        if (const std::string why = to_string(to_error(failure));
+            failure_line.allows(why, std::chrono::steady_clock::now()))
+          config::logger(name)->error("cannot end the session of a lost worker worker={}: {}", to_string(worker), why);
         const auto found = workers.find(worker);
         if (found != workers.end() && found->second.session == session) found->second.is_ending = false;
       });

@@ -10,6 +10,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "config/repeated_line.hpp"
 
 namespace hive {
 
@@ -71,6 +72,7 @@ struct worker_registry_state {
   std::map<worker_id, live_worker> workers;
   std::map<caf::actor_addr, worker_id> by_actor;
   caf::actor_clock::time_point last_tick;
+  config::repeated_line failure_line;
   bool is_restore_due = false;  // the workers of this leadership could not be read yet
 };
 
