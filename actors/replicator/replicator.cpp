@@ -19,6 +19,8 @@ using std::chrono::milliseconds;
 
 /// An entry holds no more, but for a single request that is larger: peers' heartbeats wait behind it.
 constexpr std::uint64_t entry_bytes = 512ULL << 10;
+/// It stands in memory twice, as an entry and as rows, and that must not make a commit wait for the data file.
+constexpr std::uint64_t request_bytes = 64ULL << 20;
 /// Between two tries to go on while the store fails.
 constexpr milliseconds failure_pause{500};
 constexpr milliseconds view_interval{250};
@@ -185,9 +187,9 @@ void replicator_state::run_cycle() {
 }
 
 void replicator_state::begin(core::table_transaction& tables) {
+  transaction = &tables;
   log.emplace(tables);
   leaving = {};
-  has_submitted = false;
   driver->begin_cycle(now_ms(), *log, *this);
   if (!is_started) {
     is_started = true;
@@ -200,33 +202,44 @@ void replicator_state::begin(core::table_transaction& tables) {
   for (const auto& event : std::exchange(events, {})) event();
   if (now_ms() >= driver->next_deadline_ms()) driver->tick();
   requests->machine().keep_time(driver->is_leader());
-  requests->machine().know_rules(driver->is_leader() ? rules_known_by_all() : 0);
   if (!driver->is_leader()) requests->refuse_pending(not_leader());
-}
-
-bool replicator_state::takes_entry() const {
-  // Sessions begin with the leadership: what waits stays until it is told.
-  return !has_submitted && is_serving && driver->is_leader() && !requests->machine().has_entry() &&
-         !context->store->is_behind();
-}
-
-std::uint64_t replicator_state::entry_bytes_max() const { return entry_bytes; }
-
-void replicator_state::submit() {
-  has_submitted = true;
-  entry_ticket = ++last_ticket;
-  // It may be applied at once: a lone voter is its own majority.
-  std::vector<std::string> entries;
-  entries.push_back(requests->machine().entry_payload());
-  if (auto submitted = driver->submit({entry_ticket}, std::move(entries)); !submitted) {
-    // Nothing was done, so whatever was asked for may be asked for again: leadership is being handed over, say.
-    complete({{entry_ticket}, submitted.failure(), false, 0});
+  if (difference && difference->is_undecided) {
+    requests->refuse_pending({errc::unavailable,
+                              "the states of the members differ and none has a majority: nothing is changed until "
+                              "somebody decides which one to keep (docs/cluster.md)",
+                              {}});
   }
 }
 
+bool replicator_state::may_propose() const {
+  // Sessions begin with the leadership: what waits stays until it is told.
+  return requests->has_room_in_flight() && driver->takes_commands() && !(difference && difference->is_undecided);
+}
+
+bool replicator_state::takes_entry() const { return may_propose() && !context->store->is_behind(); }
+
+std::uint64_t replicator_state::entry_bytes_max() const { return entry_bytes; }
+
+std::uint64_t replicator_state::request_bytes_max() const { return request_bytes; }
+
+void replicator_state::submit(core::table_transaction&) {
+  std::vector<std::string> entries;
+  entries.push_back(requests->maker()->take_payload());
+  // It may be applied at once: a lone voter is its own majority. Whatever is executed behind an entry that is not in
+  // the log would be wrong, so that a refusal ends the leadership.
+  if (auto submitted = driver->submit({}, std::move(entries)); !submitted)
+    throw core::table_error(errc::internal, "an entry cannot be appended: " + submitted.failure().message);
+}
+
 void replicator_state::apply(replication::log_index index, const replication::log_entry& entry) {
-  requests->machine().apply(index, entry.payload);
-  const std::uint64_t digest = requests->machine().digest();
+  try {
+    requests->apply(index, entry.payload, *transaction);
+  } catch (const entry_machine::contradiction& found) {
+    // No further try helps, and nothing behind this entry may be applied.
+    self->quit(make_error(error{found.code(), found.what(), {}}));
+    throw;
+  }
+  const std::uint64_t digest = requests->machine().state().digest;
   if (index % replication::state_check::interval != 0 || digest == 0) return;
   own_digest = {index, digest};
   states.note({context->config.cluster.node_id}, own_digest);
@@ -323,7 +336,7 @@ void replicator_state::drop_driver() {
 
 void replicator_state::on_sinks(const ledger_sinks_ptr& sinks) {
   requests->sender().open(sinks);
-  if (is_serving) tell_leadership();  // a lone voter may lead before anybody can be told
+  if (is_serving()) tell_leadership();  // a lone voter may lead before anybody can be told
 }
 
 replicator_actor::behavior_type replicator(replicator_actor::stateful_pointer<replicator_state> self,

@@ -29,8 +29,8 @@ namespace hive {
 
 /// The single writer of a member of a cluster: takes the ledger's place. Whatever waits in its mailbox, requests,
 /// peers' messages and timers, becomes one cycle of the replication driver, in one transaction with one fsync; nothing
-/// is answered or sent before it is on disk, here or with a majority. While the node leads, its requests become one
-/// entry of the log at a time: the next one gathers while this one is on its way to a majority. Runs detached: it
+/// is answered or sent before it is on disk, here or with a majority. While the node leads, the requests of a cycle
+/// become an entry of the log, which is executed here before it goes on its way to a majority. Runs detached: it
 /// blocks in fsync.
 ///
 /// If the store fails, the driver is given up and begun anew from what is stored, until it works. Whatever is thrown,
@@ -73,8 +73,6 @@ struct replicator_state : ordering, replication::state_machine {
   void on_down(peer_down down);
   void on_trouble(const peer_trouble& told);
   void warn_refused(std::uint64_t peer, const std::string& why);
-  /// The newest level of the rules that the programs of all members know; 0: not all are connected.
-  [[nodiscard]] std::uint32_t rules_known_by_all() const;
   [[nodiscard]] bool knows_rules(std::uint64_t peer) const;
   void close_old_links();
 
@@ -89,16 +87,17 @@ struct replicator_state : ordering, replication::state_machine {
   // ---- the cycle's parts, for the writer: events, one entry, and what leaves after the commit
   void begin(core::table_transaction& tables) override;
   [[nodiscard]] bool takes_entry() const override;
-  [[nodiscard]] entry_machine::placement placement() const override { return entry_machine::placement::later; }
   [[nodiscard]] std::uint64_t entry_bytes_max() const override;
-  void submit() override;
+  [[nodiscard]] std::uint64_t request_bytes_max() const override;
+  [[nodiscard]] std::uint32_t known_rules() const override;
+  void submit(core::table_transaction&) override;
   cycle_changes end() override;
   void send() override;
   void send_messages(std::size_t begin, std::size_t end);
   void release() override;
   void fail(const error& why, std::vector<pending_write>&& writes) override;
   [[nodiscard]] bool may_find_room() const override;
-  [[nodiscard]] bool serves() const override { return is_serving && driver && driver->is_leader(); }
+  [[nodiscard]] bool serves() const override { return is_serving() && driver && driver->is_leader(); }
   /// An entry that is committed.
   void apply(replication::log_index index, const replication::log_entry& entry) override;
   [[nodiscard]] bool has_time() override { return std::chrono::steady_clock::now() < applies_until; }
@@ -123,7 +122,11 @@ struct replicator_state : ordering, replication::state_machine {
   // ---- who leads (replicator_view.cpp)
   /// Looks at who leads and who belongs to the cluster, and tells who must know.
   void refresh_view();
+  /// It leads, and has applied all that was committed before.
+  [[nodiscard]] bool is_serving() const { return requests->is_leading(); }
   void set_serving(bool is_leader);
+  /// It could make an entry, if the store kept up.
+  [[nodiscard]] bool may_propose() const;
   void tell_leadership();
   void introduce();
   void reach_peers(const replication::driver_status& status);
@@ -152,13 +155,12 @@ struct replicator_state : ordering, replication::state_machine {
   std::vector<waiting_hello> hellos;          // the same, but they wait for a driver too
   std::int64_t wakes_at_ms = -1;
 
-  std::optional<replication::table_log_store> log;  // of the cycle's transaction
+  core::table_transaction* transaction = nullptr;   // of the cycle
+  std::optional<replication::table_log_store> log;  // in it
   replication::effects leaving;                     // of the cycle
   std::chrono::steady_clock::time_point applies_until;
-  bool has_submitted = false;    // in this cycle
   bool waits_for_store = false;  // the last one left work, since the data file is behind
   std::uint64_t last_ticket = 0;
-  std::uint64_t entry_ticket = 0;
   std::map<std::uint64_t, caf::typed_response_promise<v1::ReadBarrierResponse>> barriers;   // by ticket
   std::map<std::uint64_t, caf::typed_response_promise<v1::ChangeClusterResponse>> changes;  // by ticket
 
@@ -195,7 +197,7 @@ struct replicator_state : ordering, replication::state_machine {
   // the states of the members
   replication::state_digest own_digest;
   replication::state_check states;
-  bool do_states_differ = false;
+  std::optional<replication::state_check::difference> difference;
   config::repeated_line difference_line;
 
   // snapshots that followers pull
@@ -206,7 +208,6 @@ struct replicator_state : ordering, replication::state_machine {
   std::map<replication::snapshot_id, offered_copy> offered;
 
   // who leads, as told
-  bool is_serving = false;  // leads, and has applied all that was committed before
   replication::driver_status seen;
   replication::time_ms view_due_ms = 0;
   replication::time_ms hand_over_due_ms = 0;

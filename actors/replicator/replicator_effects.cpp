@@ -25,7 +25,7 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     auto wire = replication::to_wire(message.message);
     wire.set_wall_unix_ms(context->now_unix_ms());
     wire.set_is_disk_full(is_full);
-    if (is_serving) wire.set_log_unix_ms(log_now_unix_ms(*context));
+    if (is_serving()) wire.set_log_unix_ms(log_now_unix_ms(*context));
     wire.set_digest_index(own_digest.index);
     wire.set_state_digest(own_digest.value);
     context->peers->send(message.to.value, std::move(wire));
@@ -53,12 +53,10 @@ void replicator_state::follow_up() {
   if (leaving.write) write_snapshot(*leaving.write);
   if (leaving.swap) swap_snapshot(*leaving.swap);
   const auto now = now_ms();
-  if (leaving.is_role_changed || (driver && driver->is_leader() && !is_serving) || now >= view_due_ms) refresh_view();
-  // What was applied may have made tasks ready, or slots free.
-  const bool has_work = requests->machine().applied_commands() > 0 || requests->has_work();
-  const bool may_propose = is_serving && !requests->machine().has_entry();
-  waits_for_store = has_work && may_propose && context->store->is_behind();
-  if (leaving.is_another_cycle_due || (has_work && may_propose && !waits_for_store)) requests->request_cycle();
+  if (leaving.is_role_changed || (driver && driver->is_leader() && !is_serving()) || now >= view_due_ms) refresh_view();
+  const bool has_work = requests->has_work() && may_propose();
+  waits_for_store = has_work && context->store->is_behind();
+  if (leaving.is_another_cycle_due || (has_work && !waits_for_store)) requests->request_cycle();
 }
 
 void replicator_state::complete(const replication::completion& one) {
@@ -80,17 +78,9 @@ void replicator_state::complete(const replication::completion& one) {
   v1::ChangeClusterResponse changed;
   changed.set_index(one.index);
   deliver(changes, std::move(changed));
-  // An entry that was applied has been answered; one that was not will not be.
-  if (ticket != entry_ticket || !one.failure || !requests->machine().has_entry()) return;
-  writer::refuse(requests->machine().drop_entry(),
-                 one.is_outcome_unknown
-                     ? error{errc::unavailable, "leadership was lost on the way: it may or may not have happened", {}}
-                     : not_leader());
 }
 
 void replicator_state::fail_waiting(const error& why) {
-  writer::refuse(requests->machine().take_finished(), why);
-  writer::refuse(requests->machine().drop_entry(), why);
   requests->refuse_pending(not_leader());
   for (auto& [ticket, promise] : std::exchange(barriers, {})) promise.deliver(make_error(why));
   for (auto& [ticket, promise] : std::exchange(changes, {})) promise.deliver(make_error(why));

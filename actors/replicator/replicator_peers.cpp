@@ -38,10 +38,10 @@ std::optional<error> replicator_state::complaint_about(const v1::PeerHelloReques
     return error{errc::failed_precondition, "this is node " + std::to_string(cluster.node_id), "receiver_id"};
   if (request.node_id() == 0 || request.node_id() == cluster.node_id)
     return error{errc::invalid_argument, "that number is this node's own, or none", "node_id"};
-  if (std::max(request.rules_level(), request.rules_level_max()) < requests->machine().rules_level())
+  if (std::max(request.rules_level(), request.rules_level_max()) < requests->machine().state().rules_level)
     return error{errc::failed_precondition,
                  "its version " + version + " does not know the rules of level " +
-                     std::to_string(requests->machine().rules_level()) + ", which apply here: upgrade it",
+                     std::to_string(requests->machine().state().rules_level) + ", which apply here: upgrade it",
                  "rules_level"};
   if (request.rules_level() > core::rules_level_max)
     return error{errc::failed_precondition,
@@ -226,9 +226,9 @@ void replicator_state::on_message(v1::PeerMessage& message) {
   });
 }
 
-std::uint32_t replicator_state::rules_known_by_all() const {
+std::uint32_t replicator_state::known_rules() const {
   std::uint32_t level = core::rules_level_max;
-  if (requests->machine().rules_level() >= level) return level;  // but for an upgrade
+  if (requests->machine().state().rules_level >= level) return level;  // but for an upgrade
   const auto status = driver->status();
   if (status.is_change_pending) return 0;  // who is replaced is no member for a moment
   for (const auto& one : status.members.members) {
@@ -288,12 +288,13 @@ void replicator_state::link(std::uint64_t peer) {
 
 bool replicator_state::knows_rules(std::uint64_t peer) const {
   const auto known = programs.find(peer);
-  return known == programs.end() || known->second.rules_level_max >= requests->machine().rules_level();
+  return known == programs.end() || known->second.rules_level_max >= requests->machine().state().rules_level;
 }
 
 /// Members all know the rules that are raised; others may have been linked before.
 void replicator_state::close_old_links() {
-  if (std::exchange(linked_rules, requests->machine().rules_level()) == requests->machine().rules_level()) return;
+  if (std::exchange(linked_rules, requests->machine().state().rules_level) == requests->machine().state().rules_level)
+    return;
   for (const auto& [peer, known] : programs) {
     if (!knows_rules(peer)) driver->close_link({peer});
   }

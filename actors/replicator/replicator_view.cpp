@@ -53,8 +53,10 @@ void replicator_state::refresh_view() {
     config::logger(name)->info("replication goes on");
     trouble.clear();
   }
-  set_serving(driver && driver->is_leader() && driver->applied().term == seen.term);
-  if (is_serving) hand_over_if_full();
+  // A lone voter leads again in the term that it had, so that its last entries may be still to be applied.
+  set_serving(driver && driver->is_leader() && driver->applied().term == seen.term &&
+              (is_serving() || !driver->is_behind()));
+  if (is_serving()) hand_over_if_full();
   if (driver) introduce();
   if (driver) reach_peers(seen);  // without one nothing is known, and the connections may stay
   describe(seen);
@@ -64,25 +66,31 @@ void replicator_state::refresh_view() {
 
 void replicator_state::compare_states() {
   const replication::node_id own{context->config.cluster.node_id};
-  const auto found = states.find_difference(own, seen.members);
-  do_states_differ = found.has_value();
-  if (!found) return;
+  std::set<replication::node_id> away;
+  for (const auto& peer : seen.peers) {
+    if (!peer.is_linked) away.insert(peer.who.id);
+  }
+  difference = states.find_difference(own, seen.members, away);
+  if (!difference) return;
   if (difference_line.allows(name, std::chrono::steady_clock::now()))
     config::logger(name)->error(
         "the states of the members differ entry={} digests=\"{}\": who is contradicted by most voters ends",
-        found->index, found->digests);
-  if (!found->is_own_wrong) return;
-  const error why = give_up_state(*context->store, context->config, found->index);
+        difference->index, difference->digests);
+  if (!difference->is_own_wrong) return;
+  const error why = give_up_state(*context->store, context->config, difference->index);
   config::logger(name)->error("the state of this node is wrong: {}", why.message);
   self->quit(make_error(why));
 }
 
 void replicator_state::set_serving(bool is_leader) {
-  if (is_leader == is_serving) return;
-  is_serving = is_leader;
+  if (is_leader == is_serving()) return;
   hand_over_due_ms = now_ms() + hand_over_after_ms;
-  if (is_serving) requests->request_cycle();
-  requests->machine().forget_sessions();
+  if (is_leader) {
+    requests->lead(entry_maker::commitment::by_majority);
+    requests->request_cycle();
+  } else {
+    requests->step_down({errc::unavailable, "leadership was lost on the way: it may or may not have happened", {}});
+  }
   tell_leadership();
 }
 
@@ -116,16 +124,16 @@ void replicator_state::hand_over_if_full() {
 
 void replicator_state::tell_leadership() {
   auto& sender = requests->sender();
-  if (sender.sinks()) effects_sender::tell(sender.sinks()->worker_registry, leadership_changed{is_serving});
-  const entry_machine& machine = requests->machine();
-  sender.tell_due(is_serving ? machine.next_due_unix_ms() : -1, is_serving ? machine.next_schedule_unix_ms() : -1);
+  if (sender.sinks()) effects_sender::tell(sender.sinks()->worker_registry, leadership_changed{is_serving()});
+  const state_summary due = is_serving() ? requests->machine().state() : state_summary{};
+  sender.tell_due(due.next_due_unix_ms, due.next_schedule_unix_ms);
 }
 
 void replicator_state::introduce() {
   if (!is_started) return;
   auto own = replication::to_wire(driver->standing());
   own.set_founding(founding());
-  const std::uint32_t level = requests->machine().rules_level();
+  const std::uint32_t level = requests->machine().state().rules_level;
   std::string bytes = own.SerializeAsString() + std::to_string(level);
   if (bytes == introduced) return;
   introduced = std::move(bytes);
@@ -177,7 +185,7 @@ void replicator_state::measure(const replication::driver_status& status) const {
       peer.lag_entries = status.last - std::min(status.last, one.match);
   }
   figures.is_excluded = !status.exclusion.empty();
-  figures.do_states_differ = do_states_differ;
+  figures.do_states_differ = difference.has_value();
   figures.snapshots_offered = status.snapshots_offered;
   figures.snapshots_installed = snapshots_installed;
   figures.messages_refused = status.messages_refused;
@@ -188,10 +196,10 @@ void replicator_state::measure(const replication::driver_status& status) const {
 void replicator_state::describe(const replication::driver_status& status) {
   const replication::node_id own{context->config.cluster.node_id};
   v1::Leadership leadership;
-  leadership.set_is_leader(is_serving);
+  leadership.set_is_leader(is_serving());
   leadership.set_node_id(own.value);
   // A leader that has not caught up with its own leadership is nobody's address yet.
-  if (is_serving || status.leader != own) leadership.set_endpoint(endpoint_of(status, status.leader));
+  if (is_serving() || status.leader != own) leadership.set_endpoint(endpoint_of(status, status.leader));
   v1::ClusterStatusResponse view;
   view.set_cluster(context->config.cluster.name);
   view.set_node_id(own.value);
@@ -210,7 +218,7 @@ void replicator_state::describe(const replication::driver_status& status) {
   view.set_failure(trouble);
   view.set_exclusion(status.exclusion);
   view.set_is_demoted(status.is_demoted);
-  view.set_rules_level(requests->machine().rules_level());
+  view.set_rules_level(requests->machine().state().rules_level);
   if (view.role() == "waiting") view.set_waits_for(waits_for.empty() ? "hivectl cluster init or add" : waits_for);
   for (const auto& one : status.members.members) {
     leadership.add_endpoints(one.address);

@@ -1,9 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <vector>
 
-#include "actors/writer/entry_machine.hpp"
+#include "actors/entries/entry_result.hpp"
 #include "base/errc.hpp"
 #include "core/tables/table.hpp"
 
@@ -25,13 +26,16 @@ class ordering {
   /// In the cycle's transaction, before an entry of this node: what has come from others, and what is due. May apply
   /// entries.
   virtual void begin(core::table_transaction& tables) = 0;
-  /// Whether this node may put an entry of its own into order now.
+  /// Whether an entry of this node would be taken now. Asked before anything of it is executed.
   [[nodiscard]] virtual bool takes_entry() const = 0;
-  [[nodiscard]] virtual entry_machine::placement placement() const = 0;
   /// An entry holds no more, but for a single request that is larger.
   [[nodiscard]] virtual std::uint64_t entry_bytes_max() const = 0;
-  /// The machine has made an entry: gives it its place, now or in a later cycle, and applies it then.
-  virtual void submit() = 0;
+  /// A larger one is refused.
+  [[nodiscard]] virtual std::uint64_t request_bytes_max() const { return std::numeric_limits<std::uint64_t>::max(); }
+  /// The newest level of the rules that all who apply the log know; 0: not known.
+  [[nodiscard]] virtual std::uint32_t known_rules() const = 0;
+  /// An entry was made and executed: gives it its place. It is committed now or in a later cycle.
+  virtual void submit(core::table_transaction& tables) = 0;
   virtual cycle_changes end() = 0;
 
   /// The cycle is committed. First what others wait for goes out; then the writer answers and hands out work; then the

@@ -1,7 +1,6 @@
 #include "actors/writer/sole_writer.hpp"
 
 #include "actors/writer/writer_actor.hpp"
-#include "core/machine/rules_level.hpp"
 
 namespace hive {
 namespace {
@@ -48,8 +47,8 @@ ledger_actor::behavior_type sole_writer(ledger_actor::stateful_pointer<sole_writ
   state.self = self;
   state.context = std::move(context);
   machine->keep_time(true);
-  machine->know_rules(core::rules_level_max);
   state.requests.emplace(sole_writer_state::name, state.context, std::move(machine), state, wake_ups_of(self));
+  state.requests->lead(entry_maker::commitment::with_cycle);
   return {
       on_ledger_request(self),
       guarded(self, [&state](flush_batch) { state.on_flush(); }),
@@ -58,8 +57,8 @@ ledger_actor::behavior_type sole_writer(ledger_actor::stateful_pointer<sole_writ
       guarded(self,
               [&state](const ledger_sinks_ptr& sinks) {
                 state.requests->sender().open(sinks);
-                const entry_machine& applied = state.requests->machine();
-                state.requests->sender().tell_due(applied.next_due_unix_ms(), applied.next_schedule_unix_ms());
+                const state_summary& applied = state.requests->machine().state();
+                state.requests->sender().tell_due(applied.next_due_unix_ms, applied.next_schedule_unix_ms);
               }),
   };
 }

@@ -11,6 +11,7 @@
 #include "actors/context/local_messages.hpp"
 #include "actors/writer/writer.hpp"
 #include "config/repeated_line.hpp"
+#include "core/machine/rules_level.hpp"
 
 namespace hive {
 
@@ -22,11 +23,11 @@ struct sole_writer_state : ordering {
 
   void begin(core::table_transaction&) override {}
   [[nodiscard]] bool takes_entry() const override { return true; }
-  [[nodiscard]] entry_machine::placement placement() const override { return entry_machine::placement::at_once; }
   [[nodiscard]] std::uint64_t entry_bytes_max() const override { return context->config.ledger.batch_bytes_max; }
-  void submit() override { requests->machine().apply_entry(); }
+  [[nodiscard]] std::uint32_t known_rules() const override { return core::rules_level_max; }
+  void submit(core::table_transaction& tables) override { requests->maker()->commit_oldest(tables); }
   cycle_changes end() override {
-    return requests->machine().applied_commands() > 0 ? cycle_changes::original : cycle_changes::none;
+    return requests->machine().applied().empty() ? cycle_changes::none : cycle_changes::original;
   }
   void send() override {}
   void release() override;

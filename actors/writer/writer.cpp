@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "actors/entries/slot_accounts.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/writer/assignment_push.hpp"
 #include "messages/message_types.hpp"
@@ -28,9 +29,7 @@ class write_mark {
 void answer(pending_write& write) {
   auto& promise = write.promise;
   try {
-    if (write.failure) {
-      promise.deliver(make_error(*write.failure));
-    } else if (write.request->respond) {
+    if (write.request->respond) {
       promise.deliver(write.request->respond(std::move(write.outcomes)));
     } else {
       promise.deliver(std::make_shared<ledger_reply>(ledger_reply{std::move(write.outcomes)}));
@@ -55,7 +54,16 @@ writer::writer(const char* actor, service_context_ptr context, std::shared_ptr<e
 // ---- requests
 
 void writer::take(ledger_request_ptr request, caf::response_promise promise) {
-  pending_.push_back({std::move(request), std::move(promise), {}, {}});
+  std::uint64_t bytes = 0;
+  for (const auto& command : request->commands) bytes += command.ByteSizeLong();
+  if (bytes > order_.request_bytes_max()) {
+    promise.deliver(make_error(error{errc::invalid_argument,
+                                     "the request has " + std::to_string(bytes) + " bytes; a cluster takes at most " +
+                                         std::to_string(order_.request_bytes_max()) + " at once: send it in parts",
+                                     {}}));
+    return;
+  }
+  pending_.push_back({std::move(request), std::move(promise), bytes});
   request_cycle();
 }
 
@@ -70,8 +78,7 @@ std::vector<pending_write> writer::take_batch() {
   std::uint64_t bytes = 0;
   for (; count < pending_.size(); ++count) {
     const auto& request = *pending_[count].request;
-    std::uint64_t more = 0;
-    for (const auto& command : request.commands) more += command.ByteSizeLong();
+    const std::uint64_t more = pending_[count].bytes;
     const bool is_over = bytes + more > order_.entry_bytes_max() ||
                          commands + request.commands.size() > context_->config.ledger.batch_commands_max;
     if (count > 0 && is_over) break;
@@ -86,10 +93,25 @@ std::vector<pending_write> writer::take_batch() {
 }
 
 void writer::refuse(std::vector<pending_write>&& writes, const error& why) {
-  for (auto& write : writes) {
-    write.failure = why;
-    answer(write);
-  }
+  for (auto& write : writes) attempt_to("ledger", [&] { write.promise.deliver(make_error(why)); });
+}
+
+// ---- leading
+
+void writer::step_down(const error& why) {
+  if (!maker_) return;
+  if (maker_->has_in_flight()) machine_->unload();
+  auto writes = maker_->roll_back();
+  maker_.reset();
+  refuse(std::move(writes), why);
+}
+
+void writer::apply(std::uint64_t index, std::string_view payload, core::table_transaction& tables) {
+  if (!maker_ || !maker_->has_in_flight()) return machine_->apply(index, payload, tables);
+  // A leader steps down between two cycles, before it applies what its successor has committed.
+  if (!maker_->is_oldest(payload))
+    throw core::table_error{errc::internal, "entry " + std::to_string(index) + " is not the one that was executed"};
+  maker_->commit_oldest(tables);
 }
 
 // ---- the cycle
@@ -97,9 +119,22 @@ void writer::refuse(std::vector<pending_write>&& writes, const error& why) {
 void writer::run_cycle(const std::string& refusal) {
   if (!machine_->is_loaded()) {
     if (auto loaded = machine_->load(); !loaded) return order_.fail(loaded.failure(), take_batch());
+    if (maker_) maker_->reload();
   }
-  if (const auto failure = try_cycle(refusal)) return order_.fail(*failure, machine_->roll_back());
+  if (const auto failure = try_cycle(refusal)) return order_.fail(*failure, roll_back());
   release();
+}
+
+/// Nothing of the cycle has happened, and the entries in flight are given up: their requests.
+std::vector<pending_write> writer::roll_back() {
+  machine_->unload();
+  std::vector<pending_write> writes;
+  const auto add = [&](std::vector<pending_write>&& more) {
+    std::move(more.begin(), more.end(), std::back_inserter(writes));
+  };
+  for (entry_result& entry : machine_->take_applied()) add(std::move(entry.writes));
+  if (maker_) add(maker_->roll_back());
+  return writes;
 }
 
 void writer::try_again(std::vector<pending_write>&& writes, const std::string& refusal) {
@@ -113,29 +148,31 @@ std::optional<error> writer::no_room(const std::string& why) const {
   return error{errc::resource_exhausted, why, will_last ? "storage" : ""};
 }
 
+/// What waits beyond this entry is for the next cycle.
+void writer::make_entry(const std::string& refusal, core::table_transaction& tables) {
+  const bool is_full = refusal.empty() && !pending_.empty() && context_->store->is_nearly_full();
+  const std::string why = is_full ? context_->store->why_full() : refusal;
+  const auto lack = why.empty() ? std::nullopt : no_room(why);
+  const std::uint32_t known_rules = order_.known_rules();
+  if (maker_->make(take_batch(), lack, known_rules, tables)) order_.submit(tables);
+}
+
 std::optional<error> writer::try_cycle(const std::string& refusal) try {
   const auto begun = steady::now();
   const write_mark mark(*context_, begun);
   const auto transaction = context_->store->write();
-  machine_->begin(*transaction);
   order_.begin(*transaction);
-  // What waits beyond the first entry is for the next cycle; others only hand out what the first has made ready.
-  for (bool is_first = true; order_.takes_entry(); is_first = false) {
-    auto batch = is_first ? take_batch() : std::vector<pending_write>{};
-    const bool is_full = refusal.empty() && !batch.empty() && context_->store->is_nearly_full();
-    const std::string why = is_full ? context_->store->why_full() : refusal;
-    if (!machine_->make_entry(std::move(batch), order_.placement(), why.empty() ? std::nullopt : no_room(why))) break;
-    order_.submit();
-  }
+  if (order_.takes_entry()) make_entry(refusal, *transaction);
   const cycle_changes changes = order_.end();
   if (changes == cycle_changes::none) return std::nullopt;
-  machine_->flush();
   const auto applied = steady::now();
   const auto committed = changes == cycle_changes::derived ? transaction->commit_later() : transaction->commit();
   if (!committed) return committed.failure();
   attempt_to(actor_, [&] {  // nothing that is thrown undoes it
-    if (context_->probe != nullptr && machine_->applied_commands() > 0)
-      context_->probe->batch_committed(machine_->applied_commands(), applied - begun, steady::now() - applied);
+    std::size_t commands = 0;
+    for (const entry_result& entry : machine_->applied()) commands += entry.commands;
+    if (context_->probe != nullptr && commands > 0)
+      context_->probe->batch_committed(commands, applied - begun, steady::now() - applied);
   });
   return std::nullopt;
 } catch (const core::table_error& problem) {
@@ -147,31 +184,32 @@ std::optional<error> writer::try_cycle(const std::string& refusal) try {
 void writer::release() {
   // It is committed: whatever is thrown by one of these, the others are done.
   attempt_to(actor_, [&] { order_.send(); });
-  attempt_to(actor_, [&] { machine_->settle(); });
-  core::effects effects = machine_->take_effects();
-  answer_finished(effects);
+  if (maker_) maker_->settle();
+  auto entries = machine_->take_applied();
+  for (entry_result& entry : entries) release(entry);
   attempt_to(actor_, [&] { order_.release(); });
-  attempt_to(actor_, [&] { send_effects(std::move(effects)); });
+  for (entry_result& entry : entries) attempt_to(actor_, [&] { send_effects(std::move(entry.effects)); });
 }
 
-void writer::answer_finished(core::effects& effects) {
-  auto finished = machine_->take_finished();
+/// One entry after the other: its assignments are for the sessions that were open behind it.
+void writer::release(entry_result& entry) {
+  attempt_to(actor_, [&] {
+    machine_->publish(entry);
+    update_sessions(*context_->sessions, entry);
+  });
   auto arrived_at = steady::now();
   // A registration is answered before its first assignments leave: the worker learns its session first.
-  for (auto& write : finished) {
+  for (auto& write : entry.writes) {
     arrived_at = std::min(arrived_at, write.request->arrived_at);
     if (write.request->session_actor) answer(write);
   }
   // What somebody waits for goes first: work to the workers, then the answers. Readers of events come last.
   if (order_.serves()) {
-    attempt_to(actor_, [&] { push_to_sessions(*context_, effects, arrived_at); });
+    attempt_to(actor_, [&] { push_to_sessions(*context_, entry.effects, arrived_at); });
     // Before a tick is answered, or it would be repeated.
-    sender_.tell_due(machine_->next_due_unix_ms(), machine_->next_schedule_unix_ms());
-  } else {
-    effects.assignments.clear();
-    effects.revocations.clear();
+    sender_.tell_due(entry.state.next_due_unix_ms, entry.state.next_schedule_unix_ms);
   }
-  for (auto& write : finished) {
+  for (auto& write : entry.writes) {
     if (!write.request->session_actor) answer(write);
   }
 }

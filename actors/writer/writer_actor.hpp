@@ -33,7 +33,7 @@ auto on_flush_effects(Self* self) {
 template <class Self>
 auto on_session_closed(Self* self) {
   return guarded(self, [self](const session_closed& closed) {
-    self->state.requests->machine().suspend(closed.worker, closed.session);
+    if (entry_maker* maker = self->state.requests->maker()) maker->suspend(closed.worker, closed.session);
   });
 }
 

@@ -11,7 +11,7 @@ namespace hive::core {
 
 /// An offer leases no further task once its assignments have this size.
 inline constexpr std::uint64_t offer_bytes_max = 4ULL << 20;
-/// The further offers of an entry are left out once its assignments have this size.
+/// An entry has no further offer once its assignments have this size.
 inline constexpr std::uint64_t entry_assignment_bytes_max = 16ULL << 20;
 
 /// Payload, item and inputs, and a fixed share for the rest. Not the size of the message, which differs between

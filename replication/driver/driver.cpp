@@ -389,6 +389,10 @@ error driver::not_leader() const {
 
 bool driver::is_leader() const { return is_open_ && raft_->state == RAFT_LEADER; }
 
+bool driver::takes_commands() const {
+  return is_leader() && !failure_ && !transfer_ && raft_transferee(raft_.get()) == 0;
+}
+
 void driver::refresh_members() {
   const std::pair<log_index, log_index> mark{raft_->configuration_committed_index,
                                              raft_->configuration_uncommitted_index};

@@ -204,6 +204,8 @@ class driver {
   /// What is remembered of the others.
   [[nodiscard]] const member_memories& memories() const { return memories_; }
   [[nodiscard]] bool is_leader() const;
+  /// It leads and does not hand that over: submit() takes what is within its limits.
+  [[nodiscard]] bool takes_commands() const;
   [[nodiscard]] const state_point& applied() const { return applied_; }
 
  private:

@@ -1,6 +1,6 @@
 file(GLOB services_tests CONFIGURE_DEPENDS events/*_test.cpp plans/*_test.cpp timers/*_test.cpp workers/*_test.cpp)
 file(GLOB replicator_tests CONFIGURE_DEPENDS replicator/*_test.cpp)
-file(GLOB other_tests CONFIGURE_DEPENDS context/*_test.cpp front/*_test.cpp node/*_test.cpp senders/*_test.cpp writer/*_test.cpp)
+file(GLOB other_tests CONFIGURE_DEPENDS context/*_test.cpp entries/*_test.cpp front/*_test.cpp node/*_test.cpp senders/*_test.cpp writer/*_test.cpp)
 hive_test(actors_tests PRECOMPILED actor_tests SOURCES ${other_tests} LINKS hive::actors hive_test_model)
 target_compile_definitions(actors_tests PRIVATE HIVE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/writer/scenarios")
 hive_test(services_tests PRECOMPILED actor_tests SOURCES ${services_tests} LINKS hive::actors)

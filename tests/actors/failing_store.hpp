@@ -2,14 +2,14 @@
 
 #include <functional>
 #include <memory>
-#include <stdexcept>
+#include <utility>
 
 #include "persistence/store.hpp"
+#include "tests/actors/poison.hpp"
 
 namespace hive::test {
 
-/// Another store, with a test between: while `fails`, nothing can be read or written. A rule that writes a task with
-/// the title `poison` throws.
+/// Another store, with a test between: while `fails`, nothing can be read or written. Its transactions know poison.
 class failing_store final : public persistence::store {
  public:
   explicit failing_store(persistence::store& inner) : inner_(inner) {}
@@ -20,7 +20,7 @@ class failing_store final : public persistence::store {
   }
   std::unique_ptr<persistence::write_transaction> write() override {
     refuse_if_failing();
-    return std::make_unique<transaction>(inner_.write());
+    return std::make_unique<transaction>(*this, inner_.write());
   }
   [[nodiscard]] persistence::storage_figures figures() const override { return inner_.figures(); }
   [[nodiscard]] persistence::shortage lacks() const override {
@@ -35,11 +35,14 @@ class failing_store final : public persistence::store {
   bool fails = false;
   bool is_disk_full = false;
   std::function<void(const std::filesystem::path& folder)> before_replace;
+  /// Takes the place of the next commit that must be durable.
+  std::function<result<void>(persistence::write_transaction& real)> at_next_commit;
 
  private:
   struct transaction final : persistence::write_transaction {
-    explicit transaction(std::unique_ptr<write_transaction> real) : inner(std::move(real)) {}
+    transaction(failing_store& store, std::unique_ptr<write_transaction> real) : owner(store), inner(std::move(real)) {}
     [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
+      poisoned.on_get(where, key);
       return inner->get(where, key);
     }
     void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
@@ -50,14 +53,16 @@ class failing_store final : public persistence::store {
     }
     [[nodiscard]] std::uint64_t size(core::table where) const override { return inner->size(where); }
     void put(core::table where, std::string_view key, std::string_view value) override {
-      if (where == core::table::task_spec && value.find("poison") != std::string_view::npos)
-        throw std::logic_error("thrown by the test");
       inner->put(where, key, value);
     }
     bool erase(core::table where, std::string_view key) override { return inner->erase(where, key); }
-    result<void> commit() override { return inner->commit(); }
+    result<void> commit() override {
+      return owner.at_next_commit ? std::exchange(owner.at_next_commit, {})(*inner) : inner->commit();
+    }
     result<void> commit_later() override { return inner->commit_later(); }
+    failing_store& owner;
     std::unique_ptr<write_transaction> inner;
+    mutable poison poisoned;
   };
 
   void refuse_if_failing() const {

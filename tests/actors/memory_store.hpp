@@ -9,10 +9,11 @@
 
 #include "core/tables/memory_tables.hpp"
 #include "persistence/store.hpp"
+#include "tests/actors/poison.hpp"
 
 namespace hive::test {
 
-/// A store in memory whose commits can be made to fail.
+/// A store in memory whose commits can be made to fail. Its transactions know poison.
 class memory_store final : public persistence::store {
  public:
   /// The next commits fail with this, as many as said; their changes are gone.
@@ -23,6 +24,8 @@ class memory_store final : public persistence::store {
   /// Called with the value of every put; may throw what the store would (core::table_error).
   void on_put(std::function<void(core::table, std::string_view)> hook) { hook_ = std::move(hook); }
   void set_nearly_full(bool is_full) { is_full_ = is_full; }
+  /// As its figures say it.
+  void set_room(std::uint64_t bytes) { room_bytes_ = bytes; }
   [[nodiscard]] int commits() const { return commits_; }
   /// Called when a copy begins.
   void on_copy(std::function<void()> hook) { copy_hook_ = std::move(hook); }
@@ -38,7 +41,11 @@ class memory_store final : public persistence::store {
     return std::make_unique<snapshot>(tables_);
   }
   std::unique_ptr<persistence::write_transaction> write() override { return std::make_unique<transaction>(*this); }
-  [[nodiscard]] persistence::storage_figures figures() const override { return {}; }
+  [[nodiscard]] persistence::storage_figures figures() const override {
+    persistence::storage_figures found;
+    found.limit_bytes = room_bytes_;
+    return found;
+  }
   [[nodiscard]] std::uint64_t state_bytes() const override {
     std::uint64_t bytes = 0;
     for (std::size_t i = 0; i < core::table_count; ++i) {
@@ -81,6 +88,7 @@ class memory_store final : public persistence::store {
   struct transaction final : persistence::write_transaction {
     explicit transaction(memory_store& store) : owner(store), copy(store.tables_) {}
     [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
+      poisoned.on_get(where, key);
       return copy.get(where, key);
     }
     void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
@@ -105,6 +113,7 @@ class memory_store final : public persistence::store {
       return {};
     }
     memory_store& owner;
+    mutable poison poisoned;
     core::memory_tables copy;
   };
 
@@ -118,6 +127,7 @@ class memory_store final : public persistence::store {
   int commits_ = 0;
   int copies_ = 0;
   bool is_full_ = false;
+  std::uint64_t room_bytes_ = 1ULL << 30;
 };
 
 }  // namespace hive::test

@@ -231,6 +231,7 @@ class cluster_fixture : public system_fixture {
   std::optional<v1::Task> get(std::uint64_t node, std::uint64_t task) {
     v1::GetTasksRequest request;
     request.add_task_ids(task);
+    request.set_with_payload(true);
     auto response = call<v1::GetTasksResponse>(tasks(node), request);
     if (!response || !is_ok(response->items(0).status())) return std::nullopt;
     return response->items(0).task();
@@ -269,6 +270,7 @@ class cluster_fixture : public system_fixture {
 
   std::map<std::uint64_t, member> members;
   std::set<std::pair<std::uint64_t, std::uint64_t>> cuts;
+  std::chrono::milliseconds latency{0};  // of messages between members
   std::uint64_t incarnations = 0;
   std::vector<caf::actor> sessions;
 };
@@ -336,7 +338,8 @@ inline void local_network::lose(std::uint64_t to) {
 inline void local_network::send(std::uint64_t to, v1::PeerMessage message) {
   const auto target = cluster_.members.find(to);
   if (target == cluster_.members.end() || !target->second.is_up() || !cluster_.passes(own_, to)) return;
-  caf::anon_send(target->second.runtime->member(), std::move(message));
+  if (cluster_.latency.count() == 0) return caf::anon_send(target->second.runtime->member(), std::move(message));
+  caf::delayed_anon_send(target->second.runtime->member(), cluster_.latency, std::move(message));
 }
 
 }  // namespace hive::test

@@ -24,11 +24,15 @@ struct damaged_cluster : cluster_fixture {
     change->put(core::table::task_status, core::key{}.u64(task), status.SerializeAsString());
     REQUIRE(change->commit());
   }
-  /// Writes the task anew, and goes on until all have compared their states.
+  /// Writes the task anew.
+  void cancel(std::uint64_t task) {
+    v1::CancelTasksRequest request;
+    request.add_task_ids(task);
+    REQUIRE(call<v1::CancelTasksResponse>(tasks(await_leader()), request));
+  }
+  /// The same, and goes on until all have compared their states.
   void work_on(std::uint64_t task) {
-    v1::CancelTasksRequest cancel;
-    cancel.add_task_ids(task);
-    REQUIRE(call<v1::CancelTasksResponse>(tasks(await_leader()), cancel));
+    cancel(task);
     for (std::uint64_t i = 0; i < replication::state_check::interval; ++i) REQUIRE(create(await_leader(), 1));
     advance(milliseconds(1000));
   }
@@ -79,7 +83,7 @@ TEST_CASE_METHOD(damaged_cluster,
   CHECK(refused.failure().message.find(advice) != std::string::npos);
 }
 
-TEST_CASE_METHOD(damaged_cluster, "members of whose states none has a majority go on, and say that they differ") {
+TEST_CASE_METHOD(damaged_cluster, "members of whose states none has a majority change nothing until one is chosen") {
   metrics::node_probe probe("test");
   found(2);
   const auto task = create(await_leader(), 1)->items(0).task_id();
@@ -88,8 +92,25 @@ TEST_CASE_METHOD(damaged_cluster, "members of whose states none has a majority g
   members.at(1).context->probe = &probe;
   start(2);
   CHECK(probe.text().find("hive_replication_states_differ 0") != std::string::npos);
-  work_on(task);
+  cancel(task);
+  const std::uint64_t leader = await_leader();
+  auto made = create(leader, 1);
+  for (std::uint64_t i = 0; made && i < 2 * replication::state_check::interval; ++i) {
+    advance(milliseconds(10));
+    made = create(leader, 1);
+  }
+  REQUIRE_FALSE(made);
+  CHECK(made.failure().code == errc::unavailable);
+  CHECK_THAT(made.failure().message, Catch::Contains("none has a majority"));
+  advance(milliseconds(1000));
   CHECK(ended.empty());
+  CHECK(get(leader, task));
   CHECK(probe.text().find("hive_replication_states_differ 1") != std::string::npos);
+
+  v1::ChangeClusterRequest remove;
+  remove.mutable_remove()->set_node_id(3 - leader);
+  remove.mutable_remove()->set_is_forced(true);
+  REQUIRE(change(leader, remove));
+  CHECK(create(leader, 1));
   stop(1);  // it uses the probe
 }

@@ -1,14 +1,13 @@
 // What the writer commits, answers and hands out, as text. A line "> STEP" is done; below it stands what came of it:
-//   create TITLE...     one request each, all in the mailbox at once
+//   create TITLE...     one request each, all in the mailbox at once; the rule throws that creates "poison"
 //   chain NAME...       a plan whose steps run one after the other
 //   worker NAME SLOTS   connects; drop NAME: its connection breaks
 //   complete NAME TITLE the worker reports the end of that task
-//   break TITLE         the rule throws that writes this task; full, room: of the store; fail: its next commit does
+//   full, room          of the store; fail: its next commit does
 //   wait MS, crash, tasks
 // Each is played by a node alone and by a member. Where the two differ, both are shown.
 #include <iterator>
 #include <map>
-#include <stdexcept>
 
 #include "tests/actors/writer/writing_node.hpp"
 #include "tests/scenario_files.hpp"
@@ -69,8 +68,6 @@ class player : test::writing_node {
       workers_[rest.at(0)] = connect_worker(rest[0], static_cast<std::uint32_t>(std::stoul(rest.at(1))));
     } else if (verb == "drop") {
       disconnect(workers_.at(rest.at(0)));
-    } else if (verb == "break") {
-      throw_at(rest.at(0), std::logic_error("thrown by the scenario"));
     } else if (verb == "full" || verb == "room") {
       store.set_nearly_full(verb == "full");
     } else if (verb == "fail") {

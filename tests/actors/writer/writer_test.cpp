@@ -2,8 +2,6 @@
 // one, which is its own majority).
 #include "actors/writer/writer.hpp"
 
-#include <stdexcept>
-
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/workers/assignment_size.hpp"
@@ -33,7 +31,6 @@ struct writer_fixture : test::writing_node {
 TEST_CASE_METHOD(writer_fixture,
                  "a command whose rule throws is refused alone, and its neighbours are written with it") {
   begin();
-  throw_at("poison", std::logic_error("thrown by the test"));
   const int before = store.commits();
   const auto found = create_together({"one", "poison", "three"});
   CHECK(is_ok(found[0]));
@@ -74,6 +71,18 @@ TEST_CASE_METHOD(writer_fixture, "a store that is nearly full refuses new work a
   store.set_nearly_full(false);
   CHECK(is_ok(create_together({"more"})[0]));
   check_tables();
+}
+
+TEST_CASE("a member refuses a request that is too large for an entry, and goes on leading") {
+  test::writing_node member{true};
+  member.begin();
+  const auto request = std::make_shared<ledger_request>();
+  request->commands.emplace_back().mutable_create_task()->mutable_spec()->set_payload(std::string(65 << 20, '1'));
+  const auto refused = member.ask<ledger_reply_ptr>(member.runtime->writer(), request);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.failure().code == errc::invalid_argument);
+  CHECK_THAT(refused.failure().message, Catch::Contains("send it in parts"));
+  CHECK(is_ok(member.create_together({"small"})[0]));
 }
 
 TEST_CASE_METHOD(writer_fixture, "ready tasks beyond the limit of a cycle are handed out by those that follow") {
@@ -199,8 +208,8 @@ TEST_CASE_METHOD(writer_fixture, "since when a cycle is written can be seen whil
   create(1);
   CHECK(seen >= began);
   CHECK(context->writing_since.load() == none);
-  throw_at("poison", core::table_error(errc::data_loss, "thrown by the test"));
-  create_together({"poison"});
+  throw_at("lost", core::table_error(errc::data_loss, "thrown by the test"));
+  create_together({"lost"});
   CHECK(context->writing_since.load() == none);
 }
 

@@ -68,6 +68,7 @@ struct writing_node : node_fixture {
         auto& spec = *request->commands.emplace_back().mutable_create_task()->mutable_spec();
         spec.set_type("noop");
         spec.set_title(titles[i]);
+        if (titles[i] == "poison") spec.set_idempotency_key("poison");
         self->request(runtime->writer(), caf::infinite, std::move(request))
             .then([&found, i](const ledger_reply_ptr& reply) { found[i] = reply->outcomes.at(0).status(); },
                   [&found, i](const caf::error& failure) { found[i] = to_status(to_error(failure)); });
@@ -79,8 +80,8 @@ struct writing_node : node_fixture {
     settle();
     return found;
   }
-  template <class Failure>
-  void throw_at(const std::string& title, Failure failure) {
+  /// The store fails when the task of this title is written.
+  void throw_at(const std::string& title, const core::table_error& failure) {
     store.on_put([title, failure](core::table where, std::string_view value) {
       if (where == core::table::task_spec && value.find(title) != std::string_view::npos) throw failure;
     });

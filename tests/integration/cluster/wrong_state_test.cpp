@@ -30,8 +30,7 @@ void damage(const std::filesystem::path& folder, task_id task) {
   REQUIRE(change->commit());
 }
 
-/// A cluster whose member `wrong` has a damaged task, which is changed then, and enough entries behind that for a
-/// comparison of states.
+/// A cluster whose member `wrong` has a damaged task, which is changed then.
 struct damaged_cluster {
   explicit damaged_cluster(std::size_t size, bool is_leader) : members(size) {
     const auto connection = members.connect();
@@ -56,11 +55,6 @@ struct damaged_cluster {
       REQUIRE(has_moved);
     }
     REQUIRE(connection->cancel_task(task->id));
-    for (std::uint64_t i = 0; i < replication::state_check::interval; ++i) {
-      auto spec = task_of("noop");
-      spec.set_idempotency_key(std::to_string(i));  // repeated if its node ends meanwhile
-      REQUIRE(connection->create_task(spec));
-    }
   }
 
   cluster members;
@@ -71,14 +65,33 @@ struct damaged_cluster {
 
 TEST_CASE("a leader that the others contradict ends, too, and they go on") {
   damaged_cluster on(3, true);
+  const auto connection = on.members.connect();
+  for (std::uint64_t i = 0; i < replication::state_check::interval; ++i) {
+    auto spec = task_of("noop");
+    spec.set_idempotency_key(std::to_string(i));  // repeated if its node ends meanwhile
+    REQUIRE(connection->create_task(spec));
+  }
   CHECK(on.members.hived(on.wrong).wait(20s) == 30);
   CHECK(on.members.hived(on.wrong).output().find("the state of this node is wrong: ") != std::string::npos);
   CHECK(on.members.wait_leader() != on.wrong);
   CHECK(on.members.connect()->create_task(task_of("noop")));
 }
 
-TEST_CASE("two members whose states differ go on, and say so") {
+TEST_CASE("two members whose states differ take no writes, say so, and go on with the one that is chosen") {
   damaged_cluster on(2, false);
+  const auto connection = on.members.connect();
+  // Up to a few entries before the first comparison.
+  for (std::uint64_t i = 0; i + 30 < replication::state_check::interval; ++i)
+    REQUIRE(connection->create_task(task_of("noop")));
+  finished refused;
+  REQUIRE(eventually(
+      [&] {
+        refused = on.members.ctl({"--timeout", "1s", "task", "create", "--type", "noop"});
+        return refused.output.find("none has a majority") != std::string::npos;
+      },
+      120s));
+  CHECK(refused.status != 0);
+  CHECK(on.members.ctl({"task", "list"}).status == 0);
   for (std::size_t i = 0; i < 2; ++i) {
     CHECK(eventually([&] {
       return http_get(on.members.metrics_port(i), "/metrics").body.find("\nhive_replication_states_differ 1\n") !=
@@ -87,6 +100,13 @@ TEST_CASE("two members whose states differ go on, and say so") {
   }
   CHECK(on.members.logs().find("the states of the members differ entry=256") != std::string::npos);
   CHECK(on.members.running().size() == 2);
+
+  const auto id_of = [&](std::size_t i) { return std::to_string(on.members.node_id(i)); };
+  const std::size_t chosen = GENERATE(0U, 1U);
+  if (on.members.wait_leader() != chosen) REQUIRE(on.members.ctl({"cluster", "transfer", id_of(chosen)}).status == 0);
+  const auto removed = on.members.ctl({"cluster", "remove", id_of(1 - chosen), "--force"});
+  INFO(removed.output << on.members.logs());
+  REQUIRE(removed.status == 0);
   CHECK(on.members.connect()->create_task(task_of("noop")));
 }
 

@@ -26,7 +26,7 @@ namespace hive {
 /// it reports on them they may take the memory of this node.
 ///
 /// Changes between begin() and rollback() can be undone, as a batch that fails to commit must leave no trace.
-/// Single-threaded: owned by the ledger.
+/// Single-threaded: owned by the entry_maker.
 class credit_book {
  public:
   struct offer {
@@ -41,8 +41,6 @@ class credit_book {
     std::uint32_t used = 0;  // leases, and the slots that are stopping
     std::set<lease> stopping;
   };
-  /// A number of leases of each worker.
-  using lease_counts = std::map<worker_id, std::uint32_t>;
   /// Slots that are offered to a worker before the next one has its turn.
   static constexpr std::uint32_t turn_slots = 32;
   static constexpr std::uint64_t unstarted_bytes_max = 32ULL << 20;
@@ -58,8 +56,6 @@ class credit_book {
   void rollback();
   /// Workers touched since begin(), in order of id.
   [[nodiscard]] std::vector<worker_id> touched() const;
-  /// Forgets all sessions.
-  void clear();
 
   /// Core says something else of this worker than before. Ignored for workers without a session, as all below.
   void update(worker_id worker);
@@ -85,11 +81,8 @@ class credit_book {
   void free_stopping(worker_id worker, lease ended);
 
   /// Spreads at most `tasks` tasks over the workers that `is_wanted`, the least loaded first and among equals the one
-  /// that was served longest ago; no worker gets more than its credit or than `slots_max`, nor more than `turn_slots`
-  /// while others have had less and want more. `ending`: leases that will have ended by then. In order of id.
-  [[nodiscard]] std::vector<offer> plan(std::uint64_t tasks, std::uint64_t slots_max,
-                                        const std::function<bool(worker_id)>& is_wanted,
-                                        const lease_counts& ending = {}) const;
+  /// that was served longest ago; no worker gets more than its credit or than `turn_slots`. In order of id.
+  [[nodiscard]] std::vector<offer> plan(std::uint64_t tasks, const std::function<bool(worker_id)>& is_wanted) const;
 
   [[nodiscard]] std::optional<figures> find(worker_id worker) const;
   /// False: the worker has another session than this one.
@@ -103,9 +96,9 @@ class credit_book {
     std::uint32_t prefetch = 0;
     std::set<lease> stopping;
     std::map<lease, std::uint64_t> unstarted = {};  // the large ones, with their bytes
-    std::uint64_t unstarted_bytes = 0;
-    std::uint64_t served_at = 0;  // place in the order of service, not a time
-    rank listed = {};             // as it stands in available_, if it does
+    std::uint64_t unstarted_bytes = 0;              // their sum, which every change of the worker asks for
+    std::uint64_t served_at = 0;                    // place in the order of service, not a time
+    rank listed = {};                               // as it stands in available_, if it does
   };
   struct credit {
     std::uint32_t slots = 0;
@@ -114,7 +107,7 @@ class credit_book {
     rank place;
   };
 
-  [[nodiscard]] credit credit_of(worker_id worker, const entry& value, std::uint32_t ending = 0) const;
+  [[nodiscard]] credit credit_of(worker_id worker, const entry& value) const;
   void list(worker_id worker, entry& value);
   template <class Change>
   void change(worker_id worker, const Change& apply);

@@ -1,10 +1,6 @@
-#include "actors/writer/slot_accounts.hpp"
+#include "actors/entries/slot_accounts.hpp"
 
 #include <set>
-
-#include "actors/writer/entry_machine.hpp"
-#include "core/records/record_reader.hpp"
-#include "core/tasks/task_state.hpp"
 
 namespace hive {
 namespace {
@@ -66,32 +62,16 @@ void account_slots(credit_book& book, const v1::Command& command, const v1::Outc
   }
 }
 
-ending_leases find_ending_leases(const core::table_reader& tables, const std::vector<pending_write>& batch) {
-  ending_leases found;
-  std::set<std::uint64_t> seen;
-  for (const auto& write : batch) {
-    for (const auto& command : write.request->commands) {
-      const v1::TaskReport& report = command.report();
-      if (!command.has_report() || !is_end(report)) continue;
-      const auto status = core::views::read_status(tables, report.task_id());
-      // Not what will be refused: the lease has ended already, or was another's.
-      const bool is_held = status && core::is_held(status->state()) && status->attempt() == report.attempt() &&
-                           status->worker_id() == command.reporting_worker_id();
-      if (!is_held || !seen.insert(report.task_id()).second) continue;
-      ++found.by_worker[{status->worker_id()}];
-      if (status->plan_id() != 0) ++found.steps;
+void update_sessions(session_table& sessions, const entry_result& entry) {
+  for (const pending_write& write : entry.writes) {
+    if (!write.request->session_actor) continue;
+    for (const auto& outcome : write.outcomes) {
+      if (!is_ok(outcome.status()) || !outcome.has_worker()) continue;
+      const v1::Worker& worker = outcome.worker();
+      sessions.open({worker.id()}, {worker.session()}, write.request->session_actor, worker.spec().slots());
     }
   }
-  return found;
-}
-
-void open_session(session_table& sessions, const ledger_request& request, const std::vector<v1::Outcome>& outcomes) {
-  if (!request.session_actor) return;
-  for (const auto& outcome : outcomes) {
-    if (!is_ok(outcome.status()) || !outcome.has_worker()) continue;
-    sessions.open({outcome.worker().id()}, {outcome.worker().session()}, request.session_actor,
-                  outcome.worker().spec().slots());
-  }
+  for (const auto& [worker, figures] : entry.slots) sessions.set_used(worker, figures.used, figures.stopping);
 }
 
 }  // namespace hive

@@ -1,4 +1,4 @@
-#include "actors/writer/credit_book.hpp"
+#include "actors/entries/credit_book.hpp"
 
 #include <random>
 
@@ -21,10 +21,9 @@ struct book_fixture {
     capacities[{worker}].held = count;
     book.update({worker});
   }
-  [[nodiscard]] slots_by_worker plan(std::uint64_t tasks, std::uint64_t slots_max = credit_book::turn_slots,
-                                     const credit_book::lease_counts& ending = {}) const {
+  [[nodiscard]] slots_by_worker plan(std::uint64_t tasks) const {
     slots_by_worker slots;
-    for (const auto& value : book.plan(tasks, slots_max, everybody, ending)) slots[value.worker.value] += value.slots;
+    for (const auto& value : book.plan(tasks, everybody)) slots[value.worker.value] += value.slots;
     return slots;
   }
 
@@ -58,23 +57,7 @@ TEST_CASE_METHOD(book_fixture, "among equals the one that was served longest ago
 TEST_CASE_METHOD(book_fixture, "no worker gets more than its credit or than the cap of one offer") {
   open(1, 10, 7);
   open(2, 100, 0);
-  CHECK(plan(1000, 20) == slots_by_worker{{1, 3}, {2, 20}});
-}
-
-TEST_CASE_METHOD(book_fixture, "a worker that has had its turn waits until the others have had theirs") {
-  open(1, 1000, 0);
-  open(2, 10, 5);
-  CHECK(plan(40, 2000) == slots_by_worker{{1, 35}, {2, 5}});
-  CHECK(plan(2000, 2000) == slots_by_worker{{1, 1000}, {2, 5}});
-}
-
-TEST_CASE_METHOD(book_fixture, "leases that will have ended make room in that plan only") {
-  open(1, 2, 2);
-  open(2, 4, 2);
-  CHECK(plan(9, credit_book::turn_slots, {{{1}, 1}, {{3}, 1}}) == slots_by_worker{{1, 1}, {2, 2}});
-  CHECK(plan(1, credit_book::turn_slots, {{{1}, 2}}) == slots_by_worker{{1, 1}});  // the least loaded by then
-  CHECK(plan(9) == slots_by_worker{{2, 2}});
-  CHECK(book.find({1})->used == 2);
+  CHECK(plan(1000) == slots_by_worker{{1, 3}, {2, credit_book::turn_slots}});
 }
 
 TEST_CASE_METHOD(book_fixture,
@@ -129,7 +112,7 @@ TEST_CASE_METHOD(book_fixture, "draining, unwanted and closed workers get nothin
   capacities[{1}].is_accepting = false;
   book.update({1});
   book.close({2});
-  const auto offers = book.plan(10, 32, [](worker_id worker) { return worker.value != 3; });
+  const auto offers = book.plan(10, [](worker_id worker) { return worker.value != 3; });
   REQUIRE(offers.size() == 1);
   CHECK(offers[0] == credit_book::offer{{4}, {1}, 1});
   CHECK(book.is_current({4}, {1}));
@@ -154,7 +137,7 @@ TEST_CASE_METHOD(book_fixture, "whatever happens, used slots never exceed the cr
   std::mt19937 random(7);
   for (std::uint64_t worker = 1; worker <= 8; ++worker) open(worker, static_cast<std::uint32_t>(worker % 4 * 3), 0);
   for (int round = 0; round < 5000; ++round) {
-    for (const auto& value : book.plan(random() % 5, 3, [&](worker_id) { return random() % 3 != 0; })) {
+    for (const auto& value : book.plan(random() % 5, [&](worker_id) { return random() % 3 != 0; })) {
       hold(value.worker.value, capacities[value.worker].held + value.slots);
       book.note_served(value.worker);
     }

@@ -1,4 +1,4 @@
-#include "actors/writer/credit_book.hpp"
+#include "actors/entries/credit_book.hpp"
 
 #include <algorithm>
 #include <queue>
@@ -14,10 +14,9 @@ std::uint32_t load_of(std::uint64_t used, std::uint64_t slots) {
 
 }  // namespace
 
-credit_book::credit credit_book::credit_of(worker_id worker, const entry& value, std::uint32_t ending) const {
+credit_book::credit credit_book::credit_of(worker_id worker, const entry& value) const {
   const core::worker_capacity capacity = capacity_of_(worker);
-  const std::uint32_t used =
-      capacity.held - std::min(capacity.held, ending) + static_cast<std::uint32_t>(value.stopping.size());
+  const std::uint32_t used = capacity.held + static_cast<std::uint32_t>(value.stopping.size());
   const bool takes_any = capacity.is_accepting && value.unstarted_bytes < unstarted_bytes_max;
   const std::uint32_t most = takes_any ? capacity.slots + value.prefetch : 0;
   return {capacity.slots, used, most - std::min(most, used), {load_of(used, capacity.slots), value.served_at, worker}};
@@ -52,12 +51,6 @@ std::vector<worker_id> credit_book::touched() const {
   workers.reserve(undo_.size());
   for (const auto& [worker, before] : undo_) workers.push_back(worker);
   return workers;
-}
-
-void credit_book::clear() {
-  entries_.clear();
-  available_.clear();
-  undo_.clear();
 }
 
 void credit_book::update(worker_id worker) {
@@ -117,32 +110,25 @@ void credit_book::free_stopping(worker_id worker, lease ended) {
   change(worker, [ended](entry& value) { value.stopping.erase(ended); });
 }
 
-std::vector<credit_book::offer> credit_book::plan(std::uint64_t tasks, std::uint64_t slots_max,
-                                                  const std::function<bool(worker_id)>& is_wanted,
-                                                  const lease_counts& ending) const {
+std::vector<credit_book::offer> credit_book::plan(std::uint64_t tasks,
+                                                  const std::function<bool(worker_id)>& is_wanted) const {
   std::vector<offer> offers;
   std::vector<credit> credits;
-  using place = std::tuple<std::uint32_t, std::uint32_t, rank, std::size_t>;  // turn, load if it gets no more; index
+  using place = std::tuple<std::uint32_t, rank, std::size_t>;  // load if it gets no more; index
   std::priority_queue<place, std::vector<place>, std::greater<>> line;
   const auto stand_in_line = [&](std::size_t index) {
     const std::uint32_t granted = offers[index].slots;
     const credit& has = credits[index];
-    if (granted >= std::min<std::uint64_t>(has.free, slots_max)) return;
-    line.emplace(granted / turn_slots, load_of(std::uint64_t{has.used} + granted, has.slots), has.place, index);
+    if (granted >= std::min(has.free, turn_slots)) return;
+    line.emplace(load_of(std::uint64_t{has.used} + granted, has.slots), has.place, index);
   };
-  const auto consider = [&](worker_id worker, std::uint32_t ending_here) {
-    const auto found = entries_.find(worker);
-    if (found == entries_.end() || !is_wanted(worker)) return;
-    offers.push_back({worker, found->second.session, 0});
-    credits.push_back(credit_of(worker, found->second, ending_here));
-    stand_in_line(offers.size() - 1);
-  };
-  for (const auto& [worker, count] : ending) consider(worker, count);
-  // More than this are never needed: each takes at least one.
-  const std::uint64_t workers_max = offers.size() + tasks;
   for (const auto& [load, served_at, worker] : available_) {
-    if (offers.size() >= workers_max) break;
-    if (!ending.contains(worker)) consider(worker, 0);
+    if (offers.size() >= tasks) break;  // more are never needed: each takes at least one
+    if (!is_wanted(worker)) continue;
+    const entry& value = entries_.at(worker);
+    offers.push_back({worker, value.session, 0});
+    credits.push_back(credit_of(worker, value));
+    stand_in_line(offers.size() - 1);
   }
   for (; tasks > 0 && !line.empty(); --tasks) {
     const std::size_t index = std::get<std::size_t>(line.top());

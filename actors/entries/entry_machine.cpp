@@ -1,0 +1,137 @@
+#include "actors/entries/entry_machine.hpp"
+
+#include <filesystem>
+#include <fstream>
+
+#include "config/logging.hpp"
+#include "core/machine/rules_level.hpp"
+#include "core/workers/assignment_size.hpp"
+#include "hive/v1/replication.pb.h"
+
+#include <spdlog/spdlog.h>
+
+namespace hive {
+namespace {
+
+/// A bug of this program, which cost its caller an answer and nobody else anything.
+void note_broken_rule(const service_context& context, const v1::Command& command, const v1::Outcome& outcome) {
+  const auto* kind = v1::Command::descriptor()->FindFieldByNumber(static_cast<int>(command.body_case()));
+  config::logger("ledger")->error("a command was refused, please report it command={} time_unix_ms={} by=\"{}\": {}",
+                                  kind == nullptr ? "none" : kind->name(), command.time_unix_ms(), command.by(),
+                                  outcome.status().message());
+  if (context.probe != nullptr) context.probe->rule_broken();
+  // For the report. Not in the log, which more people read than may see payloads.
+  const auto path = std::filesystem::path(context.config.node.data_dir) / "refused-command.txt";
+  std::ofstream kept(path);
+  std::error_code failure;
+  std::filesystem::permissions(path, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write, failure);
+  if (!failure) kept << command.DebugString();
+}
+
+[[noreturn]] void raise_damage(std::uint64_t index, const std::string& what) {
+  throw core::table_error{errc::data_loss, "entry " + std::to_string(index) + " of the log " + what};
+}
+
+v1::CommandBatch read_batch(std::uint64_t index, std::string_view payload) {
+  if (payload.size() < entry_head_bytes) raise_damage(index, "is cut");
+  payload.remove_prefix(entry_head_bytes);
+  v1::CommandBatch batch;
+  if (!batch.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) raise_damage(index, "cannot be read");
+  return batch;
+}
+
+}  // namespace
+
+entry_machine::entry_machine(service_context_ptr context) : context_(std::move(context)), machine_(context_->limits) {}
+
+result<void> entry_machine::load() try {
+  is_loaded_ = false;
+  const auto snapshot = context_->store->read();
+  if (auto loaded = machine_.load(*snapshot); !loaded) return loaded;
+  state_ = summarize(*snapshot);
+  told_rules_ = state_.rules_level;
+  tell(state_);
+  is_loaded_ = true;
+  return {};
+} catch (const core::table_error& problem) {
+  return error{problem.code(), problem.what(), {}};
+}
+
+v1::Outcome entry_machine::execute(const v1::Command& command, core::table_transaction& tables, entry_result& entry) {
+  ++entry.commands;
+  if (command.has_note_gap()) entry.gap_ms += command.note_gap().gap_ms();
+  v1::Outcome outcome = machine_.apply(command, tables, entry.effects);
+  if (outcome.status().code() == v1::ERROR_CODE_INTERNAL) note_broken_rule(*context_, command, outcome);
+  return outcome;
+}
+
+void entry_machine::finish(core::table_transaction& tables, entry_result& entry) {
+  machine_.flush(tables);
+  entry.state = summarize(tables);
+}
+
+void entry_machine::apply(std::uint64_t index, std::string_view payload, core::table_transaction& tables) {
+  const v1::CommandBatch batch = read_batch(index, payload);
+  const auto& failed_rules = batch.verdict().failed_rules();
+  auto failed = failed_rules.begin();
+  entry_result entry;
+  std::uint64_t assigned_bytes = 0;
+  for (int place = 0; place < batch.commands_size(); ++place) {
+    const v1::Command& command = batch.commands(place);
+    if (failed != failed_rules.end() && failed->command() == static_cast<std::uint32_t>(place)) {
+      machine_.skip(command, (failed++)->timer(), tables, entry.effects);
+      continue;
+    }
+    // A leader that did not execute first made offers beyond what an entry may lease.
+    if (!batch.has_verdict() && command.has_offer_slots() && assigned_bytes >= core::entry_assignment_bytes_max &&
+        machine_.rules_level() >= core::assignment_bytes_level)
+      continue;
+    const v1::Outcome outcome = execute(command, tables, entry);
+    if (machine_.failed_at() && batch.has_verdict()) {
+      throw contradiction{errc::data_loss,
+                          "entry " + std::to_string(index) + " of the log was executed by the leader, but here " +
+                              outcome.status().message() + "; give this node the leader's version, or replace it"};
+    }
+    // The node that made the entry has the sessions.
+    for (const auto& made : entry.effects.assignments) assigned_bytes += core::size_of(made);
+    entry.effects.assignments.clear();
+  }
+  finish(tables, entry);
+  add(std::move(entry));
+}
+
+void entry_machine::add(entry_result&& entry) {
+  applied_.push_back(std::move(entry));
+  state_ = applied_.back().state;
+}
+
+void entry_machine::publish(const entry_result& entry) {
+  context_->time->gap_noted(entry.gap_ms);
+  tell(entry.state);
+}
+
+state_summary entry_machine::summarize(const core::table_reader& tables) const {
+  return {machine_.applied_unix_ms(),
+          machine_.next_due_unix_ms(tables),
+          machine_.next_schedule_unix_ms(tables),
+          machine_.digest(),
+          machine_.rules_level(),
+          machine_.has_queue_defaults()};
+}
+
+void entry_machine::tell(const state_summary& state) {
+  context_->time->observe(state.applied_unix_ms, read_clocks(*context_));
+  context_->has_queue_defaults = state.has_queue_defaults;
+  if (std::exchange(told_rules_, state.rules_level) != state.rules_level)
+    config::logger("ledger")->info("the rules have level {} from here on", state.rules_level);
+}
+
+void entry_machine::keep_time(bool is_leader) {
+  if (is_leader) {
+    context_->time->lead(state_.applied_unix_ms, read_clocks(*context_));
+  } else {
+    context_->time->follow();
+  }
+}
+
+}  // namespace hive

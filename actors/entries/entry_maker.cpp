@@ -1,0 +1,273 @@
+#include "actors/entries/entry_maker.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
+
+#include "actors/entries/slot_accounts.hpp"
+#include "core/machine/commands.hpp"
+#include "core/machine/limit_rules.hpp"
+#include "core/tables/keys.hpp"
+#include "core/workers/assignment_size.hpp"
+#include "hive/v1/replication.pb.h"
+
+namespace hive {
+namespace {
+
+/// So much fits into the reserve of any store, which need not be asked.
+constexpr std::uint64_t unasked_growth_bytes_max = 256ULL << 10;
+
+/// A field of a CommandBatch, which is never built: that would copy every command.
+void append_field(std::string& payload, int field, const google::protobuf::MessageLite& value) {
+  using google::protobuf::internal::WireFormatLite;
+  using google::protobuf::io::CodedOutputStream;
+  const std::uint32_t tag = WireFormatLite::MakeTag(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED);
+  const auto size = static_cast<std::uint32_t>(value.ByteSizeLong());
+  const std::size_t begin = payload.size();
+  payload.resize(begin + CodedOutputStream::VarintSize32(tag) + CodedOutputStream::VarintSize32(size) + size);
+  auto* out = CodedOutputStream::WriteTagToArray(tag, reinterpret_cast<std::uint8_t*>(payload.data()) + begin);
+  value.SerializeWithCachedSizesToArray(CodedOutputStream::WriteVarint32ToArray(size, out));
+}
+
+v1::Outcome refuse(const error& why) {
+  v1::Outcome outcome;
+  *outcome.mutable_status() = to_status(why);
+  return outcome;
+}
+
+v1::Command command_of(const credit_book::offer& offer) {
+  v1::Command command;
+  v1::OfferSlots& body = *command.mutable_offer_slots();
+  body.set_worker_id(offer.worker.value);
+  body.set_session(offer.session.value);
+  body.set_slots(offer.slots);
+  return command;
+}
+
+}  // namespace
+
+/// The entry that is being made.
+struct entry_maker::draft {
+  core::table_transaction& tables;
+  entry_result& result;
+  std::int64_t now_unix_ms = 0;
+  v1::Verdict verdict = {};
+};
+
+entry_maker::entry_maker(service_context_ptr context, entry_machine& machine, commitment when)
+    : context_(std::move(context)),
+      machine_(machine),
+      commitment_(when),
+      book_([&machine](worker_id worker) { return machine.rules().capacity_of(worker); }) {}
+
+entry_maker::~entry_maker() { context_->sessions->clear(); }
+
+// ---- making an entry
+
+bool entry_maker::has_room() const {
+  std::uint64_t bytes = 0;
+  std::uint64_t growth_bytes = 0;
+  for (const entry& one : flight_) {
+    bytes += one.bytes;
+    growth_bytes += one.rows->growth_bytes();
+  }
+  if (flight_.size() >= flight_entries_max || bytes >= flight_bytes_max) return false;
+  if (growth_bytes < unasked_growth_bytes_max) return true;
+  const persistence::storage_figures storage = context_->store->figures();
+  return storage.used_bytes + growth_bytes <= storage.limit_bytes;
+}
+
+bool entry_maker::make(std::vector<pending_write>&& batch, const std::optional<error>& refusal,
+                       std::uint32_t known_rules, core::table_transaction& tables) {
+  entry& made = flight_.emplace_back();
+  made.result.writes = std::move(batch);  // first: whatever is thrown from here on, they get an answer
+  const std::int64_t now_unix_ms = log_now_unix_ms(*context_);
+  auto own = own_commands(known_rules);
+  has_more_ = false;
+  if (made.result.writes.empty() && own.empty() && plan_offers(1).empty()) {
+    flight_.pop_back();
+    return false;
+  }
+  if (commitment_ == commitment::by_majority) {
+    made.number = machine_.take_number();
+    payload_ = core::key{}.u64(context_->incarnation).u64(made.number).view();
+    const core::table_reader* below = &tables;
+    for (entry& one : flight_) {
+      if (!one.rows) one.rows = std::make_unique<persistence::overlay>(*below);
+      one.rows->lay_over(*below);
+      below = one.rows.get();
+    }
+  }
+  draft work{made.rows ? *made.rows : tables, made.result, now_unix_ms};
+  book_.begin();
+  for (auto& command : own) {
+    // They would be made again and again.
+    if (!is_ok(execute(work, command).status())) were_own_refused_ = true;
+  }
+  execute_requests(work, refusal, known_rules);
+  execute_offers(work);
+  machine_.finish(work.tables, made.result);
+  for (const worker_id worker : book_.touched()) {
+    if (auto figures = book_.find(worker)) made.result.slots.emplace_back(worker, std::move(*figures));
+  }
+  if (commitment_ == commitment::by_majority)
+    append_field(payload_, v1::CommandBatch::kVerdictFieldNumber, work.verdict);
+  made.bytes = payload_.size();
+  return true;
+}
+
+/// First, so that nothing is purged that the gap keeps, or applied with limits that another node does not have.
+std::vector<v1::Command> entry_maker::own_commands(std::uint32_t known_rules) const {
+  std::vector<v1::Command> own;
+  if (were_own_refused_) return own;
+  const core::machine& rules = machine_.rules();
+  if (const std::int64_t gap_ms = unnoted_gap_ms(); gap_ms > 0)
+    own.emplace_back().mutable_note_gap()->set_gap_ms(gap_ms);
+  if (known_rules > rules.rules_level()) own.emplace_back().mutable_raise_rules()->set_level(known_rules);
+  core::core_limits limits = context_->limits;
+  limits.events_max = std::min(limits.events_max, context_->events_kept_max.load());
+  if (!rules.are_limits_stored() || rules.limits() != limits)
+    *own.emplace_back().mutable_set_limits() = core::set_limits(limits);
+  return own;
+}
+
+/// The log's time learns of a gap that was noted when its entry is published.
+std::int64_t entry_maker::unnoted_gap_ms() const {
+  std::int64_t gap_ms = context_->time->gap_ms();
+  for (const entry_result& one : machine_.applied()) gap_ms -= one.gap_ms;
+  for (const entry& one : flight_) gap_ms -= one.result.gap_ms;
+  return gap_ms;
+}
+
+v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_session) {
+  command.set_time_unix_ms(made.now_unix_ms);
+  const auto place = static_cast<std::uint32_t>(made.result.commands);
+  const auto& freed = made.result.effects.freed_slots;
+  const std::size_t freed_before = freed.size();
+  v1::Outcome outcome = machine_.execute(command, made.tables, made.result);
+  account_slots(book_, command, outcome, std::span{freed}.subspan(freed_before), has_session);
+  for (const worker_id worker : machine_.rules().changed_workers()) book_.update(worker);
+  if (const auto& timer = machine_.rules().failed_at()) {
+    auto& failed = *made.verdict.add_failed_rules();
+    failed.set_command(place);
+    failed.set_timer(*timer);
+  }
+  if (commitment_ == commitment::by_majority) append_field(payload_, v1::CommandBatch::kCommandsFieldNumber, command);
+  return outcome;
+}
+
+/// What is refused here stays out of the entry.
+void entry_maker::execute_requests(draft& made, const std::optional<error>& refusal, std::uint32_t known_rules) {
+  const std::uint32_t level = std::max(machine_.rules().rules_level(), known_rules);
+  for (pending_write& write : made.result.writes) {
+    ledger_request& request = *write.request;
+    satisfied_.clear();
+    if (const auto& wish = request.prefetch) book_.set_prefetch(wish->worker, wish->session, wish->tasks);
+    write.outcomes.clear();
+    write.outcomes.reserve(request.commands.size());
+    for (v1::Command& command : request.commands) {
+      if (core::level_of(command) > level) {
+        write.outcomes.push_back(
+            refuse({errc::failed_precondition,
+                    "a node of this cluster is too old for this: it can be used when all nodes have been upgraded",
+                    {}}));
+      } else if (refusal && core::needs_room(command)) {
+        if (context_->probe != nullptr) context_->probe->work_refused_for_room();
+        write.outcomes.push_back(refuse(*refusal));
+      } else {
+        write.outcomes.push_back(execute(made, command, request.session_actor != nullptr));
+      }
+    }
+  }
+}
+
+/// One turn of each worker that has credit, and something to take.
+std::vector<credit_book::offer> entry_maker::plan_offers(std::uint64_t tasks_max) const {
+  const core::machine& rules = machine_.rules();
+  return book_.plan(std::min(rules.startable(), tasks_max),
+                    [&](worker_id worker) { return !satisfied_.contains(worker) && rules.has_ready_for(worker); });
+}
+
+void entry_maker::execute_offers(draft& made) {
+  const auto& limits = context_->config.ledger;
+  const std::uint64_t bytes_max = std::min(limits.batch_bytes_max, core::entry_assignment_bytes_max);
+  const auto& assignments = made.result.effects.assignments;
+  std::uint64_t entry_bytes = 0;
+  // Slots that are offered count, not leases: an offer may spend them on steps that it sets aside.
+  for (std::uint64_t slots_left = limits.batch_commands_max; slots_left > 0;) {
+    auto offers = plan_offers(slots_left);
+    if (offers.empty()) return;
+    const auto first =
+        std::lower_bound(offers.begin(), offers.end(), credit_book::offer{std::exchange(left_out_, {}), {}});
+    std::rotate(offers.begin(), first, offers.end());
+    for (const auto& offer : offers) {
+      if (entry_bytes >= bytes_max) {
+        left_out_ = offer.worker;
+        has_more_ = true;
+        return;
+      }
+      const std::size_t before = assignments.size();
+      const std::uint64_t ready = machine_.rules().startable();
+      v1::Command command = command_of(offer);
+      execute(made, command);
+      slots_left -= offer.slots;
+      book_.note_served(offer.worker);
+      std::uint64_t bytes = 0;
+      for (const auto& one : std::span{assignments}.subspan(before)) {
+        const std::uint64_t size = core::size_of(one);
+        book_.add_unstarted(offer.worker, {{one.message.task_id()}, {one.message.attempt()}}, size);
+        bytes += size;
+      }
+      entry_bytes += bytes;
+      // Not if it has set steps aside, behind which others may stand.
+      const std::size_t count = assignments.size() - before;
+      if (count < offer.slots && bytes < core::offer_bytes_max && ready - machine_.rules().startable() <= count)
+        satisfied_.insert(offer.worker);
+    }
+  }
+  has_more_ = !plan_offers(1).empty();
+}
+
+// ---- what becomes of it
+
+bool entry_maker::is_oldest(std::string_view payload) const {
+  return !flight_.empty() && payload.size() >= entry_head_bytes &&
+         core::read_u64(payload, 0) == context_->incarnation && core::read_u64(payload, 8) == flight_.front().number;
+}
+
+void entry_maker::commit_oldest(core::table_transaction& tables) {
+  entry& oldest = flight_.front();
+  if (oldest.rows) oldest.rows->write_to(tables);
+  machine_.add(std::move(oldest.result));
+  flight_.pop_front();
+}
+
+void entry_maker::settle() {
+  book_.begin();
+  had_more_ = has_more_;
+}
+
+std::vector<pending_write> entry_maker::roll_back() {
+  has_more_ = had_more_;
+  satisfied_.clear();
+  book_.rollback();
+  std::vector<pending_write> writes;
+  for (entry& one : std::exchange(flight_, {}))
+    std::move(one.result.writes.begin(), one.result.writes.end(), std::back_inserter(writes));
+  return writes;
+}
+
+void entry_maker::reload() {
+  book_.update_all();
+  were_own_refused_ = false;
+}
+
+void entry_maker::suspend(worker_id worker, session_number session) {
+  if (book_.is_current(worker, session)) book_.close(worker);
+  book_.begin();  // or a cycle that fails before it makes an entry would bring it back
+}
+
+}  // namespace hive

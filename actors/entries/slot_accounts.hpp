@@ -1,0 +1,20 @@
+#pragma once
+
+#include <span>
+
+#include "actors/context/session_table.hpp"
+#include "actors/entries/credit_book.hpp"
+#include "actors/entries/entry_result.hpp"
+#include "core/machine/machine.hpp"
+
+namespace hive {
+
+/// What a command that was applied says about sessions and the slots that are stopping. `freed`: the leases that it
+/// ended. `has_session`: a worker that it registers has a connection to this node.
+void account_slots(credit_book& book, const v1::Command& command, const v1::Outcome& outcome,
+                   std::span<const core::freed_slot> freed, bool has_session);
+
+/// After the commit: whoever pushes to sessions finds those that the entry has opened, and slots as they are behind it.
+void update_sessions(session_table& sessions, const entry_result& entry);
+
+}  // namespace hive

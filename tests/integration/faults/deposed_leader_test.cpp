@@ -1,0 +1,46 @@
+// A leader that has executed an entry which no other member ever gets: real processes on one machine.
+#include <catch2/catch.hpp>
+#include <filesystem>
+#include <future>
+
+#include "tests/integration/cluster/cluster_fixture.hpp"
+
+using namespace hive;
+using namespace hive::test;
+using namespace std::chrono_literals;
+
+TEST_CASE("nobody sees what a leader has executed without a majority, and its successor's entries take that place") {
+  cluster members(3, {"--set", "cluster.election_ms=3000"});
+  const std::size_t first = members.wait_leader();
+  auto worker = members.start_worker("w", 1);
+  const auto kept = members.connect()->create_task(task_of("noop"));
+  REQUIRE(kept);
+  REQUIRE(members.ctl({"task", "wait", to_string(kept->id)}).status == 0);
+  const std::vector<std::size_t> others{(first + 1) % 3, (first + 2) % 3};
+  members.wait_caught_up({0, 1, 2});
+  const std::uint64_t last = members.status(first).value().log_last();
+  for (const std::size_t one : others) members.kill(one);
+
+  const auto mark = members.folder() / "started";
+  auto answer = std::async(std::launch::async, [&] {
+    return members.ctl_at(first, {"--timeout", "2s", "task", "create", "--type", "hang", "--payload", mark.string()});
+  });
+  REQUIRE(eventually([&] { return members.status(first).value().log_last() > last; }));
+  const task_id next{kept->id.value + 1};
+  CHECK(members.connect_to(first)->get_task(next).failure().code == errc::not_found);
+  CHECK(answer.get().status != 0);
+
+  worker.kill();
+  members.pause(first);
+  for (const std::size_t one : others) members.start(one);
+  auto other = task_of("other");
+  other.set_payload("of the next leader");
+  const auto made = members.connect_to(members.wait_leader(60s))->create_task(other);
+  REQUIRE(made);
+  CHECK(made->id == next);
+  members.resume(first);
+  members.wait_caught_up({0, 1, 2});
+  CHECK(members.connect_to(first)->get_task(next).value().spec().payload() == "of the next leader");
+  CHECK(members.ctl_at(first, {"debug", "check"}).status == 0);
+  CHECK_FALSE(std::filesystem::exists(mark));
+}
