@@ -23,9 +23,11 @@ TEST_CASE("nobody sees what a leader has executed without a majority, and its su
 
   const auto mark = members.folder() / "started";
   auto answer = std::async(std::launch::async, [&] {
-    return members.ctl_at(first, {"--timeout", "2s", "task", "create", "--type", "hang", "--payload", mark.string()});
+    return members.ctl_at(first, {"--timeout", "2s", "task", "create", "--type", "hang", "--content-type", "text/plain",
+                                  "--payload", mark.string()});
   });
-  REQUIRE(eventually([&] { return members.status(first).value().log_last() > last; }));
+  if (!eventually([&] { return members.status(first).value().log_last() > last; }))
+    FAIL(answer.get().output << members.logs());
   const task_id next{kept->id.value + 1};
   CHECK(members.connect_to(first)->get_task(next).failure().code == errc::not_found);
   CHECK(answer.get().status != 0);
