@@ -203,17 +203,12 @@ void replicator_state::begin(core::table_transaction& tables) {
   if (now_ms() >= driver->next_deadline_ms()) driver->tick();
   requests->machine().keep_time(driver->is_leader());
   if (!driver->is_leader()) requests->refuse_pending(not_leader());
-  if (difference && difference->is_undecided) {
-    requests->refuse_pending({errc::unavailable,
-                              "the states of the members differ and none has a majority: nothing is changed until "
-                              "somebody decides which one to keep (docs/cluster.md)",
-                              {}});
-  }
+  if (const auto why = undecided()) requests->refuse_pending(*why);
 }
 
 bool replicator_state::may_propose() const {
   // Sessions begin with the leadership: what waits stays until it is told.
-  return requests->has_room_in_flight() && driver->takes_commands() && !(difference && difference->is_undecided);
+  return requests->has_room_in_flight() && driver->takes_commands() && !undecided();
 }
 
 bool replicator_state::takes_entry() const { return may_propose() && !context->store->is_behind(); }

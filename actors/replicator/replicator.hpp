@@ -134,6 +134,8 @@ struct replicator_state : ordering, replication::state_machine {
   void measure(const replication::driver_status& status) const;
   /// A node whose state most voters contradict ends, and does not start again with these data.
   void compare_states();
+  /// Set while the states differ and none can have a majority: why no entry is made.
+  [[nodiscard]] std::optional<error> undecided() const;
   [[nodiscard]] bool is_disk_full() const;
   void hand_over_if_full();
   [[nodiscard]] error not_leader() const;

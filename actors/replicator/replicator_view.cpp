@@ -59,8 +59,8 @@ void replicator_state::refresh_view() {
   if (is_serving()) hand_over_if_full();
   if (driver) introduce();
   if (driver) reach_peers(seen);  // without one nothing is known, and the connections may stay
-  describe(seen);
   compare_states();
+  describe(seen);
   measure(seen);
 }
 
@@ -72,14 +72,23 @@ void replicator_state::compare_states() {
   }
   difference = states.find_difference(own, seen.members, away);
   if (!difference) return;
-  if (difference_line.allows(name, std::chrono::steady_clock::now()))
-    config::logger(name)->error(
-        "the states of the members differ entry={} digests=\"{}\": who is contradicted by most voters ends",
-        difference->index, difference->digests);
+  const char* const result = difference->is_undecided ? "none can have a majority, so that writes stop"
+                                                      : "who is contradicted by most voters ends";
+  if (difference_line.allows(result, std::chrono::steady_clock::now()))
+    config::logger(name)->error("the states of the members differ entry={} digests=\"{}\": {}", difference->index,
+                                difference->digests, result);
   if (!difference->is_own_wrong) return;
   const error why = give_up_state(*context->store, context->config, difference->index);
   config::logger(name)->error("the state of this node is wrong: {}", why.message);
   self->quit(make_error(why));
+}
+
+std::optional<error> replicator_state::undecided() const {
+  if (!difference || !difference->is_undecided) return std::nullopt;
+  return error{errc::unavailable,
+               "the states of the members differ and none has a majority: nothing is changed until somebody decides "
+               "which one to keep (docs/cluster.md)",
+               {}};
 }
 
 void replicator_state::set_serving(bool is_leader) {
@@ -215,7 +224,7 @@ void replicator_state::describe(const replication::driver_status& status) {
   view.set_is_change_pending(status.is_change_pending);
   view.set_is_installing(status.is_installing);
   view.set_is_transferring(status.is_transferring);
-  view.set_failure(trouble);
+  view.set_failure(trouble.empty() && undecided() ? undecided()->message : trouble);
   view.set_exclusion(status.exclusion);
   view.set_is_demoted(status.is_demoted);
   view.set_rules_level(requests->machine().state().rules_level);

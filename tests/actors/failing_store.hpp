@@ -9,7 +9,7 @@
 
 namespace hive::test {
 
-/// Another store, with a test between: while `fails`, nothing can be read or written. Its transactions know poison.
+/// Another store, with a test between: while `fails`, nothing can be read or written.
 class failing_store final : public persistence::store {
  public:
   explicit failing_store(persistence::store& inner) : inner_(inner) {}
@@ -34,6 +34,7 @@ class failing_store final : public persistence::store {
 
   bool fails = false;
   bool is_disk_full = false;
+  bool knows_poison = true;
   std::function<void(const std::filesystem::path& folder)> before_replace;
   /// Takes the place of the next commit that must be durable.
   std::function<result<void>(persistence::write_transaction& real)> at_next_commit;
@@ -42,7 +43,7 @@ class failing_store final : public persistence::store {
   struct transaction final : persistence::write_transaction {
     transaction(failing_store& store, std::unique_ptr<write_transaction> real) : owner(store), inner(std::move(real)) {}
     [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
-      poisoned.on_get(where, key);
+      if (owner.knows_poison) poisoned.on_get(where, key);
       return inner->get(where, key);
     }
     void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {

@@ -114,3 +114,24 @@ TEST_CASE_METHOD(damaged_cluster, "members of whose states none has a majority c
   CHECK(create(leader, 1));
   stop(1);  // it uses the probe
 }
+
+TEST_CASE_METHOD(damaged_cluster,
+                 "a follower on which a rule fails that did not on the leader ends, and the others go on") {
+  found(3);
+  const std::uint64_t leader = await_leader();
+  const std::uint64_t wrong = leader % 3 + 1;
+  for (auto& [id, node] : members) node.used_store->knows_poison = id == wrong;
+  note_ends();
+  const auto made = create(leader, 1, "poison");
+  REQUIRE(made);
+  CHECK(is_ok(made->items(0).status()));
+  advance(milliseconds(1000));
+  REQUIRE(ended.size() == 1);
+  CHECK_THAT(ended[wrong], Catch::StartsWith("replicator: data_loss: entry ") && Catch::Contains("thrown by the test"));
+  CHECK(create(leader, 1));
+  // Nothing of the entry is left there, so that a program without the fault goes on from it.
+  stop(wrong);
+  start(wrong, [&] { members.at(wrong).used_store->knows_poison = false; });
+  advance(milliseconds(1000));
+  check_same_state();
+}

@@ -99,6 +99,9 @@ TEST_CASE("two members whose states differ take no writes, say so, and go on wit
     }));
   }
   CHECK(on.members.logs().find("the states of the members differ entry=256") != std::string::npos);
+  CHECK(on.members.logs().find("none can have a majority, so that writes stop") != std::string::npos);
+  CHECK_THAT(on.members.ctl({"cluster", "status"}).output, Catch::Contains("none has a majority"));
+  CHECK(on.members.ctl({"health"}).status != 0);
   CHECK(on.members.running().size() == 2);
 
   const auto id_of = [&](std::size_t i) { return std::to_string(on.members.node_id(i)); };
