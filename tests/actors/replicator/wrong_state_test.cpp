@@ -120,8 +120,10 @@ TEST_CASE_METHOD(damaged_cluster,
   found(3);
   const std::uint64_t leader = await_leader();
   const std::uint64_t wrong = leader % 3 + 1;
-  for (auto& [id, node] : members) node.used_store->knows_poison = id == wrong;
+  stop(wrong);
   note_ends();
+  start(wrong);
+  for (auto& [id, node] : members) node.used_store->knows_poison = id == wrong;
   const auto made = create(leader, 1, "poison");
   REQUIRE(made);
   CHECK(is_ok(made->items(0).status()));
