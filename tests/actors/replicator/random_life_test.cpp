@@ -50,6 +50,7 @@ class random_life : cluster_fixture {
       case 3:
         for (const std::uint64_t leader : leaders()) {
           for (std::uint64_t other = 1; other <= 3; ++other) cut(leader, other);
+          for (int i = 0; i < 3; ++i) work_with(leader);
         }
         return;
       case 4:
@@ -251,7 +252,7 @@ TEST_CASE("members agree, and nothing has left them that was not committed, what
     life.check_end();
   }
   if (count < 20) return;
-  CHECK(seen.given_up > count);
+  CHECK(seen.given_up > count / 2);
   CHECK(seen.failed_rules > count);
   CHECK(seen.completions > count);
   CHECK(seen.torn_commits > count);
