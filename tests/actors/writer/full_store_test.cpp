@@ -35,7 +35,7 @@ struct full_store_fixture : test::node_fixture {
     REQUIRE(response);
     return response->items(0);
   }
-  /// Creates until that is refused.
+  /// Creates until that is refused for good: rows in memory count for more than they take in the data file.
   std::vector<std::uint64_t> fill() {
     constexpr std::size_t tasks_max = 2 * map_bytes / payload_bytes;
     std::vector<std::uint64_t> created;
@@ -43,7 +43,9 @@ struct full_store_fixture : test::node_fixture {
       const auto item = create_large();
       if (!is_ok(item.status())) {
         CHECK(item.status().code() == v1::ERROR_CODE_RESOURCE_EXHAUSTED);
-        return created;
+        REQUIRE(real->checkpoint());
+        if (real->is_nearly_full()) return created;
+        continue;
       }
       created.push_back(item.task_id());
       REQUIRE(created.size() < tasks_max);
@@ -116,6 +118,7 @@ TEST_CASE_METHOD(full_store_fixture,
                  "what a full store has acknowledged is there after a restart, and it is still full") {
   const auto created = fill();
   restart();
+  REQUIRE(real->checkpoint());  // a moment later it happens by itself
   for (const auto id : created) CHECK(get(id).status().state() == v1::TASK_STATE_QUEUED);
   CHECK(create_large().status().code() == v1::ERROR_CODE_RESOURCE_EXHAUSTED);
   CHECK(violations() == 0);
