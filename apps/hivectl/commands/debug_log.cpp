@@ -67,6 +67,11 @@ std::string key_text(core::table where, std::string_view key) {
 
 /// The value as a message; nothing for one that is none, or cannot be read.
 std::optional<ordered_json> value_json(core::table where, std::string_view value) {
+  if (where == core::table::task_payload) {  // as it would stand in its spec
+    v1::TaskSpec spec;
+    spec.set_payload(std::string{value});
+    return schema::to_json(spec);
+  }
   const row_form* form = form_of(where);
   if (form == nullptr || *form->message == '\0') return std::nullopt;
   const auto* type = google::protobuf::DescriptorPool::generated_pool()->FindMessageTypeByName(std::string{"hive.v1."} +

@@ -42,6 +42,19 @@ TEST_CASE("the redo log of a node that runs, was killed or has stopped can be re
   CHECK(is_found);
 }
 
+TEST_CASE("a payload of 512 bytes has a row of its own, which is shown with the values only") {
+  const std::size_t bytes = GENERATE(511U, 512U);
+  const std::string text(bytes - 2, 'p');
+  node server;
+  const auto made = server.connect()->create_task("noop", '"' + text + '"');
+  REQUIRE(made);
+  const std::string folder = server.data_folder().string();
+  const auto plain = read_log(folder);
+  CHECK((plain.output.find("put   task_payload  " + to_string(made->id)) != std::string::npos) == (bytes == 512));
+  CHECK(plain.output.find(text) == std::string::npos);
+  CHECK_THAT(read_log(folder, {"--values"}).output, Catch::Contains(text));
+}
+
 TEST_CASE("a folder without a redo log is refused with its name") {
   const temporary_folder folder;
   const auto refused = read_log(folder.path().string());
