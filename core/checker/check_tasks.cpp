@@ -286,9 +286,9 @@ void check_tasks(check_run& run) {
 void check_task_rows(check_run& run) {
   const auto status_of = [&](std::string_view at) { return read_status(run.tables, read_u64(at, 0)); };
   run.tables.scan(table::task_spec, "", [&](std::string_view at, std::string_view spec) {
-    run.expect(find_payload(spec) != payload_mark || run.has(table::task_payload, at), task_name(read_u64(at, 0)),
-               "has lost its payload");
-    run.expect(run.has(table::task_status, at), task_name(read_u64(at, 0)), "has a spec, but no status");
+    const std::string name = task_name(read_u64(at, 0));
+    run.expect(find_payload(spec) != payload_mark || run.has(table::task_payload, at), name, "has lost its payload");
+    run.expect(run.has(table::task_status, at), name, "has a spec, but no status");
     return !run.is_full();
   });
   run.tables.scan(table::task_payload, "", [&](std::string_view at, std::string_view) {

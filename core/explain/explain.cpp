@@ -50,7 +50,7 @@ void explain_scheduled(const subject& on) {
     on.sum_up("Backs off after attempt " + std::to_string(on.status.attempt()) + " failed; it is queued again at " +
               until + ".");
     if (!on.status.reason_text().empty()) on.add("The last attempt ended with: " + on.status.reason_text());
-    const auto spec = read_spec(on.tables, on.id.value);
+    const auto spec = read_spec_without_payload(on.tables, on.id.value);
     const auto attempts = spec ? spec->retry().max_attempts() : 0;
     on.add(plural(on.status.failures(), "failure") +
            (attempts == 0 ? std::string{} : " of " + std::to_string(attempts) + " allowed") + " so far.");
@@ -222,7 +222,7 @@ void explain_obstacles(const subject& on, const std::vector<obstacle>& obstacles
 
 std::vector<obstacle> find_obstacles(const subject& on, std::uint32_t signature_id) {
   const auto signature = read_signature(on.tables, signature_id);
-  const auto spec = read_spec(on.tables, on.id.value);
+  const auto spec = read_spec_without_payload(on.tables, on.id.value);
   return signature && spec ? limit_usage{on.tables}.obstacles(*signature, *spec, on.now) : std::vector<obstacle>{};
 }
 
@@ -314,7 +314,7 @@ void explain_held(const subject& on, const liveness_of& liveness) {
     on.add("Progress: " + std::to_string(on.status.progress_ppm() / ppm_a_percent) + " %" +
            colon_text(on.status.progress_message()) + ".");
   }
-  const auto spec = read_spec(on.tables, on.id.value);
+  const auto spec = read_spec_without_payload(on.tables, on.id.value);
   if (spec && spec->timeouts().run_ms() > 0) {
     on.add("The attempt may take " + std::to_string(spec->timeouts().run_ms()) + " ms from its lease.");
   }

@@ -49,9 +49,7 @@ std::optional<v1::TaskSpec> read_spec(const table_reader& tables, std::uint64_t 
   const key at = key{}.u64(id);
   const auto row = tables.get(table::task_spec, at);
   if (!row) return read_spec_of_item(tables, id);
-  std::optional<v1::TaskSpec> spec{std::in_place};
-  if (!spec->ParseFromArray(row->data(), static_cast<int>(row->size())))
-    throw table_error(errc::data_loss, "table task_spec: a record cannot be parsed");
+  auto spec = parse_record<v1::TaskSpec>(table::task_spec, row);
   if (!spec->payload().empty() || find_payload(*row) != payload_mark) return spec;
   const auto payload = tables.get(table::task_payload, at);
   if (!payload) throw table_error(errc::data_loss, to_string(task_id{id}) + " has lost its payload");

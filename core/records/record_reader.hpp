@@ -15,10 +15,9 @@
 /// What the read-only views share: typed access to single records, names of states, visibility.
 namespace hive::core::views {
 
-/// The record under `key`, nothing if there is none. Throws table_error(data_loss) if it cannot be parsed.
+/// The record in a row of this table, nothing if there is no row. Throws table_error(data_loss) if it cannot be parsed.
 template <class Record>
-std::optional<Record> read_record(const table_reader& tables, table where, std::string_view key_bytes) {
-  const auto value = tables.get(where, key_bytes);
+std::optional<Record> parse_record(table where, std::optional<std::string_view> value) {
   if (!value) return std::nullopt;
   Record record;
   if (!record.ParseFromArray(value->data(), static_cast<int>(value->size()))) {
@@ -26,6 +25,12 @@ std::optional<Record> read_record(const table_reader& tables, table where, std::
                                            ": a record cannot be parsed");
   }
   return record;
+}
+
+/// The same of the row under a key.
+template <class Record>
+std::optional<Record> read_record(const table_reader& tables, table where, std::string_view key_bytes) {
+  return parse_record<Record>(where, tables.get(where, key_bytes));
 }
 
 /// In table::array_value the spec that items share stands behind their values, under this index.

@@ -159,7 +159,7 @@ result<expr::scope::found> plan_scope::find_plan(std::span<const std::string> pa
   if (name == "now_ms") return found{std::int64_t{now_unix_ms_}, 2};
   if (name == "labels") {
     if (!cost.spend(work_a_name)) return expr::out_of_work(cost);
-    const v1::TaskSpec parent = views::read_spec(tables_, plan_.id.value).value_or(v1::TaskSpec{});
+    const v1::TaskSpec parent = views::read_spec_without_payload(tables_, plan_.id.value).value_or(v1::TaskSpec{});
     expr::map labels;
     for (const v1::Label& label : parent.labels()) labels[label.key()] = label.value();
     return found{std::move(labels), 2};
