@@ -75,7 +75,7 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload, core::t
   const auto& failed_rules = batch.verdict().failed_rules();
   auto failed = failed_rules.begin();
   entry_result entry;
-  std::uint64_t assigned_bytes = 0;
+  std::uint64_t assigned_bytes = 0;  // counted without a verdict only
   for (int place = 0; place < batch.commands_size(); ++place) {
     const v1::Command& command = batch.commands(place);
     if (failed != failed_rules.end() && failed->command() == static_cast<std::uint32_t>(place)) {
@@ -83,7 +83,7 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload, core::t
       continue;
     }
     // A leader that did not execute first made offers beyond what an entry may lease.
-    if (!batch.has_verdict() && command.has_offer_slots() && assigned_bytes >= core::entry_assignment_bytes_max &&
+    if (command.has_offer_slots() && assigned_bytes >= core::entry_assignment_bytes_max &&
         machine_.rules_level() >= core::assignment_bytes_level)
       continue;
     const v1::Outcome outcome = execute(command, tables, entry);
@@ -92,9 +92,10 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload, core::t
                           "entry " + std::to_string(index) + " of the log was executed by the leader, but here " +
                               outcome.status().message() + "; give this node the leader's version, or replace it"};
     }
-    // The node that made the entry has the sessions.
-    for (const auto& made : entry.effects.assignments) assigned_bytes += core::size_of(made);
-    entry.effects.assignments.clear();
+    if (!batch.has_verdict()) {
+      for (const auto& made : entry.effects.assignments) assigned_bytes += core::size_of(made);
+    }
+    entry.effects.assignments.clear();  // the node that made the entry has the sessions
   }
   finish(tables, entry);
   add(std::move(entry));
