@@ -93,7 +93,7 @@ hive_test(upgrade_integration SOURCES cluster/upgrade_test.cpp LINKS hive_test_c
 target_compile_definitions(upgrade_integration PRIVATE HIVE_NEXT_HIVED="$<TARGET_FILE:hive_test_next_hived>"
                            HIVE_NEXT_VERSION="${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}.99")
 add_dependencies(upgrade_integration hive_test_next_hived)
-hive_test(standstill_integration SOURCES faults/standstill_test.cpp faults/deposed_leader_test.cpp faults/disk_failure_test.cpp faults/slow_read_test.cpp LINKS hive_test_cluster TIMEOUT 300 LABELS integration)
+hive_test(standstill_integration SOURCES faults/standstill_test.cpp faults/disk_failure_test.cpp faults/leader_test.cpp faults/slow_read_test.cpp LINKS hive_test_cluster TIMEOUT 300 LABELS integration)
 target_compile_definitions(standstill_integration PRIVATE HIVE_TEST_FAULT_POINTS="$<TARGET_FILE:hive_test_fault_points>")
 add_dependencies(standstill_integration hive_test_fault_points)
 hive_test(kept_bytes_integration SOURCES cluster/kept_bytes_test.cpp LINKS hive_test_cluster TIMEOUT 300 LABELS integration)

@@ -252,7 +252,7 @@ TEST_CASE("members agree, and nothing has left them that was not committed, what
     life.check_end();
   }
   if (count < 20) return;
-  CHECK(seen.given_up > count / 2);
+  CHECK(seen.given_up > count);
   CHECK(seen.failed_rules > count);
   CHECK(seen.completions > count);
   CHECK(seen.torn_commits > count);

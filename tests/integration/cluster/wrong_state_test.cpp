@@ -102,8 +102,16 @@ TEST_CASE("two members whose states differ take no writes, say so, and go on wit
   CHECK(on.members.logs().find("none can have a majority, so that writes stop") != std::string::npos);
   CHECK_THAT(on.members.ctl({"cluster", "status"}).output, Catch::Contains("none has a majority"));
   CHECK(on.members.ctl({"health"}).status != 0);
+  CHECK(http_get(on.members.metrics_port(on.members.wait_leader()), "/ready").status == 503);
   CHECK(on.members.running().size() == 2);
 
+  if (GENERATE(false, true)) {  // a start anew lets them go on
+    const std::size_t follower = 1 - on.members.wait_leader();
+    REQUIRE(on.members.stop(follower) == 0);
+    on.members.start(follower);
+    CHECK(on.members.connect()->create_task(task_of("noop")));
+    return;
+  }
   const auto id_of = [&](std::size_t i) { return std::to_string(on.members.node_id(i)); };
   const std::size_t chosen = GENERATE(0U, 1U);
   if (on.members.wait_leader() != chosen) REQUIRE(on.members.ctl({"cluster", "transfer", id_of(chosen)}).status == 0);

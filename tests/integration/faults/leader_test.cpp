@@ -1,4 +1,4 @@
-// A leader that has executed an entry which no other member ever gets: real processes on one machine.
+// How a leader writes, and what it does before a majority has an entry: real processes on one machine.
 #include <catch2/catch.hpp>
 #include <filesystem>
 #include <future>
@@ -45,4 +45,23 @@ TEST_CASE("nobody sees what a leader has executed without a majority, and its su
   CHECK(members.connect_to(first)->get_task(next).value().spec().payload() == "of the next leader");
   CHECK(members.ctl_at(first, {"debug", "check"}).status == 0);
   CHECK_FALSE(std::filesystem::exists(mark));
+}
+
+TEST_CASE("a member writes large rows to its redo log, and a node alone straight to its data file") {
+  const bool is_member = GENERATE(true, false);
+  cluster members(is_member ? 1 : 0);
+  if (!is_member) members.add_standalone(1);
+  auto large = task_of("noop");
+  large.set_payload(std::string(200'000, '1'));
+  // Not each: while a checkpoint is under way nothing is written through.
+  constexpr int count = 4;
+  int logged = 0;
+  for (int i = 0; i < count; ++i) {
+    const auto made = members.connect()->create_task(large);
+    REQUIRE(made);
+    const auto log = run({program("hivectl"), "debug", "log", "--data-dir", members.data_folder(0).string()});
+    REQUIRE(log.status == 0);
+    logged += log.output.find("put   task_payload  " + to_string(made->id)) != std::string::npos ? 1 : 0;
+  }
+  CHECK((logged == count) == is_member);
 }
