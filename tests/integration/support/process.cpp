@@ -82,7 +82,16 @@ process& process::operator=(process&& other) noexcept {
 }
 
 void process::signal(int number) const {
-  if (pid_ > 0) ::kill(pid_, number);
+  if (pid_ <= 0) return;
+  ::kill(pid_, number);
+  if (number != SIGSTOP) return;
+  // One thread takes the signal, and until that one gets a processor the others work on.
+  const bool has_stopped = eventually([this] {
+    siginfo_t told{};
+    return ::waitid(P_PID, static_cast<id_t>(pid_), &told, WSTOPPED | WEXITED | WNOHANG | WNOWAIT) == 0 &&
+           told.si_pid != 0;
+  });
+  if (!has_stopped) throw std::runtime_error("a process does not stop");
 }
 
 std::uint64_t process::memory_bytes() const {

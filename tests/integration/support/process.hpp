@@ -24,6 +24,7 @@ class process {
   [[nodiscard]] pid_t pid() const { return pid_; }
   /// The memory that it has for itself; what it maps of its files does not count. Throws if it has ended.
   [[nodiscard]] std::uint64_t memory_bytes() const;
+  /// With SIGSTOP it returns once all its threads stand, or it has ended.
   void signal(int number) const;
   /// SIGKILL and reap.
   void kill();
