@@ -144,6 +144,9 @@ result<void> replicator_state::meet_founder(std::uint64_t peer, const replicatio
   const node_id own{context->config.cluster.node_id};
   if (told.has_log()) {
     const auto* as_known = told.members.find(own);
+    // The folder of a node that was added is written down once it has let the leader in.
+    if (as_known != nullptr && as_known->role == replication::member_role::stand_by && as_known->folder == 0)
+      return join_log();
     if (as_known == nullptr || as_known->folder != folder.folder) {
       waits_for = who +
                   " has the log of a cluster, in which this node has another data folder or no place; this folder "

@@ -131,6 +131,24 @@ TEST_CASE("a voter whose folder was emptied is known as that to a leader of whom
   expect_all(members, ids);
 }
 
+TEST_CASE("a founder whose replacement ended behind its removal is added again, with the settings that it has") {
+  cluster members(3);
+  std::vector<task_id> ids;
+  create_tasks(members, 5, ids);
+  const std::size_t lost = follower_of(members).first;
+  const std::string id = std::to_string(members.node_id(lost));
+  REQUIRE(members.stop(lost) == 0);
+  members.wipe(lost);
+  members.start(lost);
+  REQUIRE(members.ctl({"cluster", "remove", id, "--force"}).status == 0);
+  CHECK_THAT(members.ctl({"cluster", "replace", id}).output, Catch::Contains("hivectl cluster add " + id));
+  const auto added = members.ctl({"cluster", "add", id, members.endpoint(lost), "--for", "30s"});
+  INFO(added.output << members.logs());
+  REQUIRE(added.status == 0);
+  members.wait_caught_up({0, 1, 2}, 60s);
+  expect_votes(members, lost, ids);
+}
+
 TEST_CASE("a voter whose folder was put back from an older copy is refused by all, says so, and is replaced") {
   cluster members(3);
   std::vector<task_id> ids;
