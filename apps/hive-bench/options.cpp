@@ -61,6 +61,12 @@ const std::vector<option_entry>& entries() {
                                  "calls in flight share messages (default)");
        },
        [](const options& from) { return nlohmann::json(from.is_coalescing); }},
+      {"scattered-keys",
+       [](CLI::App& command, options& into) {
+         return command.add_flag("--scattered-keys", into.has_scattered_keys,
+                                 "random idempotency keys, as UUIDs are; else those of the SDK, which ascend");
+       },
+       [](const options& from) { return nlohmann::json(from.has_scattered_keys); }},
       number("subscribers", &options::subscribers, 1, 10'000, "event subscriptions"),
       number("processes", &options::processes, 1, 64, "processes that hold the workers or subscribers"),
       number("layers", &options::layers, 1, 1'000'000, "layers of the random graph"),

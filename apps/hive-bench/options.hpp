@@ -23,6 +23,7 @@ struct bench_options {
   double rate = 0;              // open loop, a second; 0: closed loop
   unsigned in_flight = 5'000;   // closed loop: calls at a time, all clients together
   bool is_coalescing = true;
+  bool has_scattered_keys = false;  // else the SDK makes the idempotency keys, which ascend
   unsigned subscribers = 1'000;
   unsigned processes = 4;  // that hold the workers or subscribers
   unsigned layers = 100;

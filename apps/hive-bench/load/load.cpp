@@ -7,10 +7,14 @@
 #include <deque>
 #include <exception>
 #include <mutex>
+#include <random>
 #include <thread>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "apps/hive-bench/load/open_loop.hpp"
+#include "base/random.hpp"
 
 namespace hive::bench {
 namespace {
@@ -71,10 +75,16 @@ v1::TaskSpec limited_task_of(const std::string& type, const bench_options& optio
   return spec;
 }
 
+std::string random_key() {
+  thread_local std::mt19937_64 random{system_random()};
+  return fmt::format("{:016x}{:016x}", random(), random());
+}
+
 /// The `index`th of them.
 v1::TaskSpec with_keys(v1::TaskSpec spec, const bench_options& options, std::uint64_t index) {
   if (options.limit_keys != 0) spec.mutable_limits(0)->set_key(std::to_string(index % options.limit_keys));
   if (options.fair_keys != 0) spec.mutable_fairness()->set_key(std::to_string(index % options.fair_keys));
+  if (options.has_scattered_keys) spec.set_idempotency_key(random_key());
   return spec;
 }
 
@@ -210,7 +220,7 @@ void create_in_batches(const bench_cluster& cluster, const bench_options& option
       if (first >= count) break;
       const auto size = std::min<std::uint64_t>(options.batch, count - first);
       std::vector<v1::TaskSpec> specs(size, spec);
-      if (options.limit_keys != 0 || options.fair_keys != 0) {
+      if (options.limit_keys != 0 || options.fair_keys != 0 || options.has_scattered_keys) {
         for (std::uint64_t i = 0; i < size; ++i) specs[i] = with_keys(std::move(specs[i]), options, first + i);
       }
       calls.push_back(connection->async().create_tasks(std::move(specs)));

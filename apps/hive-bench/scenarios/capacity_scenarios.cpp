@@ -44,6 +44,9 @@ std::uint64_t storage_bytes(const bench_cluster& cluster) {
   return sum;
 }
 
+// 0: the node stands alone.
+std::uint64_t term_of(const bench_cluster& cluster) { return take(cluster.connect()->cluster_status()).term(); }
+
 // Waits out the window; CPU time that `spent` grew by, in percent of one core.
 double cpu_percent(const std::function<double()>& spent, double window_seconds, const progress& tell) {
   const auto start = steady_clock::now();
@@ -80,10 +83,12 @@ figures run_backlog(const bench_options& options, const progress& tell) {
   const auto memory_before = cluster.server_memory_bytes();
   const auto storage_before = storage_bytes(cluster);
   const auto disk_before = cluster.disk_bytes();
+  const auto term_before = term_of(cluster);
   const auto start = steady_clock::now();
   create_in_batches(cluster, options, "parked", options.count, tell);
   const auto count = static_cast<double>(options.count);
   taken["backlog_create_tasks_per_second"] = count / seconds_since(start);
+  if (term_before != 0) taken["backlog_elections_count"] = static_cast<double>(term_of(cluster) - term_before);
   const auto grown = [&](std::uint64_t now, std::uint64_t before) {
     return (static_cast<double>(now) - static_cast<double>(before)) / count;
   };

@@ -187,6 +187,26 @@ TEST_CASE("the benchmark measures a node that runs already and leaves it running
   CHECK(status->tasks(0).by_state(hive::v1::TASK_STATE_COMPLETED) == 50);
 }
 
+TEST_CASE("the keys of a backlog ascend unless they are to be scattered") {
+  const bool is_scattered = GENERATE(false, true);
+  const node measured;
+  std::vector<std::string> arguments{"--count", "40", "--connect", measured.endpoint()};
+  if (is_scattered) arguments.emplace_back("--scattered-keys");
+  const auto report = report_of("backlog", arguments);
+  CHECK(report.at("settings").at("scattered_keys") == is_scattered);
+  CHECK_FALSE(report.at("figures").contains("backlog_elections_count"));
+  const auto queued = measured.connect()->get_queued_tasks();
+  REQUIRE(queued);
+  std::vector<std::string> keys;
+  for (const auto& task : queued->tasks()) keys.push_back(task.spec().idempotency_key());
+  REQUIRE(keys.size() == 40);
+  CHECK(std::is_sorted(keys.begin(), keys.end()) == !is_scattered);
+}
+
+TEST_CASE("a backlog in a cluster tells how often a leader was elected meanwhile") {
+  CHECK(report_of("backlog", {"--count", "40", "--nodes", "3"}).at("figures").contains("backlog_elections_count"));
+}
+
 TEST_CASE("the benchmark says why it cannot start") {
   const auto refused = run({program("hive-bench"), "lifecycle", "--count", "0"});
   CHECK(refused.status == 2);
