@@ -368,4 +368,21 @@ TEST_CASE("a commit of large rows goes straight to the data file, unless the wri
   CHECK(batches == (options.writes_through ? 0 : 1));
 }
 
+TEST_CASE("a commit waits for the data file while memory holds more than 160 MiB") {
+  const temporary_folder folder;
+  auto options = options_for(folder.path());
+  options.map_bytes_max = 1ULL << 30;
+  options.writes_through = false;
+  const auto opened = store::open(options);
+  REQUIRE(opened);
+  for (const int rows : {161, 1}) {
+    const auto writer = (*opened)->write();
+    for (int i = 0; i < rows; ++i)
+      writer->put(table::task_payload, std::to_string(rows + i), std::string(1 << 20, '1'));
+    REQUIRE(writer->commit());
+  }
+  CHECK((*opened)->figures().recent_bytes < 2 << 20);
+  CHECK((*opened)->read()->size(table::task_payload) == 162);
+}
+
 }  // namespace hive::persistence
