@@ -38,11 +38,16 @@ class local_network final : public peer_network, public std::enable_shared_from_
   void reconnect(std::uint64_t to);
   void hello(std::uint64_t to);
   void lose(std::uint64_t to);
+  /// Says the hellos that a cut has kept from passing.
+  void retry_hellos() {
+    for (const std::uint64_t to : std::exchange(unsaid_, {})) reconnect(to);
+  }
 
  private:
   cluster_fixture& cluster_;
   std::uint64_t own_;
   std::map<std::uint64_t, std::uint64_t> wanted_;  // node -> our lineage, as it is told
+  std::set<std::uint64_t> unsaid_;
   v1::PeerStanding standing_;
   std::uint32_t rules_level_ = 0;
 };
@@ -166,7 +171,12 @@ class cluster_fixture : public system_fixture {
   }
   /// No message passes between `left` and `right`, either way.
   void cut(std::uint64_t left, std::uint64_t right) { cuts.insert({std::min(left, right), std::max(left, right)}); }
-  void heal() { cuts.clear(); }
+  void heal() {
+    cuts.clear();
+    for (auto& [id, node] : members) {
+      if (node.is_up()) node.network->retry_hellos();
+    }
+  }
   [[nodiscard]] bool passes(std::uint64_t left, std::uint64_t right) const {
     return !cuts.contains({std::min(left, right), std::max(left, right)});
   }
@@ -301,7 +311,11 @@ inline v1::PeerHelloRequest local_network::greeting(std::uint64_t to) {
 inline void local_network::hello(std::uint64_t to) {
   const auto target = cluster_.members.find(to);
   const auto& own = cluster_.members.at(own_);
-  if (target == cluster_.members.end() || !target->second.is_up() || !own.is_up() || !cluster_.passes(own_, to)) return;
+  if (target == cluster_.members.end() || !target->second.is_up() || !own.is_up()) return;
+  if (!cluster_.passes(own_, to)) {
+    unsaid_.insert(to);
+    return;
+  }
   const auto request = greeting(to);
   // It may wait to say hello again when the test ends.
   cluster_.sessions.push_back(

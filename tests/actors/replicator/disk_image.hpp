@@ -6,6 +6,7 @@
 #include <fstream>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <catch2/catch.hpp>
 
@@ -20,7 +21,12 @@ class disk_image {
   /// Of a store that is open: read until its thread of checkpoints has changed nothing meanwhile.
   explicit disk_image(const std::filesystem::path& folder) {
     for (auto last = read(folder);;) {
-      REQUIRE(persistence::visit_batches(folder, [this](const auto& batch) { last_batch_ = batch.number; }));
+      batches_.clear();
+      REQUIRE(persistence::visit_batches(folder, [this](const persistence::logged_batch& batch) {
+        last_batch_ = batch.number;
+        batches_.push_back(
+            {batch.file.filename() == names[1] ? 1U : 2U, batch.offset, batch_head_bytes + batch.changes.size()});
+      }));
       files_ = read(folder);
       if (std::exchange(last, files_) == files_) return;
     }
@@ -55,6 +61,15 @@ class disk_image {
     return true;
   }
 
+  /// In any batch but the last, whose damage nobody can tell from a torn commit. False: there is no such batch.
+  bool flip_bit(random_source& random) {
+    if (batches_.size() < 2) return false;
+    const extent& batch = batches_[random.below(batches_.size() - 1)];
+    char& byte = files_[batch.file].at(batch.offset + random.below(batch.bytes));
+    byte = static_cast<char>(byte ^ (1 << random.below(8)));
+    return true;
+  }
+
   /// Into the folder of a store that is closed.
   void put_back(const std::filesystem::path& folder) const {
     for (std::size_t i = 0; i < names.size(); ++i) std::ofstream(folder / names[i], std::ios::binary) << files_[i];
@@ -63,6 +78,12 @@ class disk_image {
  private:
   static constexpr std::array names{"data.mdb", "redo.0", "redo.1"};
   using files = std::array<std::string, names.size()>;
+  static constexpr std::size_t batch_head_bytes = 16;
+  struct extent {
+    std::size_t file = 0;  // in `names`
+    std::size_t offset = 0;
+    std::size_t bytes = 0;
+  };
 
   static files read(const std::filesystem::path& folder) {
     files found;
@@ -75,6 +96,7 @@ class disk_image {
   }
 
   files files_;
+  std::vector<extent> batches_;  // oldest first
   std::uint64_t last_batch_ = 0;
 };
 

@@ -1,7 +1,7 @@
 // Random lives of three members with the real rules, writer and stores, in virtual time. Messages take their time, so
-// that leaders are deposed with entries that they have executed; rules throw, a level is raised, disks fail or are
-// full and the power goes in the middle of a commit, between kills and partitions. (tests/replication has far more
-// lives, of the driver alone.)
+// that leaders are deposed with entries that they have executed; rules throw, a level is raised, disks fail, are
+// full, flip a bit or are emptied, and the power goes in the middle of a commit, between kills and partitions.
+// (tests/replication has far more lives, of the driver alone.)
 #include <cstdlib>
 #include <deque>
 
@@ -22,6 +22,8 @@ struct coverage {
   std::uint64_t failed_rules = 0;
   std::uint64_t completions = 0;
   std::uint64_t torn_commits = 0;
+  std::uint64_t found_flips = 0;
+  std::uint64_t replaced_voters = 0;
 };
 
 class random_life : cluster_fixture {
@@ -77,9 +79,23 @@ class random_life : cluster_fixture {
     }
   }
 
+  /// One voter at a time loses its data, and an operator takes it in again, step by step among the other faults.
+  void act_on_disks() {
+    if (emptied_ != 0) return replace_emptied();
+    const std::uint64_t id = 1 + random_.below(3);
+    if (random_.is_one_in(2)) return flip_bit(id);
+    empty(id);
+  }
+
   void check_end() {
     heal();
     for (std::uint64_t id = 1; id <= 3; ++id) upgrade(id);
+    for (int i = 0; i < 300 && emptied_ != 0; ++i) {
+      replace_emptied();
+      advance(milliseconds(100));
+    }
+    for (std::uint64_t id = 1; id <= 3 && emptied_ != 0; ++id) UNSCOPED_INFO(status(id).ShortDebugString());
+    REQUIRE(emptied_ == 0);
     advance(milliseconds(3'000));
     create_around_poison(await_leader());
     advance(milliseconds(1'000));
@@ -135,6 +151,59 @@ class random_life : cluster_fixture {
     advance(latency);
     node.used_store->at_next_commit = {};
     if (image) start_from(id, *image);
+  }
+
+  /// The node refuses to start, unless the data file holds that batch by now.
+  void flip_bit(std::uint64_t id) {
+    disk_image image{members.at(id).folder->path()};
+    if (!image.flip_bit(random_)) return;
+    stop(id);
+    image.put_back(members.at(id).folder->path());
+    const auto failure = failure_to_open(id);
+    if (!failure) return start(id);
+    CHECK(failure->code == errc::data_loss);
+    CHECK_THAT(failure->message, Catch::Contains("is damaged at byte"));
+    ++seen_.found_flips;
+    empty(id);
+  }
+  std::optional<error> failure_to_open(std::uint64_t id) {
+    const auto opened = persistence::store::open(options_of(id));
+    return opened ? std::nullopt : std::optional{opened.failure()};
+  }
+
+  void empty(std::uint64_t id) {
+    stop(id);
+    for (const auto& file : std::filesystem::directory_iterator(members.at(id).folder->path()))
+      std::filesystem::remove_all(file);
+    start(id);
+    emptied_ = id;
+  }
+
+  /// The next step of docs/cluster.md, by what the leader shows.
+  void replace_emptied() {
+    for (const std::uint64_t leader : leaders()) {
+      const auto shown = status(leader);
+      if (shown.is_change_pending()) continue;
+      const auto found = std::find_if(shown.members().begin(), shown.members().end(),
+                                      [this](const auto& one) { return one.node_id() == emptied_; });
+      v1::ChangeClusterRequest request;
+      if (found == shown.members().end()) {
+        request.mutable_add()->set_node_id(emptied_);
+        request.mutable_add()->set_endpoint(endpoint(emptied_));
+      } else if (found->role() != v1::MEMBER_ROLE_VOTER) {
+        request.mutable_promote()->set_node_id(emptied_);
+      } else if (status(emptied_).role() == "waiting") {
+        request.mutable_replace()->set_node_id(emptied_);
+      } else if (leader == emptied_ || status(emptied_).term() == shown.term()) {
+        emptied_ = 0;
+        ++seen_.replaced_voters;
+        return;
+      } else {
+        continue;  // this leader is deposed and does not know it
+      }
+      caf::anon_send(manager(leader), request);
+      settle();
+    }
   }
 
   void start_from(std::uint64_t id, const disk_image& image) {
@@ -232,6 +301,7 @@ class random_life : cluster_fixture {
   std::map<std::uint64_t, std::string> acknowledged_;  // with their payloads
   std::set<std::uint64_t> completed_;
   int payloads_ = 0;
+  std::uint64_t emptied_ = 0;  // the node that does not vote again yet
 };
 
 std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
@@ -239,11 +309,12 @@ std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
   return asked != nullptr ? std::strtoull(asked, nullptr, 10) : otherwise;
 }
 
+const std::uint64_t first = number_from("HIVE_PROPERTY_SEED", 1);
+const std::uint64_t count = number_from("HIVE_PROPERTY_SEQUENCES", 20);
+
 }  // namespace
 
 TEST_CASE("members agree, and nothing has left them that was not committed, whatever came between") {
-  const std::uint64_t first = number_from("HIVE_PROPERTY_SEED", 1);
-  const std::uint64_t count = number_from("HIVE_PROPERTY_SEQUENCES", 20);
   coverage seen;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     CAPTURE(seed);
@@ -256,4 +327,20 @@ TEST_CASE("members agree, and nothing has left them that was not committed, what
   CHECK(seen.failed_rules > count);
   CHECK(seen.completions > count);
   CHECK(seen.torn_commits > count);
+}
+
+TEST_CASE("members agree, and have all that was acknowledged, while one voter after the other loses its data") {
+  coverage seen;
+  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+    CAPTURE(seed);
+    random_life life(seed, seen);
+    for (int i = 1; i <= 150; ++i) {
+      life.act();
+      if (i % 4 == 0) life.act_on_disks();
+    }
+    life.check_end();
+  }
+  if (count < 20) return;
+  CHECK(seen.found_flips > count / 2);
+  CHECK(seen.replaced_voters > count);
 }
