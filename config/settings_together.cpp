@@ -110,8 +110,9 @@ result<void> check_cluster(const std::vector<setting>& settings) {
   }
   if (listed.empty() || seen.contains(node_id)) return {};
   return error{errc::invalid_argument,
-               "cluster.peers (" + peers->origin + ") lists all founding members, and this node (cluster.node_id = " +
-                   std::to_string(node_id) + ", " + id->origin + ") is not among them",
+               "cluster.peers (" + peers->origin +
+                   ") lists all founding members, and this node (cluster.node_id = " + std::to_string(node_id) + ", " +
+                   id->origin + ") is not among them; a node that joins a cluster that is there needs no cluster.peers",
                "cluster.peers"};
 }
 

@@ -17,8 +17,7 @@ namespace {
 
 using core::table;
 
-/// Row of log_meta: node id | name of the cluster.
-constexpr std::string_view member_row = "member";
+using replication::member_row;
 /// Row of log_meta: v1::LogFolder.
 constexpr std::string_view folder_row = "folder";
 /// Row of log_meta: entry | lineage of the log in which the others have another state behind it.
@@ -159,7 +158,9 @@ result<replication::peer_standing> prepare_member(persistence::store& store, con
     if (is_new && !is_fresh(tables))
       return error{errc::failed_precondition,
                    "the data folder has the work of a node that stood alone, and the other founders do not: leave "
-                   "cluster.peers empty here, run hivectl cluster init, then add the other nodes, with empty folders",
+                   "cluster.peers empty here, run hivectl cluster init, then add the other nodes, with empty folders; "
+                   "but if they are a cluster that works, empty this folder: hivectl cluster replace " +
+                       std::to_string(settings.cluster.node_id),
                    "cluster.peers"};
     tables.put(table::log_meta, member_row, identity);
     standing = count_start(tables, process);

@@ -88,7 +88,7 @@ caf::result<v1::ChangeClusterResponse> replicator_state::on_change(const v1::Cha
   switch (request.change_case()) {
     case v1::ChangeClusterRequest::kInit: {
       // Programs that know both would find two leaders.
-      if (const std::string why = driver ? driver->status().exclusion : ""; !why.empty())
+      if (const std::string why = rival_of_init(); !why.empty())
         return refuse(*context, name,
                       {errc::failed_precondition,
                        "this node is a member of a cluster that is there: " + why +
@@ -106,6 +106,13 @@ caf::result<v1::ChangeClusterResponse> replicator_state::on_change(const v1::Cha
         return refuse(*context, name, {errc::invalid_argument, "must be at least 1", "add.node_id"});
       const auto address = config::parse_reachable_endpoint(request.add().endpoint(), "add.endpoint");
       if (!address) return refuse(*context, name, address.failure());
+      if (context->config.cluster.peers.size() == 1)
+        return refuse(*context, name,
+                      {errc::failed_precondition,
+                       "names node " + std::to_string(context->config.cluster.node_id) +
+                           " alone, which would found a second cluster if it lost its data: take that setting out and "
+                           "start the node anew, then repeat this",
+                       "cluster.peers"});
       what = {change_kind::add_stand_by, {request.add().node_id()}, request.add().endpoint(), false};
       break;
     }

@@ -54,15 +54,18 @@ struct replicator_state : ordering, replication::state_machine {
   [[nodiscard]] std::optional<error> complaint_about(const v1::PeerHelloRequest& request) const;
   error refuse_hello(const v1::PeerHelloRequest& request, error why);
   void note_greeter(const v1::PeerHelloRequest& request);
+  /// Why `cluster init` would make a second cluster beside one that counts on this node; empty: none is known.
+  [[nodiscard]] std::string rival_of_init() const;
   void admit(waiting_hello& hello);
   /// Whether the process that says so is the one at the member's address; nothing: nobody is reached there.
   [[nodiscard]] std::optional<bool> is_at_address(std::uint64_t peer, const replication::peer_standing& told) const;
   /// As long as this node is a founder whose cluster was not founded: once all others have said that they are new too
-  /// and would found the same one, it is. Until then nobody is let in, and a founder that meets a log joins nobody.
+  /// and would found the same one, it is. Until then nobody is let in, and a founder that meets a log founds nothing.
   /// Whoever has a log says nothing like that any more. So there is never another cluster of these founders, whichever
   /// of their disks is emptied meanwhile.
   result<void> meet_founder(std::uint64_t peer, const replication::peer_standing& told);
-  /// The lineage of the cluster that it would found; 0: it is no founder, or has not heard of all others.
+  /// The lineage of the cluster that it would found; 0: it is no founder, has not heard of all others, or has met a
+  /// log.
   [[nodiscard]] std::uint64_t founding() const;
   result<void> found_cluster(const replication::configuration& members);
   result<void> join_log();
@@ -128,6 +131,7 @@ struct replicator_state : ordering, replication::state_machine {
   /// It could make an entry, if the store kept up.
   [[nodiscard]] bool may_propose() const;
   void tell_leadership();
+  void forget_silent_leader();
   void introduce();
   void reach_peers(const replication::driver_status& status);
   void describe(const replication::driver_status& status);
@@ -195,6 +199,10 @@ struct replicator_state : ordering, replication::state_machine {
   replication::configuration founders;
   std::map<std::uint64_t, std::uint64_t> foundings;  // the lineage that each of them would found, as it said last
   std::string waits_for;                             // why they are not all new
+
+  /// The members as they were told last to this node while it had no log, by one that has.
+  replication::configuration told_members;
+  replication::time_ms leader_heard_ms = 0;  // of a node without a vote, to which only a leader sends more than news
 
   // the states of the members
   replication::state_digest own_digest;

@@ -134,10 +134,13 @@ void replicator_state::close_snapshot(replication::snapshot_id id) {
 // ---- a copy of another node's state for this one
 
 void replicator_state::write_snapshot(const replication::snapshot_write& piece) {
-  if (piece.offset == 0) config::logger(name)->info("this node is too far behind: fetching the state of the leader");
+  if (piece.offset == 0 && trouble.empty())
+    config::logger(name)->info("this node is too far behind: fetching the state of the leader");
   const auto written = stage->write(piece);
   if (!written) {
-    config::logger(name)->error("cannot take the state of the leader: {}", to_string(written.failure()));
+    if (std::exchange(trouble, written.failure().message) != written.failure().message)
+      config::logger(name)->error("cannot take the state of the leader: {}", to_string(written.failure()));
+    failed_at_ms = now_ms();
     stage->discard();
     in_next_cycle([this] { driver->snapshot_refused(); });
   } else {

@@ -53,10 +53,11 @@ std::optional<error> replicator_state::complaint_about(const v1::PeerHelloReques
                  "its version " + version + " does not say which data folder it has: upgrade all nodes together",
                  "standing.folder"};
   if (standing.has_own_work)
-    return error{errc::failed_precondition,
-                 "this node has tasks of its own, which a copy of the other nodes' state would replace: make it the "
-                 "first of a cluster with hivectl cluster init, or start it with an empty data folder",
-                 "lineage"};
+    return error{
+        errc::failed_precondition,
+        "this node has tasks of its own, which a copy of the other nodes' state would replace: start it with an "
+        "empty data folder, or give it another cluster.name and run hivectl cluster init",
+        "lineage"};
   if (standing.lineage != 0 && request.lineage() != 0 && request.lineage() != standing.lineage)
     return error{errc::failed_precondition,
                  "its cluster \"" + cluster.name +
@@ -70,8 +71,12 @@ std::optional<error> replicator_state::complaint_about(const v1::PeerHelloReques
 
 caf::result<v1::PeerHelloResponse, caf::strong_actor_ptr> replicator_state::on_hello(
     const v1::PeerHelloRequest& request) {
-  if (auto wrong = complaint_about(request)) return refuse(*context, name, refuse_hello(request, std::move(*wrong)));
   const auto told = replication::from_wire(request.standing());
+  const auto& cluster = context->config.cluster;
+  if (told && told->has_log() && !standing.is_founded && request.cluster() == cluster.name &&
+      request.receiver_id() == cluster.node_id)
+    told_members = told->members;
+  if (auto wrong = complaint_about(request)) return refuse(*context, name, refuse_hello(request, std::move(*wrong)));
   if (!told) return refuse(*context, name, refuse_hello(request, told.failure()));
   if (auto met = meet_founder(request.node_id(), *told); !met) {
     // A member that is none of the founders is reached by nobody else who is empty.
@@ -95,6 +100,13 @@ void replicator_state::note_greeter(const v1::PeerHelloRequest& request) {
   const std::uint64_t peer = request.node_id();
   if (greeters.contains(peer) || greeters.size() < greeters_max) greeters[peer] = {request.endpoint(), now_ms()};
   view_due_ms = 0;
+}
+
+std::string replicator_state::rival_of_init() const {
+  if (std::string why = driver ? driver->status().exclusion : ""; !why.empty()) return why;
+  const std::uint64_t own = context->config.cluster.node_id;
+  if (standing.is_founded || told_members.find({own}) == nullptr) return {};
+  return "start it with an empty data folder and replace it: hivectl cluster replace " + std::to_string(own);
 }
 
 std::optional<bool> replicator_state::is_at_address(std::uint64_t peer, const replication::peer_standing& told) const {
@@ -157,6 +169,9 @@ result<void> replicator_state::meet_founder(std::uint64_t peer, const replicatio
     // As it was founded, or it is this node's to catch up with.
     return told.members_index == replication::founding_index ? found_cluster(told.members) : join_log();
   }
+  // Its clients would be told of an empty cluster at the addresses of their own.
+  if (!told_members.members.empty())
+    return error{errc::failed_precondition, "this node founds nothing: " + waits_for, "standing.folder"};
   const auto found = std::find_if(founders.members.begin(), founders.members.end(),
                                   [&](const replication::member& one) { return one.id.value == peer; });
   if (found == founders.members.end())
@@ -183,7 +198,8 @@ result<void> replicator_state::meet_founder(std::uint64_t peer, const replicatio
 std::uint64_t replicator_state::founding() const {
   const bool is_known = std::none_of(founders.members.begin(), founders.members.end(),
                                      [](const replication::member& one) { return one.folder == 0; });
-  return founders.members.empty() || !is_known ? 0 : lineage_of(context->config, founders);
+  const bool would_found = is_known && !founders.members.empty() && told_members.members.empty();
+  return would_found ? lineage_of(context->config, founders) : 0;
 }
 
 result<void> replicator_state::join_log() {
@@ -222,6 +238,7 @@ void replicator_state::on_message(v1::PeerMessage& message) {
   states.note({from->second}, {message.digest_index(), message.state_digest()});
   auto decoded = replication::from_wire(std::move(message));
   if (!decoded) return warn_refused(from->second, to_string(decoded.failure()));
+  if (!std::holds_alternative<replication::peer_news>(decoded->body)) leader_heard_ms = now_ms();
   auto shared = std::make_shared<replication::peer_message>(std::move(*decoded));
   in_next_cycle([this, peer = from->second, shared] {
     if (auto taken = driver->receive({peer}, std::move(*shared)); !taken)

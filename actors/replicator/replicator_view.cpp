@@ -43,6 +43,7 @@ error replicator_state::not_leader() const {
 void replicator_state::refresh_view() {
   view_due_ms = now_ms() + view_interval_ms;
   const auto before = std::exchange(seen, driver ? driver->status() : replication::driver_status{});
+  forget_silent_leader();
   if (seen.role != before.role || seen.term != before.term || seen.leader != before.leader) {
     const std::string line = fmt::format("role={} term={} leader={}", role_name(seen), seen.term, seen.leader.value);
     if (role_line.allows(line, std::chrono::steady_clock::now())) config::logger(name)->info(line);
@@ -62,6 +63,12 @@ void replicator_state::refresh_view() {
   compare_states();
   describe(seen);
   measure(seen);
+}
+
+/// A voter does so by standing for election; the library has no timer for others.
+void replicator_state::forget_silent_leader() {
+  if (seen.own_role == replication::member_role::voter || seen.role == replication::node_role::leader) return;
+  if (now_ms() - leader_heard_ms > 2ULL * context->config.cluster.election_ms) seen.leader = {};
 }
 
 void replicator_state::compare_states() {
@@ -151,6 +158,11 @@ void replicator_state::introduce() {
 
 void replicator_state::reach_peers(const replication::driver_status& status) {
   std::vector<peer_network::peer> wanted;
+  // Who was removed stays connected, or it would not hear of it.
+  for (const auto& one : reached) {
+    if (one.is_member && outbound.contains(one.node_id) && status.members.find({one.node_id}) == nullptr)
+      greeters[one.node_id] = {one.endpoint, now_ms()};
+  }
   std::set<std::uint64_t> timed;  // greeters' clocks do not count
   const std::uint64_t own = context->config.cluster.node_id;
   for (const auto& one : status.members.members) {
@@ -229,8 +241,9 @@ void replicator_state::describe(const replication::driver_status& status) {
   view.set_is_demoted(status.is_demoted);
   view.set_rules_level(requests->machine().state().rules_level);
   if (view.role() == "waiting") view.set_waits_for(waits_for.empty() ? "hivectl cluster init or add" : waits_for);
-  for (const auto& one : status.members.members) {
-    leadership.add_endpoints(one.address);
+  for (const auto& one : status.members.members) leadership.add_endpoints(one.address);
+  // A node without a log tells whom to ask.
+  for (const auto& one : (status.members.members.empty() && driver ? told_members : status.members).members) {
     auto& member = *view.add_members();
     member.set_node_id(one.id.value);
     member.set_endpoint(one.address);

@@ -82,6 +82,17 @@ int fail(const error& failure) {
   return exit_status(failure.code);
 }
 
+/// What the storage advises is meant for a node that stands alone.
+int fail_with_data(const config::node_config& settings, const error& failure) {
+  const int status = fail(failure);
+  if (settings.cluster.is_on() && failure.code == errc::data_loss &&
+      failure.message.find("backup") != std::string::npos)
+    std::cerr << "hived: if the other members work, restore nothing: empty this node's data folder, start it and run "
+                 "hivectl cluster replace "
+              << settings.cluster.node_id << '\n';
+  return status;
+}
+
 result<void> split_settings(const std::vector<std::string>& settings, std::vector<config::setting_override>& into) {
   for (const auto& text : settings) {
     const auto equals = text.find('=');
@@ -383,13 +394,13 @@ int run(int argc, char** argv) {
   // A member may get the whole state of another one.
   auto store =
       settings->cluster.is_on() ? persistence::store::open_replaceable(storage) : persistence::store::open(storage);
-  if (!store) return fail(store.failure());
+  if (!store) return fail_with_data(*settings, store.failure());
   // A file of an earlier start must not pass for this one's.
   std::error_code ignored;
   std::filesystem::remove(std::filesystem::path(settings->node.data_dir) / "ports.json", ignored);
   const auto served = serve(*settings, **store, signals, watch);
   note_stopping("the storage");
-  if (!served) return fail(served.failure());
+  if (!served) return fail_with_data(*settings, served.failure());
   config::logger("node")->info("stopped");
   return 0;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "core/tables/table.hpp"
 
@@ -14,5 +15,8 @@ namespace hive::replication {
 std::uint64_t lineage_of(const core::table_reader& tables);
 /// For a new one: random, and not 0.
 void put_lineage(core::table_transaction& tables, std::uint64_t lineage);
+
+/// Row of log_meta that says whose folder this is: node id u64 | name of the cluster.
+inline constexpr std::string_view member_row = "member";
 
 }  // namespace hive::replication

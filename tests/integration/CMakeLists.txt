@@ -103,7 +103,7 @@ hive_test(https_integration SOURCES http/https_test.cpp LINKS hive_test_cluster 
 hive_test(monitoring_integration SOURCES programs/monitoring_test.cpp LINKS hive_test_cluster hive::free_ports TIMEOUT 300 LABELS integration)
 hive_test(schedules_integration SOURCES work/schedules_test.cpp programs/schedule_commands_test.cpp LINKS hive_test_cluster TIMEOUT 300 LABELS integration)
 hive_test(history_tests SOURCES cluster/history_test.cpp LINKS hive_test_cluster)
-hive_test(cluster_integration SOURCES cluster/cluster_test.cpp cluster/cluster_clock_test.cpp cluster/health_test.cpp cluster/lost_disk_test.cpp cluster/members_power_cut_test.cpp cluster/partition_test.cpp cluster/plan_rules_test.cpp LINKS hive_test_cluster TIMEOUT 300 LABELS integration)
+hive_test(cluster_integration SOURCES cluster/cluster_test.cpp cluster/cluster_clock_test.cpp cluster/health_test.cpp cluster/lost_disk_test.cpp cluster/members_power_cut_test.cpp cluster/partition_test.cpp cluster/plan_rules_test.cpp cluster/recovery_advice_test.cpp LINKS hive_test_cluster TIMEOUT 300 LABELS integration)
 hive_test(token_integration SOURCES http/token_test.cpp LINKS hive_test_cluster TIMEOUT 300 LABELS integration)
 # Takes the longest, so that it begins first and the others run beside it.
 hive_test(chaos_integration SOURCES cluster/chaos_test.cpp cluster/chaos.cpp cluster/limit_load.cpp LINKS hive_test_cluster TIMEOUT 900 LABELS integration COST 1000)

@@ -97,7 +97,10 @@ result<found_leader> find_leader(session& context, steady_clock::time_point dead
                   " is in no cluster yet: add it from a member's side, or make it the first one with cluster init",
               {}};
       // It may be the one that is to be added, at the address of one that was a member: the others know more.
-      if (others.empty() && !std::exchange(has_asked_all, true)) others = split_endpoints(context.endpoint);
+      if (others.empty() && !std::exchange(has_asked_all, true)) {
+        others = endpoints_of_others(*status);
+        for (auto& given : split_endpoints(context.endpoint)) others.push_back(std::move(given));
+      }
       if (others.empty()) return last;
       node = others.back();
       others.pop_back();
@@ -177,6 +180,15 @@ std::string describe_catching_up(const v1::ClusterMember& member) {
   return who + " is " + std::to_string(member.lag()) + " entries behind";
 }
 
+/// What only the node itself knows: that it cannot write what it gets.
+std::string failure_of(session& context, const v1::ClusterMember& member) {
+  if (!member.is_linked() || member.match_index() != 0) return {};
+  const auto connection = context.connect_to(member.endpoint(), named_patience);
+  if (!connection) return {};
+  const auto status = (*connection)->cluster_status();
+  return !status || status->failure().empty() ? "" : ", but says: " + status->failure();
+}
+
 /// Waits until the stand-by has nearly all of the log, then makes it a voter.
 result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluster_arguments& told,
                                                   steady_clock::time_point deadline) {
@@ -199,7 +211,7 @@ result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluste
     missing_since = steady_clock::now();
     if (member->role() == v1::MEMBER_ROLE_VOTER) return v1::ChangeClusterResponse{};
     if (refusal) return *refusal;
-    last = describe_catching_up(*member);
+    last = describe_catching_up(*member) + failure_of(context, *member);
     progress.show(last);
     if (member->is_linked() && member->match_index() > 0 && member->lag() <= lag_max) {
       auto done = leader->connection->change_cluster(request, left_until(deadline));
@@ -228,6 +240,9 @@ result<bool> add_stand_by(session& context, const cluster_arguments& told, stead
                    id_text(told.node_id) + " is a member at " + member->endpoint() +
                        "; one that moves, or lost its data, needs a new id: remove the old one first",
                    "NODE_ID"};
+    if (!member->refusal().empty())
+      return error{errc::failed_precondition, id_text(told.node_id) + " is a member, but " + member->refusal(),
+                   "NODE_ID"};
     return member->role() == v1::MEMBER_ROLE_VOTER;
   }
   v1::ChangeClusterRequest request;
@@ -247,11 +262,14 @@ void explain_recovery(const stored_cluster& found, const cluster_arguments& told
   for (const auto& one : found.members.members)
     std::cerr << "  " << id_text(one.id.value) << " at " << one.address
               << (one.role == replication::member_role::voter ? "  voter" : "  stand-by") << "\n";
+  if (const auto* own = found.members.find({told.node_id}); own != nullptr && own->address != told.endpoint)
+    std::cerr << "\nIts endpoint changes from " << own->address << ": clients and new members will be sent to "
+              << told.endpoint << ".\n";
   std::cerr
       << "\nLost is what only the others had: changes that were acknowledged but never reached this node. If several\n"
          "nodes are left, recover the one with the highest term, and of those the highest entry.\n"
          "Every other node of the cluster must never start with its old data again: empty its folder, give it a new\n"
-         "id, and add it.\n";
+         "id, take cluster.peers out of its settings, and add it.\n";
 }
 
 }  // namespace
@@ -304,10 +322,18 @@ int replace_member(session& context, const cluster_arguments& told) {
   request.mutable_replace()->set_is_forced(told.is_forced);
   request.mutable_replace()->set_endpoint(told.endpoint);
   const auto done = change(context, request, steady_clock::now() + milliseconds{*wait_ms});
-  if (!done) return fail_change(done.failure());
   const std::string who = id_text(told.node_id);
+  const std::string promotion = "hivectl cluster promote " + std::to_string(told.node_id);
+  if (!done && done.failure().field == "node_id" && member->is_linked() && !member->is_leader()) {
+    return fail({errc::failed_precondition, who + " takes part with the data that it has", "NODE_ID"},
+                member->role() == v1::MEMBER_ROLE_VOTER
+                    ? "to replace it all the same, stop it, empty its data folder and start it, then repeat this"
+                    : "it is a stand-by; if an earlier try was interrupted, go on with " + promotion);
+  }
+  if (!done) return fail_change(done.failure());
   if (member->role() != v1::MEMBER_ROLE_VOTER)
-    return tell_change(context, done, who + " is replaced and gets the log; it is a stand-by, as it was");
+    return tell_change(context, done,
+                       who + " is replaced and gets the log; it is a stand-by, as it was, until " + promotion);
   const auto promoted = promote_in_time(context, told, steady_clock::now() + milliseconds{*wait_ms});
   return tell_change(context, promoted, who + " is replaced, and a voter again");
 }
@@ -340,7 +366,7 @@ int recover_member(const session& context, const cluster_arguments& told) {
       case errc::not_found:
         return "--data-dir is node.data_dir of the node's hive.toml";
       case errc::failed_precondition:
-        return "a node that stands alone needs no recovery: just start it";
+        return "recover a member that has its data; a node that stands alone needs no recovery: just start it";
       case errc::invalid_argument:
         return "--node-id is cluster.node_id of the node's hive.toml, --endpoint its cluster.endpoint";
       default:

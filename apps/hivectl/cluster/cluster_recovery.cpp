@@ -5,6 +5,7 @@
 
 #include "base/random.hpp"
 #include "config/config.hpp"
+#include "core/tables/keys.hpp"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "replication/members/configuration.hpp"
@@ -28,10 +29,13 @@ result<std::unique_ptr<store>> open_stopped(const std::filesystem::path& data_di
   return store::open(options);
 }
 
-result<stored_cluster> read_cluster(const replication::log_store& log) {
+result<stored_cluster> read_cluster(core::table_transaction& tables) {
+  const replication::table_log_store log{tables};
   stored_cluster found{log.load(), {}};
+  if (const auto row = tables.get(core::table::log_meta, replication::member_row); row && row->size() >= 8)
+    found.owner = core::read_u64(*row, 0);
   if (found.log.snapshot.index == 0 && found.log.last == 0)
-    return error{errc::failed_precondition, "this node was never a member of a cluster", "--data-dir"};
+    return error{errc::failed_precondition, "this folder has no log of a cluster", "--data-dir"};
   found.members = found.log.applied.members;
   std::optional<error> unreadable;
   const auto from = std::max(found.log.first, found.log.applied.index + 1);
@@ -58,13 +62,15 @@ result<stored_cluster> read_stored_cluster(const std::filesystem::path& data_dir
   if (!opened) return opened.failure();
   try {
     const auto transaction = (*opened)->write();  // ends without a commit
-    return read_cluster(replication::table_log_store{*transaction});
+    return read_cluster(*transaction);
   } catch (const core::table_error& problem) {
     return to_error(problem);
   }
 }
 
 result<void> check_known(const stored_cluster& found, std::uint64_t node_id) {
+  if (found.owner != 0 && found.owner != node_id)
+    return error{errc::invalid_argument, "this is the folder of node " + std::to_string(found.owner), "--node-id"};
   if (found.members.find(replication::node_id{node_id}) != nullptr) return {};
   std::string known;
   for (const auto& one : found.members.members)
@@ -80,7 +86,7 @@ result<void> recover_cluster(const std::filesystem::path& data_dir, std::uint64_
   try {
     const auto transaction = (*opened)->write();
     replication::table_log_store log{*transaction};
-    const auto found = read_cluster(log);
+    const auto found = read_cluster(*transaction);
     if (!found) return found.failure();
     const replication::node_id id{self};
     if (auto known = check_known(*found, self); !known) return known;

@@ -114,7 +114,9 @@ int restore(const session& context, const backup_arguments& told) {
         "This is the state of a member of a cluster. Its log and its vote were taken out: the folder is for a node "
         "that\n"
         "stands alone. To make a cluster of it again, start it with cluster.name and a cluster.node_id that the old\n"
-        "cluster never had, run hivectl cluster init, and add nodes with empty folders.");
+        "cluster never had, run hivectl cluster init, and add nodes with empty folders.\n"
+        "If the old cluster still works, do not use this folder for one of its members: hivectl cluster replace "
+        "--help");
   context.out.print_line("next:  hived --data-dir " + told.data_dir);
   return 0;
 }

@@ -1,0 +1,200 @@
+// What an operator is told when data were lost, and where that leads: never to a second cluster, nor in a circle.
+#include <catch2/catch.hpp>
+
+#include "tests/http_connection.hpp"
+#include "tests/integration/cluster/cluster_fixture.hpp"
+#include "tests/integration/support/small_disk.hpp"
+
+using namespace hive;
+using namespace hive::test;
+using namespace std::chrono_literals;
+using Catch::Contains;
+
+namespace {
+
+constexpr int invalid = 11;
+constexpr int refused = 14;
+constexpr int damaged = 20;
+
+void require_done(cluster& members, const finished& done) {
+  if (done.status != 0) FAIL(done.output << members.logs());
+}
+
+void await_readiness(cluster& members, std::size_t i, const std::string& words) {
+  std::string page;
+  const bool says_so = eventually([&] {
+    page = http_get(members.metrics_port(i), "/ready").body;
+    return page.find(words) != std::string::npos;
+  });
+  if (!says_so) FAIL("/ready says \"" << page << "\", not \"" << words << "\"\n" << members.logs());
+}
+
+/// Until the node has heard of the members from one that has a log.
+void await_greeting(cluster& members, std::size_t i) {
+  REQUIRE(eventually([&] {
+    const auto told = members.status(i);
+    return told && told->members_size() > 0;
+  }));
+}
+
+std::size_t add_stand_by(cluster& members) {
+  members.wait_leader();
+  const std::size_t added = members.add_waiting(4);
+  require_done(members, members.ctl({"cluster", "add", "4", members.endpoint(added), "--stand-by"}));
+  members.wait_caught_up({0, 1, 2, added});
+  await_readiness(members, added, "ok");
+  return added;
+}
+
+void empty(cluster& members, std::size_t i) {
+  members.kill(i);
+  members.wipe(i);
+  members.start(i);
+  await_greeting(members, i);
+}
+
+std::size_t a_follower(cluster& members) { return (members.wait_leader() + 1) % 3; }
+
+std::string id_of(const cluster& members, std::size_t i) { return std::to_string(members.node_id(i)); }
+
+}  // namespace
+
+TEST_CASE("emptied founders that have met a log found nothing, though all of them are there") {
+  cluster members(3);
+  const std::size_t stand_by = add_stand_by(members);
+  const auto task = members.connect()->create_task(task_of("noop"));
+  REQUIRE(task);
+  members.wait_caught_up({0, 1, 2, stand_by});
+  for (std::size_t i = 0; i < 3; ++i) members.kill(i);
+  for (std::size_t i = 0; i < 3; ++i) empty(members, i);
+  // Founders that are free to do so need less than a second.
+  CHECK_THROWS(members.wait_leader(5s));
+  for (std::size_t i = 0; i < 3; ++i) {
+    const auto told = members.status(i);
+    REQUIRE(told);
+    CHECK(told->role() == "waiting");
+    CHECK_THAT(told->waits_for(), Contains("node 4 has the log of a cluster"));
+  }
+  await_readiness(members, stand_by, "no leader is known");
+  CHECK(members.connect_to(stand_by)->get_task(task->id));
+}
+
+TEST_CASE("a stand-by is ready while its leader is merely quiet, and not once it is removed") {
+  cluster members(3);
+  const std::size_t stand_by = add_stand_by(members);
+  CHECK_FALSE(eventually([&] { return http_get(members.metrics_port(stand_by), "/ready").status != 200; }, 4s));
+  require_done(members, members.ctl({"cluster", "remove", "4"}));
+  await_readiness(members, stand_by, "removed");
+}
+
+TEST_CASE("a sole founder takes no further member while its settings would found again") {
+  cluster members(1);
+  members.wait_leader();
+  const std::size_t added = members.add_waiting(2);
+  const std::vector<std::string> add{"cluster", "add", "2", members.endpoint(added)};
+  const auto early = members.ctl(add);
+  CHECK(early.status == refused);
+  CHECK_THAT(early.output, Contains("cluster.peers") && Contains("take that setting out"));
+  REQUIRE(members.stop(0) == 0);
+  members.make_waiting(0);
+  members.start(0);
+  require_done(members, members.ctl(add));
+}
+
+TEST_CASE("a damaged member is told to be replaced, and a backup in its place begins no second cluster") {
+  cluster members(3);
+  const std::size_t lost = a_follower(members);
+  const std::string id = id_of(members, lost);
+  REQUIRE(members.connect()->create_task(task_of("noop")));
+  const std::string backup = members.folder() / "backup";
+  require_done(members, members.ctl({"backup", backup}));
+  members.kill(lost);
+  const std::string data = members.data_folder(lost);
+  std::filesystem::remove(members.data_folder(lost) / "redo.0");
+  const auto started = run({program("hived"), "--data-dir", data, "--listen", members.endpoint(lost), "--set",
+                            "cluster.name=test", "--set", "cluster.node_id=" + id});
+  CHECK(started.status == damaged);
+  CHECK_THAT(started.output, Contains("restore nothing") && Contains("hivectl cluster replace " + id));
+
+  members.wipe(lost);
+  CHECK_THAT(run({program("hivectl"), "restore", backup, "--data-dir", data}).output, Contains("cluster replace"));
+  members.make_waiting(lost);
+  members.start(lost);
+  await_greeting(members, lost);
+  const auto begun = members.ctl_at(lost, {"cluster", "init"});
+  CHECK(begun.status == refused);
+  CHECK_THAT(begun.output, Contains("hivectl cluster replace " + id));
+  empty(members, lost);
+  require_done(members, members.ctl({"cluster", "replace", id}));
+}
+
+TEST_CASE("a member is replaced by a command on its own machine, and not emptied for nothing when that is repeated") {
+  cluster members(3);
+  const std::size_t lost = a_follower(members);
+  const std::string id = id_of(members, lost);
+  empty(members, lost);
+  CHECK(eventually([&] {
+    const auto added = members.ctl({"cluster", "add", id, members.endpoint(lost)});
+    return added.status == refused && added.output.find("hivectl cluster replace " + id) != std::string::npos;
+  }));
+  require_done(members, members.ctl_at(lost, {"cluster", "replace", id}));
+  members.wait_caught_up({0, 1, 2});
+  // As a replacement that was interrupted before the promotion leaves it.
+  require_done(members, members.ctl({"cluster", "demote", id, "--force"}));
+  const auto again = members.ctl({"cluster", "replace", id});
+  CHECK(again.status == refused);
+  CHECK_THAT(again.output, Contains("hivectl cluster promote " + id) && !Contains("empty"));
+}
+
+TEST_CASE("a node that has no room for the leader's state says so once, as does who waits for it") {
+  const last_will will;
+  small_disk disk;
+  cluster members(0, {}, [&](std::size_t i, const std::filesystem::path& folder) {
+    if (i == 1) disk.mount(folder, "16m", will);
+  });
+  will.add("rm -rf --one-file-system " + members.folder().string());
+  members.add_waiting(1);
+  require_done(members, members.ctl_at(0, {"cluster", "init"}));
+  const std::size_t added = members.add_waiting(2);
+  if (!disk.is_mounted()) {
+    WARN("skipped: mounting a file system is not permitted here");
+    return;
+  }
+  disk.fill(0);
+  const auto waited = members.ctl({"cluster", "add", "2", members.endpoint(added), "--for", "10s"});
+  CHECK(waited.status != 0);
+  CHECK_THAT(waited.output, Contains("No space left"));
+  await_readiness(members, added, "No space left");
+  const std::string log = members.hived(added).output();
+  const std::string line = "cannot take the state of the leader";
+  CHECK_THAT(log, Contains(line));
+  CHECK(log.find(line) == log.rfind(line));
+  disk.resize("64m");
+  require_done(members, members.ctl({"cluster", "add", "2", members.endpoint(added)}));
+  await_readiness(members, added, "ok");
+}
+
+TEST_CASE("a survivor is recovered under its own number only, and takes the emptied founders in again") {
+  cluster members(3);
+  const auto task = members.connect()->create_task(task_of("noop"));
+  REQUIRE(task);
+  members.wait_caught_up({0, 1, 2});
+  for (std::size_t i = 0; i < 3; ++i) members.kill(i);
+  const auto recover = [&](const std::string& id, const std::string& endpoint) {
+    return run({program("hivectl"), "cluster", "recover", "--data-dir", members.data_folder(1).string(), "--node-id",
+                id, "--endpoint", endpoint, "--yes"});
+  };
+  const auto mistaken = recover("1", members.endpoint(1));
+  CHECK(mistaken.status == invalid);
+  CHECK_THAT(mistaken.output, Contains("this is the folder of node 2"));
+  CHECK_THAT(recover("2", "127.0.0.1:1").output, Contains("Its endpoint changes from " + members.endpoint(1)));
+  require_done(members, recover("2", members.endpoint(1)));
+  members.start(1);
+  for (const std::size_t i : {0U, 2U}) {
+    members.wipe(i);
+    members.start(i);
+    require_done(members, members.ctl({"cluster", "add", id_of(members, i), members.endpoint(i)}));
+  }
+  members.kill(1);
+  CHECK(members.connect()->get_task(task->id));
+}
