@@ -15,6 +15,8 @@ constexpr std::uint64_t map_bytes_limit = 1ULL << 46;  // address space of a pro
 constexpr std::uint32_t readers_limit = 1U << 16;
 /// With less the file cannot grow.
 constexpr std::uint64_t disk_bytes_min = 64ULL << 10;
+/// With so much free inside, it need not grow. It never shrinks, so that a purge frees nothing of the disk.
+constexpr std::uint64_t reusable_bytes_min = 4ULL << 20;
 
 result<void> check_options(const store_options& options) {
   if (options.map_bytes_max < map_bytes_min || options.map_bytes_max > map_bytes_limit) {
@@ -39,7 +41,8 @@ std::string store::why_full() const {
     return "the storage is full, " + std::to_string(now.used_bytes) + " of " + std::to_string(now.map_bytes) +
            " bytes are used: new work is refused until tasks are purged, or storage.map_bytes_max is raised";
   }
-  if (lacking == shortage::none && now.disk_free_bytes >= disk_bytes_min) return {};
+  const bool has_room = now.disk_free_bytes >= disk_bytes_min || now.free_pages * now.page_bytes >= reusable_bytes_min;
+  if (lacking == shortage::none && has_room) return {};
   return "the disk of the data folder is full, " + std::to_string(now.disk_free_bytes) +
          " bytes are free: new work is refused until there is room on it";
 }

@@ -395,6 +395,23 @@ TEST_CASE("a full disk is told by the pages, once by the log, and by metrics, an
   CHECK(server.stop() == 0);
 }
 
+TEST_CASE("a purge ends a full disk, although the data file does not shrink") {
+  const last_will will;
+  small_disk disk;
+  node server;
+  if (!restart_on(disk, server, will)) return;
+  const auto connection = connect_impatiently(server);
+  disk.fill(24 << 20);
+  const auto [ids, refused] = fill(*connection);
+  check_full(server, "the disk of the data folder is full");
+  for (const auto id : ids) {
+    CHECK(eventually([&, id = id] { return connection->cancel_task(id) && connection->purge_task(id); }));
+  }
+  disk.fill(0);
+  check_room(server);
+  CHECK(connection->create_task(large_task()));
+}
+
 TEST_CASE("a nearly full disk refuses new work at once or takes it at once, as the status says") {
   const last_will will;
   small_disk disk;
