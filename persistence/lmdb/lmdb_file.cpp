@@ -1,6 +1,7 @@
 #include "persistence/lmdb/lmdb_file.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -38,7 +39,7 @@ constexpr auto first_added_table = static_cast<std::size_t>(core::table::log);
 constexpr std::uint64_t checked_leaf_pages_max = 16384;
 /// A copy that was begun while a checkpoint was half done is made again.
 constexpr int copies_max = 5;
-/// What must be free to make a store: LMDB maps its lock file, and a page of it without room ends the process.
+/// What must be free to make a store or its lock file: LMDB maps that, and a page of it without room ends the process.
 constexpr std::uint64_t creation_bytes_min = 128ULL << 10;
 /// And to convert one, after which the former program does not run any more: this one must have room for its redo log.
 constexpr std::uint64_t conversion_bytes_min = 4ULL << 20;
@@ -171,6 +172,11 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
                {}};
 }
 
+result<void> check_conversion_room(const std::filesystem::path& file) {
+  if (disk_bytes_available(file) >= conversion_bytes_min) return {};
+  return to_failure(ENOSPC, "cannot convert the storage without 4 MiB of room", file);
+}
+
 std::filesystem::path part_in(const std::filesystem::path& target) {
   return target / (std::string{data_file_name} + ".part");
 }
@@ -223,6 +229,10 @@ result<std::unique_ptr<lmdb_file>> lmdb_file::open(const store_options& options)
     if (auto made = create_file(options); !made) return made.failure();
   }
   if (auto good = check_file(file, checked_leaf_pages_max); !good) return good.failure();
+  struct stat lock {};
+  const bool has_lock = ::stat((options.folder / lmdb_lock_file_name).c_str(), &lock) == 0 && lock.st_blocks > 0;
+  if (!has_lock && disk_bytes_available(file) < creation_bytes_min)
+    return to_failure(ENOSPC, "cannot open the storage", file);
   try {
     env_handle env = open_env(options.folder, options.map_bytes_max, options.readers_max);
     std::unique_ptr<lmdb_file> opened{new lmdb_file(env.release(), file)};
@@ -256,10 +266,12 @@ void lmdb_file::add_tables() {
 
 /// The file keeps its format until the copy is durable, so that a start that was killed begins anew.
 result<void> lmdb_file::keep_former_format(const std::filesystem::path& target) {
+  std::error_code ignored;
+  std::filesystem::remove(target / data_file_name, ignored);  // of such a start; there may be no room for two
   auto copied = create_folder(target);
   if (copied) copied = write_copy(part_in(target));
+  if (copied) copied = check_conversion_room(context_.file);
   if (copied) return publish_copy(target);
-  std::error_code ignored;
   std::filesystem::remove(part_in(target), ignored);
   std::filesystem::remove(target, ignored);  // if it is empty
   error why = copied.failure();
@@ -277,8 +289,9 @@ result<void> lmdb_file::start(const store_options& options) {
     options.on_conversion_copy(options.folder / former_folder_name);
     if (auto kept = keep_former_format(options.folder / former_folder_name); !kept) return kept;
   }
-  if (*format == former_format_version && disk_bytes_available(context_.file) < conversion_bytes_min)
-    return to_failure(ENOSPC, "cannot convert the storage without 4 MiB of room", context_.file);
+  if (*format == former_format_version) {
+    if (auto room = check_conversion_room(context_.file); !room) return room;
+  }
   add_tables();
   scoped_transaction transaction{context_.env, MDB_RDONLY};
   if (auto good = check_version(transaction.get(), context_.version_table, context_.file); !good) return good.failure();

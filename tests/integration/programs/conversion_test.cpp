@@ -121,9 +121,17 @@ TEST_CASE("on a full disk a store is neither made nor converted") {
   const auto start_on = [&](const char* name) {
     return run({program("hived"), "--upgrade-in-place", "--data-dir", folder / name}).status;
   };
+  // The copy fits, and nothing more: it must not stay in the way.
+  disk.fill(2 << 20);
+  CHECK_THAT(run({program("hived"), "--data-dir", folder / "former"}).output, Catch::Contains("--upgrade-in-place"));
+  CHECK_FALSE(fs::exists(folder / "former" / "format-1"));
   disk.fill(500'000);
   CHECK(start_on("former") == exit_status(errc::resource_exhausted));
   CHECK(format_of(folder / "former") == 1);
   disk.fill(0);
   CHECK(start_on("new") == exit_status(errc::resource_exhausted));
+  // As a folder that was restored, which has no lock file yet.
+  fs::remove(folder / "former" / "lock.mdb");
+  disk.fill(0);
+  CHECK(start_on("former") == exit_status(errc::resource_exhausted));
 }
