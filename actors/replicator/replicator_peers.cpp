@@ -163,7 +163,7 @@ result<void> replicator_state::meet_founder(std::uint64_t peer, const replicatio
       waits_for = who +
                   " has the log of a cluster, in which this node has another data folder or no place; this folder "
                   "is empty, and joins nobody by itself: hivectl cluster replace " +
-                  std::to_string(own.value) + ", or cluster add";
+                  std::to_string(own.value) + ", or cluster add; if that cluster is gone, start this node anew";
       return error{errc::failed_precondition, "this node's data folder is empty: " + waits_for, "standing.folder"};
     }
     // As it was founded, or it is this node's to catch up with.

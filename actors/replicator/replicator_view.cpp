@@ -240,7 +240,8 @@ void replicator_state::describe(const replication::driver_status& status) {
   view.set_exclusion(status.exclusion);
   view.set_is_demoted(status.is_demoted);
   view.set_rules_level(requests->machine().state().rules_level);
-  if (view.role() == "waiting") view.set_waits_for(waits_for.empty() ? "hivectl cluster init or add" : waits_for);
+  const char* const command = status.exclusion.empty() ? "hivectl cluster init or add" : "hivectl cluster replace";
+  if (view.role() == "waiting") view.set_waits_for(waits_for.empty() ? command : waits_for);
   for (const auto& one : status.members.members) leadership.add_endpoints(one.address);
   // A node without a log tells whom to ask.
   for (const auto& one : (status.members.members.empty() && driver ? told_members : status.members).members) {

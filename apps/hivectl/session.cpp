@@ -128,6 +128,9 @@ int fail(const session& from, const error& failure) {
   if (failure.field.starts_with("client.")) return fail(failure, std::string{});
   if (failure.code == errc::resource_exhausted && failure.field == "storage")
     return fail(failure, "make room, or purge what has ended: hivectl task purge --finished-before 1d");
+  if (failure.code == errc::unavailable && failure.message.find("does not lead") != std::string::npos)
+    return fail(failure,
+                "hivectl cluster status tells who is missing; to read without a leader, set HIVE_CLIENT_PREFER=any");
   return fail(failure, from.is_node_asked ? next_step(failure.code, from.endpoint) : std::string{});
 }
 

@@ -94,7 +94,8 @@ result<found_leader> find_leader(session& context, steady_clock::time_point dead
     } else if (status->role() == "waiting") {
       last = {errc::failed_precondition,
               "the node at " + context.endpoint +
-                  " is in no cluster yet: add it from a member's side, or make it the first one with cluster init",
+                  " is in no cluster yet: ask a member with --endpoint; if there is none, make it the first one with "
+                  "cluster init",
               {}};
       // It may be the one that is to be added, at the address of one that was a member: the others know more.
       if (others.empty() && !std::exchange(has_asked_all, true)) {

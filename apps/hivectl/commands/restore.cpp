@@ -58,10 +58,14 @@ class staging_area {
 
   result<void> prepare() {
     std::error_code ignored;
-    if (fs::exists(fs::symlink_status(folder_ / data_name, ignored)))
+    // The restored node would overwrite a redo log, without which the data file of a killed node is of no use.
+    for (const char* name : {data_name, "redo.0", "redo.1"}) {
+      if (!fs::exists(fs::symlink_status(folder_ / name, ignored))) continue;
       return error{errc::already_exists,
-                   folder_.string() + " has a data.mdb: restore into an empty folder, or move that file away",
+                   folder_.string() + " has a " + name +
+                       ": restore into an empty folder, or move all its files away, which belong together",
                    "--data-dir"};
+    }
     if (auto made = persistence::create_folder(folder_); !made) return made;
     had_lock_ = fs::exists(folder_ / "LOCK", ignored);
     auto lock = persistence::lock_folder(folder_);

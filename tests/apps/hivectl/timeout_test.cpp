@@ -71,6 +71,7 @@ TEST_CASE("a cluster without a leader is waited for as long as --timeout says") 
   CHECK(waited.took >= 6'900ms);
   CHECK(waited.outcome.exit_code == exit_status(errc::unavailable));
   CHECK(waited.outcome.stderr_text.find("does not lead and knows of no leader") != std::string::npos);
+  CHECK(waited.outcome.stderr_text.find("HIVE_CLIENT_PREFER=any") != std::string::npos);
 }
 
 TEST_CASE("a short --timeout is kept whatever does not answer") {

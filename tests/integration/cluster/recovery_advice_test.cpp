@@ -76,7 +76,10 @@ TEST_CASE("emptied founders that have met a log found nothing, though all of the
     CHECK_THAT(told->waits_for(), Contains("node 4 has the log of a cluster"));
   }
   await_readiness(members, stand_by, "no leader is known");
-  CHECK(members.connect_to(stand_by)->get_task(task->id));
+  CHECK_THAT(members.ctl_at(stand_by, {"--timeout", "1s", "task", "list"}).output, Contains("HIVE_CLIENT_PREFER=any"));
+  require_done(members,
+               run({program("hivectl"), "--endpoint", members.endpoint(stand_by), "task", "get", to_string(task->id)},
+                   {"HIVE_CLIENT_PREFER=any"}));
 }
 
 TEST_CASE("a stand-by is ready while its leader is merely quiet, and not once it is removed") {

@@ -191,7 +191,7 @@ TEST_CASE("a backup whose node dies leaves no file, and the node's leftovers go 
 }
 
 TEST_CASE("restore refuses what is no backup, and folders with data, and leaves no trace there") {
-  const node server;
+  node server;
   const temporary_folder place;
   const auto file = server.folder() / "hive.backup";
   REQUIRE(server.ctl({"backup", file.string()}).status == 0);
@@ -220,6 +220,10 @@ TEST_CASE("restore refuses what is no backup, and folders with data, and leaves 
   CHECK(std::filesystem::exists(target / "data.mdb"));
   CHECK_FALSE(std::filesystem::exists(target / "restoring"));
   CHECK(restore(file, target).status == exit_status(errc::already_exists));
+  // The data file of a killed node needs its redo log.
+  server.kill();
+  std::filesystem::rename(server.data_folder() / "data.mdb", place.path() / "moved");
+  CHECK_THAT(restore(file, server.data_folder()).output, Catch::Contains("move all its files away"));
 }
 
 TEST_CASE(
