@@ -388,8 +388,10 @@ TEST_CASE("a full disk is told by the pages, once by the log, and by metrics, an
   CHECK(backup.status == exit_status(errc::resource_exhausted));
   CHECK(std::chrono::steady_clock::now() - asked_at < 10s);
   CHECK(count_of(log_of(server), "cannot copy the store") == 1);
-  disk.resize("256m");
+  disk.fill(60 << 20);  // a copy leaves 64 MiB
   check_room(server);
+  CHECK(server.ctl({"--timeout", "1s", "backup", copy}).status == exit_status(errc::resource_exhausted));
+  disk.resize("256m");
   CHECK(connection->create_task(large_task()));
   CHECK(server.ctl({"--timeout", "30s", "backup", copy}).status == 0);
   CHECK(server.stop() == 0);

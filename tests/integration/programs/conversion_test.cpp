@@ -60,6 +60,15 @@ TEST_CASE("data of the former format are copied once, and are not of that format
   CHECK_FALSE(server.connect()->get_task(after->id));
 }
 
+TEST_CASE("restore converts what it makes, and leaves its source in the former format") {
+  node server;
+  leave_former_data(server);
+  const auto made = server.folder() / "restored";
+  REQUIRE(run({program("hivectl"), "restore", server.data_folder() / "data.mdb", "--data-dir", made}).status == 0);
+  CHECK(format_of(made) == 2);
+  CHECK(format_of(server.data_folder()) == 1);
+}
+
 TEST_CASE("a conversion that loses its power at any write is finished by the next start") {
   std::mt19937 random{1873};
   node server;
