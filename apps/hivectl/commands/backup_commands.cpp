@@ -77,7 +77,7 @@ int back_up(session& context, const backup_arguments& told) {
 
 /// "2026-12-25T18:00:00Z, entry 812 of term 3".
 std::string describe_moment(const restored_store& restored) {
-  const std::string time = restored.time_unix_ms == 0 ? "its first start" : format_time(restored.time_unix_ms);
+  std::string time = restored.time_unix_ms == 0 ? "its first start" : format_time(restored.time_unix_ms);
   if (restored.applied_index == 0) return time;
   return time + ", entry " + std::to_string(restored.applied_index) + " of term " +
          std::to_string(restored.applied_term);
