@@ -46,6 +46,14 @@ std::size_t add_stand_by(cluster& members) {
   return added;
 }
 
+/// The node itself is asked: a status, by which wait_caught_up() goes, may be older than the task.
+task_id create_known_to(cluster& members, std::size_t i) {
+  const auto task = members.connect()->create_task(task_of("noop"));
+  REQUIRE(task);
+  REQUIRE(eventually([&] { return members.connect_to(i)->get_task(task->id).has_value(); }));
+  return task->id;
+}
+
 void empty(cluster& members, std::size_t i) {
   members.kill(i);
   members.wipe(i);
@@ -62,9 +70,7 @@ std::string id_of(const cluster& members, std::size_t i) { return std::to_string
 TEST_CASE("emptied founders that have met a log found nothing, though all of them are there") {
   cluster members(3);
   const std::size_t stand_by = add_stand_by(members);
-  const auto task = members.connect()->create_task(task_of("noop"));
-  REQUIRE(task);
-  members.wait_caught_up({0, 1, 2, stand_by});
+  const task_id task = create_known_to(members, stand_by);
   for (std::size_t i = 0; i < 3; ++i) members.kill(i);
   for (std::size_t i = 0; i < 3; ++i) empty(members, i);
   // Founders that are free to do so need less than a second.
@@ -78,7 +84,7 @@ TEST_CASE("emptied founders that have met a log found nothing, though all of the
   await_readiness(members, stand_by, "no leader is known");
   CHECK_THAT(members.ctl_at(stand_by, {"--timeout", "1s", "task", "list"}).output, Contains("HIVE_CLIENT_PREFER=any"));
   require_done(members,
-               run({program("hivectl"), "--endpoint", members.endpoint(stand_by), "task", "get", to_string(task->id)},
+               run({program("hivectl"), "--endpoint", members.endpoint(stand_by), "task", "get", to_string(task)},
                    {"HIVE_CLIENT_PREFER=any"}));
 }
 
@@ -179,9 +185,7 @@ TEST_CASE("a node that has no room for the leader's state says so once, as does 
 
 TEST_CASE("a survivor is recovered under its own number only, and takes the emptied founders in again") {
   cluster members(3);
-  const auto task = members.connect()->create_task(task_of("noop"));
-  REQUIRE(task);
-  members.wait_caught_up({0, 1, 2});
+  const task_id task = create_known_to(members, 1);
   for (std::size_t i = 0; i < 3; ++i) members.kill(i);
   const auto recover = [&](const std::string& id, const std::string& endpoint) {
     return run({program("hivectl"), "cluster", "recover", "--data-dir", members.data_folder(1).string(), "--node-id",
@@ -199,5 +203,5 @@ TEST_CASE("a survivor is recovered under its own number only, and takes the empt
     require_done(members, members.ctl({"cluster", "add", id_of(members, i), members.endpoint(i)}));
   }
   members.kill(1);
-  CHECK(members.connect()->get_task(task->id));
+  CHECK(members.connect()->get_task(task));
 }
