@@ -1,5 +1,7 @@
 """Nodes, members and tokens, against real nodes."""
 
+import subprocess
+from pathlib import Path
 from typing import Dict
 from urllib.request import urlopen
 
@@ -14,7 +16,7 @@ from hive_orchestration import (
     NotFoundError,
     PermissionDeniedError,
 )
-from hive_orchestration.testing import Server
+from hive_orchestration.testing import Server, find_program
 
 
 def test_a_node_proves_its_tables_consistent(hive_server: Server) -> None:
@@ -33,12 +35,14 @@ def test_a_node_has_a_page_to_look_at_and_one_for_its_api(hive_server: Server) -
 def test_members_come_vote_lead_and_go() -> None:
     endpoints = [f"127.0.0.1:{port}" for port in free_ports(2)]
 
-    def member(number: int, **more: str) -> Server:
+    def member(number: int) -> Server:
         endpoint = endpoints[number - 1]
         settings = {"HIVE_NODE_LISTEN": endpoint, "HIVE_CLUSTER_ENDPOINT": endpoint, "HIVE_CLUSTER_NAME": "tests"}
-        return Server(environment={**settings, "HIVE_CLUSTER_NODE_ID": str(number), **more})
+        return Server(environment={**settings, "HIVE_CLUSTER_NODE_ID": str(number)})
 
-    with member(1, HIVE_CLUSTER_PEERS=f"1={endpoints[0]}") as first, member(2):
+    with member(1) as first, member(2):
+        hivectl = str(Path(find_program()).with_name("hivectl"))
+        subprocess.run([hivectl, "--endpoint", endpoints[0], "cluster", "init"], check=True, stdout=subprocess.DEVNULL)
         client = first.client
         client.get_queued_tasks()  # answered once there is a leader
 
