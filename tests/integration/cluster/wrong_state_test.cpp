@@ -101,7 +101,9 @@ TEST_CASE("two members whose states differ take no writes, say so, and go on wit
   CHECK(on.members.logs().find("the states of the members differ entry=256") != std::string::npos);
   CHECK(on.members.logs().find("none can have a majority, so that writes stop") != std::string::npos);
   CHECK_THAT(on.members.ctl({"cluster", "status"}).output, Catch::Contains("none has a majority"));
-  CHECK(on.members.ctl({"health"}).status != 0);
+  const auto health = on.members.ctl({"health", "ready"});
+  CHECK(health.status != 0);
+  CHECK_THAT(health.output, Catch::Contains("the states of the members differ"));
   CHECK(http_get(on.members.metrics_port(on.members.wait_leader()), "/ready").status == 503);
   CHECK(on.members.running().size() == 2);
 
