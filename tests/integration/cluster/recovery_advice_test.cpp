@@ -12,10 +12,6 @@ using Catch::Contains;
 
 namespace {
 
-constexpr int invalid = 11;
-constexpr int refused = 14;
-constexpr int damaged = 20;
-
 void require_done(cluster& members, const finished& done) {
   if (done.status != 0) FAIL(done.output << members.logs());
 }
@@ -86,6 +82,28 @@ TEST_CASE("emptied founders that have met a log found nothing, though all of the
   require_done(members,
                run({program("hivectl"), "--endpoint", members.endpoint(stand_by), "task", "get", to_string(task)},
                    {"HIVE_CLIENT_PREFER=any"}));
+  // That log is gone, and they start anew.
+  for (std::size_t i = 0; i < members.size(); ++i) members.kill(i);
+  for (std::size_t i = 0; i < 3; ++i) members.start(i);
+  CHECK_NOTHROW(members.wait_leader());
+}
+
+TEST_CASE("emptied founders without cluster.peers found nothing, and one alone waits to be replaced") {
+  cluster members(3);
+  const std::size_t lost = a_follower(members);
+  for (std::size_t i = 0; i < 3; ++i) members.make_waiting(i);
+  empty(members, lost);
+  CHECK(eventually([&] {
+    const auto told = members.status(lost);
+    return told && told->waits_for() == "hivectl cluster replace";
+  }));
+  for (std::size_t i = 0; i < 3; ++i) members.kill(i);
+  for (std::size_t i = 0; i < 3; ++i) {
+    members.wipe(i);
+    members.start(i);
+  }
+  CHECK_THROWS(members.wait_leader(3s));
+  for (std::size_t i = 0; i < 3; ++i) await_readiness(members, i, "it waits for hivectl cluster init or add");
 }
 
 TEST_CASE("a stand-by is ready while its leader is merely quiet, and not once it is removed") {
@@ -102,7 +120,7 @@ TEST_CASE("a sole founder takes no further member while its settings would found
   const std::size_t added = members.add_waiting(2);
   const std::vector<std::string> add{"cluster", "add", "2", members.endpoint(added)};
   const auto early = members.ctl(add);
-  CHECK(early.status == refused);
+  CHECK(early.status == exit_status(errc::failed_precondition));
   CHECK_THAT(early.output, Contains("cluster.peers") && Contains("take that setting out"));
   REQUIRE(members.stop(0) == 0);
   members.make_waiting(0);
@@ -122,7 +140,7 @@ TEST_CASE("a damaged member is told to be replaced, and a backup in its place be
   std::filesystem::remove(members.data_folder(lost) / "redo.0");
   const auto started = run({program("hived"), "--data-dir", data, "--listen", members.endpoint(lost), "--set",
                             "cluster.name=test", "--set", "cluster.node_id=" + id});
-  CHECK(started.status == damaged);
+  CHECK(started.status == exit_status(errc::data_loss));
   CHECK_THAT(started.output, Contains("restore nothing") && Contains("hivectl cluster replace " + id));
 
   members.wipe(lost);
@@ -131,7 +149,7 @@ TEST_CASE("a damaged member is told to be replaced, and a backup in its place be
   members.start(lost);
   await_greeting(members, lost);
   const auto begun = members.ctl_at(lost, {"cluster", "init"});
-  CHECK(begun.status == refused);
+  CHECK(begun.status == exit_status(errc::failed_precondition));
   CHECK_THAT(begun.output, Contains("hivectl cluster replace " + id));
   empty(members, lost);
   require_done(members, members.ctl({"cluster", "replace", id}));
@@ -144,14 +162,15 @@ TEST_CASE("a member is replaced by a command on its own machine, and not emptied
   empty(members, lost);
   CHECK(eventually([&] {
     const auto added = members.ctl({"cluster", "add", id, members.endpoint(lost)});
-    return added.status == refused && added.output.find("hivectl cluster replace " + id) != std::string::npos;
+    return added.status == exit_status(errc::failed_precondition) &&
+           added.output.find("hivectl cluster replace " + id) != std::string::npos;
   }));
   require_done(members, members.ctl_at(lost, {"cluster", "replace", id}));
   members.wait_caught_up({0, 1, 2});
   // As a replacement that was interrupted before the promotion leaves it.
   require_done(members, members.ctl({"cluster", "demote", id, "--force"}));
   const auto again = members.ctl({"cluster", "replace", id});
-  CHECK(again.status == refused);
+  CHECK(again.status == exit_status(errc::failed_precondition));
   CHECK_THAT(again.output, Contains("hivectl cluster promote " + id) && !Contains("empty"));
 }
 
@@ -192,7 +211,7 @@ TEST_CASE("a survivor is recovered under its own number only, and takes the empt
                 id, "--endpoint", endpoint, "--yes"});
   };
   const auto mistaken = recover("1", members.endpoint(1));
-  CHECK(mistaken.status == invalid);
+  CHECK(mistaken.status == exit_status(errc::invalid_argument));
   CHECK_THAT(mistaken.output, Contains("this is the folder of node 2"));
   CHECK_THAT(recover("2", "127.0.0.1:1").output, Contains("Its endpoint changes from " + members.endpoint(1)));
   require_done(members, recover("2", members.endpoint(1)));
