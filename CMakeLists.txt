@@ -11,7 +11,8 @@ include(HivePrecompiled)
 enable_testing()
 
 # In the order of the layering: each folder sees only those before it (docs/ARCHITECTURE.md).
-foreach(folder IN ITEMS proto base expr cron http schema core persistence replication metrics config gate messages actors client peer_connections outgoing dashboard gateway apps examples bench tests)
+foreach(folder IN ITEMS proto base core/expr core/cron wire/http wire/schema core persistence replication metrics config wire/gate wire/messages
+                        actors client plan_files dashboard http_api apps examples tests)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -7,7 +7,7 @@
 namespace hive {
 
 /// What the holder of a certificate or a token is. A certificate may carry several. What each may do:
-/// schema/access.hpp.
+/// wire/schema/access.hpp.
 enum class role : std::uint8_t { client = 1, worker = 2, node = 4, operator_ = 8, reader = 16, admin = 32 };
 
 /// Roles as a set of bits.

@@ -10,8 +10,8 @@
 #include <thread>
 #include <utility>
 
-#include "http/server.hpp"
 #include "metrics/gzip.hpp"
+#include "wire/http/server.hpp"
 
 namespace hive::metrics {
 namespace {

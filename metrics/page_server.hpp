@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "http/exchange.hpp"
+#include "wire/http/exchange.hpp"
 
 namespace hive::metrics {
 

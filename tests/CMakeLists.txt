@@ -4,7 +4,8 @@ target_link_libraries(hive_test_main PUBLIC Catch2::Catch2)
 target_include_directories(hive_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_options(hive_test_main PRIVATE -O0)
 
-foreach(folder IN ITEMS power_cut base expr cron http schema core persistence replication metrics config gate messages actors client peer_connections outgoing gateway apps layering install integration)
+foreach(folder IN ITEMS power_cut base core/expr core/cron wire/http wire/schema core persistence replication metrics config wire/gate
+                        wire/messages actors client plan_files http_api apps layering install integration)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

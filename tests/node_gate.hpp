@@ -11,8 +11,8 @@
 #include <caf/actor_system.hpp>
 
 #include "actors/front/basp_bridge.hpp"
-#include "gate/acceptor/acceptor.hpp"
-#include "messages/interfaces.hpp"
+#include "wire/gate/acceptor/acceptor.hpp"
+#include "wire/messages/interfaces.hpp"
 
 namespace hive::test {
 

@@ -16,7 +16,7 @@
 #include "actors/context/admission.hpp"
 #include "core/machine/machine.hpp"
 #include "hive/v1/replication.pb.h"
-#include "messages/interfaces.hpp"
+#include "wire/messages/interfaces.hpp"
 
 // Messages that never leave the process. They go by pointer, so that nothing is copied.
 namespace hive {

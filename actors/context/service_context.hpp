@@ -17,9 +17,9 @@
 #include "actors/context/session_table.hpp"
 #include "config/config.hpp"
 #include "core/validation/limits.hpp"
-#include "gate/access/peer_table.hpp"
 #include "metrics/node_probe.hpp"
 #include "persistence/store.hpp"
+#include "wire/gate/access/peer_table.hpp"
 
 namespace hive {
 

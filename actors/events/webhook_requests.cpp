@@ -6,7 +6,7 @@
 
 #include "actors/front/ledger_facade.hpp"
 #include "core/queries/queries.hpp"
-#include "gate/access/access_token.hpp"
+#include "wire/gate/access/access_token.hpp"
 
 namespace hive {
 namespace {

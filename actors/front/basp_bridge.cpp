@@ -16,7 +16,7 @@
 
 #include "actors/front/gate_scribe.hpp"
 #include "hive/v1/replication.pb.h"
-#include "schema/access.hpp"
+#include "wire/schema/access.hpp"
 
 namespace hive {
 namespace {

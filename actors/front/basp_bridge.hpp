@@ -8,10 +8,10 @@
 #include <caf/actor_system.hpp>
 #include <caf/node_id.hpp>
 
-#include "gate/access/access_rules.hpp"
-#include "gate/access/basp_format.hpp"
-#include "gate/basp_host.hpp"
-#include "messages/interfaces.hpp"
+#include "wire/gate/access/access_rules.hpp"
+#include "wire/gate/access/basp_format.hpp"
+#include "wire/gate/basp_host.hpp"
+#include "wire/messages/interfaces.hpp"
 
 namespace hive {
 

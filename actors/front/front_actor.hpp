@@ -22,7 +22,7 @@
 #include "actors/context/service_context.hpp"
 #include "config/logging.hpp"
 #include "core/tables/table.hpp"
-#include "messages/message_types.hpp"
+#include "wire/messages/message_types.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -7,7 +7,7 @@
 #include <caf/io/network/multiplexer.hpp>
 #include <caf/io/scribe.hpp>
 
-#include "gate/basp_host.hpp"
+#include "wire/gate/basp_host.hpp"
 
 namespace hive {
 

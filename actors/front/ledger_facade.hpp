@@ -13,7 +13,7 @@
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
 #include "actors/front/askers.hpp"
-#include "messages/message_types.hpp"
+#include "wire/messages/message_types.hpp"
 
 namespace hive {
 

@@ -26,7 +26,7 @@
 #include "actors/workers/dispatcher.hpp"
 #include "actors/workers/worker_registry.hpp"
 #include "actors/writer/sole_writer.hpp"
-#include "messages/basp_workarounds.hpp"
+#include "wire/messages/basp_workarounds.hpp"
 
 namespace hive {
 namespace {

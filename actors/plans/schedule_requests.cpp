@@ -8,11 +8,11 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
+#include "core/cron/firings.hpp"
 #include "core/queries/queries.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
-#include "cron/firings.hpp"
 
 namespace hive {
 namespace {

@@ -4,8 +4,8 @@
 #include "actors/front/ledger_facade.hpp"
 #include "base/random.hpp"
 #include "core/queries/queries.hpp"
-#include "gate/access/access_token.hpp"
-#include "schema/access.hpp"
+#include "wire/gate/access/access_token.hpp"
+#include "wire/schema/access.hpp"
 
 namespace hive {
 namespace {

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "actors/front/front_actor.hpp"
+#include "core/cron/firings.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"
-#include "cron/firings.hpp"
 
 namespace hive {
 namespace {

@@ -7,7 +7,7 @@
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
-#include "messages/interfaces.hpp"
+#include "wire/messages/interfaces.hpp"
 
 namespace hive {
 namespace {

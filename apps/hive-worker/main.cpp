@@ -21,7 +21,7 @@
 #include "client/worker.hpp"
 #include "config/client_settings.hpp"
 #include "config/logging.hpp"
-#include "gate/streams/tls_context.hpp"
+#include "wire/gate/streams/tls_context.hpp"
 
 namespace {
 

@@ -6,7 +6,7 @@
 #include "base/duration.hpp"
 #include "config/client_settings.hpp"
 #include "config/logging.hpp"
-#include "gate/streams/tls_context.hpp"
+#include "wire/gate/streams/tls_context.hpp"
 
 namespace hive::hivectl {
 namespace {

@@ -27,16 +27,16 @@
 #include "apps/hived/listener.hpp"
 #include "apps/hived/membership.hpp"
 #include "apps/hived/notify.hpp"
+#include "apps/hived/outgoing/sender.hpp"
 #include "apps/hived/pages.hpp"
 #include "apps/hived/web.hpp"
 #include "base/random.hpp"
 #include "config/config.hpp"
 #include "config/logging.hpp"
-#include "messages/message_types.hpp"
-#include "messages/system_config.hpp"
 #include "metrics/node_probe.hpp"
-#include "outgoing/sender.hpp"
 #include "persistence/store.hpp"
+#include "wire/messages/message_types.hpp"
+#include "wire/messages/system_config.hpp"
 
 namespace hive::apps {
 namespace {

@@ -7,8 +7,8 @@
 #include "actors/context/service_context.hpp"
 #include "base/file_limit.hpp"
 #include "config/logging.hpp"
-#include "gate/acceptor/descriptor_budget.hpp"
-#include "gate/access/plain_access.hpp"
+#include "wire/gate/acceptor/descriptor_budget.hpp"
+#include "wire/gate/access/plain_access.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -9,8 +9,8 @@
 #include "actors/node/node_runtime.hpp"
 #include "base/result.hpp"
 #include "config/config.hpp"
-#include "gate/acceptor/acceptor.hpp"
 #include "metrics/node_probe.hpp"
+#include "wire/gate/acceptor/acceptor.hpp"
 
 namespace hive::apps {
 

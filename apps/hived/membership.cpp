@@ -8,7 +8,7 @@
 #include "actors/replicator/member_store.hpp"
 #include "config/logging.hpp"
 #include "core/machine/rules_level.hpp"
-#include "messages/message_types.hpp"
+#include "wire/messages/message_types.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -4,8 +4,8 @@
 
 #include "actors/context/service_context.hpp"
 #include "actors/node/node_runtime.hpp"
+#include "apps/hived/peers/peer_connections.hpp"
 #include "config/config.hpp"
-#include "peer_connections/peer_connections.hpp"
 
 namespace hive::apps {
 

@@ -10,7 +10,7 @@
 #include "base/file_limit.hpp"
 #include "config/logging.hpp"
 #include "core/queries/queries.hpp"
-#include "gate/streams/authority.hpp"
+#include "wire/gate/streams/authority.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -7,8 +7,8 @@
 #include "apps/hived/listener.hpp"
 #include "base/result.hpp"
 #include "config/config.hpp"
-#include "gateway/gateway.hpp"
-#include "messages/interfaces.hpp"
+#include "http_api/gateway.hpp"
+#include "wire/messages/interfaces.hpp"
 
 namespace hive::apps {
 

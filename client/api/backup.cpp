@@ -11,7 +11,7 @@
 #include "client/calls/backup_seal.hpp"
 #include "client/calls/channel.hpp"
 #include "client/client.hpp"
-#include "gate/access/sha256.hpp"
+#include "wire/gate/access/sha256.hpp"
 
 namespace hive {
 namespace {

@@ -12,7 +12,7 @@
 #include <caf/make_message.hpp>
 
 #include "client/network/link.hpp"
-#include "schema/operations.hpp"
+#include "wire/schema/operations.hpp"
 
 namespace hive {
 

@@ -20,8 +20,8 @@
 
 #include "client/network/connect_socket.hpp"
 #include "config/logging.hpp"
-#include "gate/access/greeting.hpp"
-#include "messages/basp_workarounds.hpp"
+#include "wire/gate/access/greeting.hpp"
+#include "wire/messages/basp_workarounds.hpp"
 
 namespace hive {
 namespace {

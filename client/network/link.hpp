@@ -13,8 +13,8 @@
 #include "client/network/endpoint_search.hpp"
 #include "client/network/requester.hpp"
 #include "config/config.hpp"
-#include "gate/relay/tunnel.hpp"
-#include "messages/interfaces.hpp"
+#include "wire/gate/relay/tunnel.hpp"
+#include "wire/messages/interfaces.hpp"
 
 namespace hive {
 

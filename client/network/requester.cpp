@@ -16,7 +16,7 @@
 #include <spdlog/logger.h>
 
 #include "config/logging.hpp"
-#include "messages/message_types.hpp"
+#include "wire/messages/message_types.hpp"
 
 namespace hive {
 

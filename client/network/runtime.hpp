@@ -7,7 +7,7 @@
 #include <caf/actor_system.hpp>
 
 #include "client/network/timer_queue.hpp"
-#include "messages/system_config.hpp"
+#include "wire/messages/system_config.hpp"
 
 namespace hive {
 

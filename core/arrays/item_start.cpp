@@ -2,12 +2,12 @@
 #include <utility>
 
 #include "core/arrays/arrays.hpp"
+#include "core/expr/json.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/step_values.hpp"
 #include "core/steps/waits.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core {
 namespace {

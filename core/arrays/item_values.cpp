@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "core/expr/json.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"
 #include "core/validation/fan_out_rules.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core {
 namespace {

@@ -4,10 +4,10 @@
 #include <optional>
 
 #include "base/result.hpp"
+#include "core/expr/budget.hpp"
+#include "core/expr/json.hpp"
+#include "core/expr/value.hpp"
 #include "core/tables/table.hpp"
-#include "expr/budget.hpp"
-#include "expr/json.hpp"
-#include "expr/value.hpp"
 #include "hive/v1/task.pb.h"
 
 /// Internal to core: what the items of an array are, when it begins.

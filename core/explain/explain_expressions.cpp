@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "base/utf8.hpp"
+#include "core/expr/expression.hpp"
+#include "core/expr/json.hpp"
+#include "core/expr/json_template.hpp"
+#include "core/expr/text_template.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/plan_scope.hpp"
-#include "expr/expression.hpp"
-#include "expr/json.hpp"
-#include "expr/json_template.hpp"
-#include "expr/text_template.hpp"
 
 namespace hive::core::views {
 namespace {

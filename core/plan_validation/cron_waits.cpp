@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/cron/calendar.hpp"
 #include "core/validation/text_rules.hpp"
-#include "cron/calendar.hpp"
 
 namespace hive::core {
 namespace {

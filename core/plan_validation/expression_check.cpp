@@ -6,13 +6,13 @@
 #include <string>
 
 #include "base/nearest_name.hpp"
+#include "core/expr/expression.hpp"
+#include "core/expr/json_template.hpp"
+#include "core/expr/text_template.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/text_rules.hpp"
-#include "expr/expression.hpp"
-#include "expr/json_template.hpp"
-#include "expr/text_template.hpp"
 
 namespace hive::core {
 namespace {

@@ -4,7 +4,7 @@
 #include <span>
 #include <string_view>
 
-#include "expr/expression.hpp"
+#include "core/expr/expression.hpp"
 #include "hive/v1/plan.pb.h"
 
 namespace hive::core {

@@ -7,8 +7,8 @@
 
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
+#include "core/expr/json.hpp"
 #include "core/validation/text_rules.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core {
 namespace {

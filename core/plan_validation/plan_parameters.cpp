@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/nearest_name.hpp"
+#include "core/expr/json.hpp"
+#include "core/expr/regex/regex.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/validation/text_rules.hpp"
-#include "expr/json.hpp"
-#include "expr/regex/regex.hpp"
 
 namespace hive::core {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "expr/json.hpp"
+#include "core/expr/json.hpp"
 
 namespace hive::core {
 namespace {

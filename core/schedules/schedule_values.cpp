@@ -3,9 +3,9 @@
 #include <span>
 #include <utility>
 
-#include "expr/json_template.hpp"
-#include "expr/scope.hpp"
-#include "expr/text_template.hpp"
+#include "core/expr/json_template.hpp"
+#include "core/expr/scope.hpp"
+#include "core/expr/text_template.hpp"
 
 namespace hive::core {
 namespace {

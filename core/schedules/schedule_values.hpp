@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "expr/budget.hpp"
+#include "core/expr/budget.hpp"
 #include "hive/v1/command.pb.h"
 
 /// `${{ schedule.fire_time }}` and the like in what a schedule makes.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "expr/json.hpp"
+#include "core/expr/json.hpp"
 
 namespace hive::core {
 

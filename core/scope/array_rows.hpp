@@ -5,10 +5,10 @@
 #include <optional>
 #include <string>
 
+#include "core/expr/value.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
-#include "expr/value.hpp"
 #include "hive/v1/array.pb.h"
 
 /// Internal to core: how arrays and their items stand in the tables, for whoever reads them. An array is known by the

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/expr/json.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/step_output.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core {
 

@@ -4,10 +4,10 @@
 #include <string>
 
 #include "base/result.hpp"
+#include "core/expr/budget.hpp"
+#include "core/expr/value.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/tables/table.hpp"
-#include "expr/budget.hpp"
-#include "expr/value.hpp"
 
 /// What became of the items of an array, as later steps see it.
 namespace hive::core {

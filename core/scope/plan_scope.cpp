@@ -1,11 +1,11 @@
 #include "core/scope/plan_scope.hpp"
 
+#include "core/expr/json.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/records/plan_outcome.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/item_records.hpp"
 #include "core/scope/step_output.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "core/expr/scope.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/tables/table.hpp"
-#include "expr/scope.hpp"
 #include "hive/v1/plan.pb.h"
 
 namespace hive::core {

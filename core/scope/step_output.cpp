@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/utf8.hpp"
-#include "expr/json.hpp"
+#include "core/expr/json.hpp"
 
 namespace hive::core {
 namespace {

@@ -3,8 +3,8 @@
 #include <string_view>
 
 #include "base/result.hpp"
-#include "expr/budget.hpp"
-#include "expr/value.hpp"
+#include "core/expr/budget.hpp"
+#include "core/expr/value.hpp"
 #include "hive/v1/task.pb.h"
 
 namespace hive::core {

@@ -6,15 +6,15 @@
 #include <utility>
 
 #include "core/admission/admission.hpp"
+#include "core/expr/expression.hpp"
+#include "core/expr/json.hpp"
+#include "core/expr/json_template.hpp"
+#include "core/expr/text_template.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
-#include "expr/expression.hpp"
-#include "expr/json.hpp"
-#include "expr/json_template.hpp"
-#include "expr/text_template.hpp"
 
 namespace hive::core {
 namespace {

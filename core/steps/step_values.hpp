@@ -5,10 +5,10 @@
 
 #include "base/result.hpp"
 #include "core/arrays/item_values.hpp"
+#include "core/expr/budget.hpp"
+#include "core/expr/json.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/scope/plan_scope.hpp"
-#include "expr/budget.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core {
 

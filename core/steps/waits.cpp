@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "base/time_text.hpp"
+#include "core/expr/json.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/steps/step_values.hpp"
 #include "core/validation/text_rules.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core {
 namespace {

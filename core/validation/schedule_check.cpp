@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "core/expr/json_template.hpp"
+#include "core/expr/text_template.hpp"
 #include "core/validation/text_rules.hpp"
-#include "expr/json_template.hpp"
-#include "expr/text_template.hpp"
 
 namespace hive::core {
 namespace {

@@ -1,8 +1,8 @@
 #include "core/views/array_views.hpp"
 
+#include "core/expr/json.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/array_rows.hpp"
-#include "expr/json.hpp"
 
 namespace hive::core::views {
 

@@ -15,7 +15,7 @@ function find(names: string[]): string {
       }
     }
   }
-  throw new Error("there is no chromium on the PATH; scripts/test-dashboard installs it");
+  throw new Error("there is no chromium on the PATH; scripts/dev/test-dashboard installs it");
 }
 
 export const launch = (): Promise<Browser> =>

@@ -17,9 +17,9 @@
 
 #include "actors/node/node_runtime.hpp"
 #include "core/checker/check.hpp"
-#include "messages/message_types.hpp"
-#include "messages/system_config.hpp"
 #include "tests/actors/memory_store.hpp"
+#include "wire/messages/message_types.hpp"
+#include "wire/messages/system_config.hpp"
 
 namespace hive::test {
 

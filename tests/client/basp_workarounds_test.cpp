@@ -1,4 +1,4 @@
-#include "messages/basp_workarounds.hpp"
+#include "wire/messages/basp_workarounds.hpp"
 
 #include <catch2/catch.hpp>
 #include <condition_variable>
@@ -17,9 +17,9 @@
 
 #include "client/client.hpp"
 #include "client/network/link.hpp"
-#include "gate/access/greeting.hpp"
 #include "tests/client/fake_node.hpp"
 #include "tests/silent_listener.hpp"
+#include "wire/gate/access/greeting.hpp"
 
 using namespace hive;
 using namespace std::chrono_literals;

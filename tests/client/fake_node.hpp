@@ -12,10 +12,10 @@
 #include <caf/actor_system.hpp>
 
 #include "config/config.hpp"
-#include "messages/interfaces.hpp"
-#include "messages/system_config.hpp"
 #include "tests/client/tcp_relay.hpp"
 #include "tests/node_gate.hpp"
+#include "wire/messages/interfaces.hpp"
+#include "wire/messages/system_config.hpp"
 
 namespace hive::test {
 

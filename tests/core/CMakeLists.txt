@@ -1,5 +1,6 @@
 # One program a test file: core_<file>. `core_machine_tests` builds the machine's own ones.
 file(GLOB test_files CONFIGURE_DEPENDS */*_test.cpp)
+list(FILTER test_files EXCLUDE REGEX "/core/(expr|cron)/[^/]+$")
 add_custom_target(core_machine_tests)
 foreach(test_file IN LISTS test_files)
   get_filename_component(name ${test_file} NAME_WE)

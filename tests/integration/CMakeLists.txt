@@ -59,11 +59,11 @@ hive_test(backup_integration SOURCES work/backup_test.cpp LINKS hive_test_node h
 hive_test(http_integration SOURCES http/http_test.cpp http/http_bad_input_test.cpp http/http_limits_test.cpp http/http_workers_test.cpp http/http_streams_test.cpp LINKS hive_test_node hive::free_ports TIMEOUT 300 LABELS integration)
 
 # A node without TLS, and who tries it.
-hive_test(plain_integration SOURCES http/plain_test.cpp ../gate/raw_peer.cpp LINKS hive_test_node hive::gate OpenSSL::SSL TIMEOUT 300
+hive_test(plain_integration SOURCES http/plain_test.cpp ../wire/gate/raw_peer.cpp LINKS hive_test_node hive::gate OpenSSL::SSL TIMEOUT 300
           LABELS integration)
 
 # A node with TLS.
-add_library(hive_test_tls STATIC support/tls_fixture.cpp ../gate/raw_peer.cpp)
+add_library(hive_test_tls STATIC support/tls_fixture.cpp ../wire/gate/raw_peer.cpp)
 target_link_libraries(hive_test_tls PUBLIC hive_test_node hive::gate PRIVATE OpenSSL::SSL)
 hive_warnings(hive_test_tls)
 hive_precompiled(hive_test_tls base)

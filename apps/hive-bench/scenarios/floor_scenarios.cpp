@@ -18,7 +18,7 @@
 #include "apps/hive-bench/latency_histogram.hpp"
 #include "apps/hive-bench/nodes/child.hpp"
 #include "apps/hive-bench/scenarios.hpp"
-#include "messages/system_config.hpp"
+#include "wire/messages/system_config.hpp"
 
 namespace hive::bench {
 namespace {

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/nearest_name.hpp"
+#include "core/expr/json.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
-#include "expr/json.hpp"
 
 namespace hive::hivectl {
 namespace {

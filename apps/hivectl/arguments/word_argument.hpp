@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "schema/json_fields.hpp"
+#include "wire/schema/json_fields.hpp"
 
 namespace hive::hivectl {
 

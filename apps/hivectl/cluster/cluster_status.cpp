@@ -3,7 +3,7 @@
 #include <sstream>
 #include <utility>
 
-#include "schema/message_json.hpp"
+#include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {

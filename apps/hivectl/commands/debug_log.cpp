@@ -14,7 +14,7 @@
 #include "core/tables/keys.hpp"
 #include "hive/v1/command.pb.h"
 #include "persistence/recent/redo_log.hpp"
-#include "schema/message_json.hpp"
+#include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {

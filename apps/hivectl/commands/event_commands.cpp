@@ -5,7 +5,7 @@
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
 #include "apps/hivectl/session.hpp"
-#include "schema/message_json.hpp"
+#include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {

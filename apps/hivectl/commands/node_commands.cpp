@@ -2,7 +2,7 @@
 #include "apps/hivectl/session.hpp"
 #include "base/duration.hpp"
 #include "core/queries/health.hpp"
-#include "schema/message_json.hpp"
+#include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {

@@ -11,7 +11,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "gate/streams/tls_context.hpp"
+#include "wire/gate/streams/tls_context.hpp"
 
 namespace hive::hivectl {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "gate/streams/authority.hpp"
+#include "wire/gate/streams/authority.hpp"
 
 namespace hive::hivectl {
 

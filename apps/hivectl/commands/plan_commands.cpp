@@ -13,12 +13,12 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/questions.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
-#include "apps/plan_files/argo.hpp"
-#include "apps/plan_files/plan_files.hpp"
-#include "apps/plan_files/plan_warnings.hpp"
 #include "base/duration.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
+#include "plan_files/argo.hpp"
+#include "plan_files/plan_files.hpp"
+#include "plan_files/plan_warnings.hpp"
 
 namespace hive::hivectl {
 namespace {

@@ -18,10 +18,10 @@
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
-#include "gate/access/sha256.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
+#include "wire/gate/access/sha256.hpp"
 
 namespace hive::hivectl {
 namespace {

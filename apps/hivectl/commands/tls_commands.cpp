@@ -7,7 +7,7 @@
 #include "apps/hivectl/commands/pem_folder.hpp"
 #include "apps/hivectl/session.hpp"
 #include "base/time_text.hpp"
-#include "gate/access/identity.hpp"
+#include "wire/gate/access/identity.hpp"
 
 namespace hive::hivectl {
 namespace {

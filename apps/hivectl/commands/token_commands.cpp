@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "apps/hivectl/session.hpp"
-#include "schema/json_fields.hpp"
+#include "wire/schema/json_fields.hpp"
 
 namespace hive::hivectl {
 namespace {

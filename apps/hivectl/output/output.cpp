@@ -13,7 +13,7 @@
 #include "apps/hivectl/output/yaml_text.hpp"
 #include "base/duration.hpp"
 #include "core/time/log_clock.hpp"
-#include "schema/message_json.hpp"
+#include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {

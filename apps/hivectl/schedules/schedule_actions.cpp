@@ -6,12 +6,12 @@
 #include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "apps/hivectl/arguments/word_argument.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
-#include "apps/plan_files/plan_files.hpp"
-#include "apps/plan_files/plan_warnings.hpp"
 #include "base/duration.hpp"
 #include "base/time_text.hpp"
-#include "cron/calendar.hpp"
-#include "schema/json_fields.hpp"
+#include "core/cron/calendar.hpp"
+#include "plan_files/plan_files.hpp"
+#include "plan_files/plan_warnings.hpp"
+#include "wire/schema/json_fields.hpp"
 
 namespace hive::hivectl {
 namespace {

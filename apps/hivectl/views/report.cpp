@@ -9,7 +9,7 @@
 #include "base/time_text.hpp"
 #include "base/utf8.hpp"
 #include "dashboard/files.hpp"
-#include "schema/message_json.hpp"
+#include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {

@@ -14,7 +14,7 @@
 #include "apps/hivectl/views/report.hpp"
 #include "apps/hivectl/views/top_view.hpp"
 #include "base/duration.hpp"
-#include "schema/message_json.hpp"
+#include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {

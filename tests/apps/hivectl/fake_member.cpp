@@ -5,7 +5,7 @@
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
-#include "messages/message_types.hpp"
+#include "wire/messages/message_types.hpp"
 
 namespace hive::test {
 namespace {

@@ -10,9 +10,9 @@
 #include <caf/actor_system.hpp>
 
 #include "base/result.hpp"
-#include "messages/interfaces.hpp"
-#include "messages/system_config.hpp"
 #include "tests/node_gate.hpp"
+#include "wire/messages/interfaces.hpp"
+#include "wire/messages/system_config.hpp"
 
 namespace hive::test {
 

@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/executor/process_runner.hpp"
-#include "gate/streams/authority.hpp"
 #include "tests/apps/shared_workplace.hpp"
 #include "tests/temporary_folder.hpp"
+#include "wire/gate/streams/authority.hpp"
 
 using namespace hive;
 using hive::test::temporary_folder;

@@ -16,9 +16,9 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "messages/message_types.hpp"
-#include "messages/system_config.hpp"
 #include "tests/integration/support/process.hpp"
+#include "wire/messages/message_types.hpp"
+#include "wire/messages/system_config.hpp"
 
 namespace hive {
 namespace {

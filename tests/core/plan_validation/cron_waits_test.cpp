@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "cron/calendar.hpp"
+#include "core/cron/calendar.hpp"
 
 using namespace hive;
 

@@ -3,10 +3,10 @@
 #include <csignal>
 #include <fstream>
 
-#include "gate/streams/authority.hpp"
-#include "tests/gate/raw_peer.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/network_spaces.hpp"
+#include "tests/wire/gate/raw_peer.hpp"
+#include "wire/gate/streams/authority.hpp"
 
 using namespace hive;
 using namespace hive::test;

@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 #include "base/file_limit.hpp"
-#include "gate/access/greeting.hpp"
-#include "tests/gate/hostile_peer.hpp"
-#include "tests/gate/raw_peer.hpp"
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/wire/gate/hostile_peer.hpp"
+#include "tests/wire/gate/raw_peer.hpp"
+#include "wire/gate/access/greeting.hpp"
 
 using namespace hive;
 using namespace hive::test;

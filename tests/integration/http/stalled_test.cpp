@@ -16,9 +16,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tests/gate/raw_peer.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/tls_fixture.hpp"
+#include "tests/wire/gate/raw_peer.hpp"
 
 using namespace hive;
 using namespace hive::test;

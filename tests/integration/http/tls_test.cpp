@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 
 #include "client/worker.hpp"
-#include "gate/streams/authority.hpp"
-#include "tests/gate/hostile_peer.hpp"
-#include "tests/gate/raw_peer.hpp"
 #include "tests/integration/support/tls_fixture.hpp"
+#include "tests/wire/gate/hostile_peer.hpp"
+#include "tests/wire/gate/raw_peer.hpp"
+#include "wire/gate/streams/authority.hpp"
 
 using namespace hive;
 using namespace hive::test;

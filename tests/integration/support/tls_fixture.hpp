@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "gate/streams/tls_context.hpp"
 #include "tests/integration/support/node_fixture.hpp"
+#include "wire/gate/streams/tls_context.hpp"
 
 namespace hive::test {
 

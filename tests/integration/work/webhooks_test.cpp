@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "tests/apps/hived/outgoing/receiver.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
-#include "tests/outgoing/receiver.hpp"
 
 using namespace hive;
 using namespace hive::test;

@@ -1,0 +1,258 @@
+#include "core/cron/cron_line.hpp"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <charconv>
+#include <string>
+#include <vector>
+
+#include <date/date.h>
+
+#include "base/nearest_name.hpp"
+
+namespace hive::cron {
+namespace {
+
+constexpr int minutes_a_day = 24 * 60;
+constexpr std::int64_t days_searched = 50LL * 366;
+constexpr std::size_t line_bytes_max = 256;
+
+/// What a field of a line may hold.
+struct field_kind {
+  const char* name;
+  int least;
+  int most;
+  std::array<std::string_view, 12> words;  // for `least` and what follows it
+  const char* allowed;
+};
+
+constexpr std::array<field_kind, 5> kinds{
+    {{"minute", 0, 59, {}, "0 to 59"},
+     {"hour", 0, 23, {}, "0 to 23"},
+     {"day of the month", 1, 31, {}, "1 to 31, or L for the last day"},
+     {"month",
+      1,
+      12,
+      {"JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC"},
+      "1 to 12, or JAN to DEC"},
+     {"day of the week",
+      0,
+      7,
+      {"SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"},
+      "0 to 7 (0 and 7 are Sunday), or SUN to SAT"}}};
+
+constexpr std::size_t day_field = 2;
+constexpr std::size_t weekday_field = 4;
+constexpr int sunday_again = 7;
+
+struct named_line {
+  const char* name;
+  const char* line;
+};
+constexpr std::array<named_line, 7> named_lines{{{"@hourly", "0 * * * *"},
+                                                 {"@daily", "0 0 * * *"},
+                                                 {"@midnight", "0 0 * * *"},
+                                                 {"@weekly", "0 0 * * 0"},
+                                                 {"@monthly", "0 0 1 * *"},
+                                                 {"@yearly", "0 0 1 1 *"},
+                                                 {"@annually", "0 0 1 1 *"}}};
+
+error wrong(const std::string& message) { return {errc::invalid_argument, message, {}}; }
+
+error wrong_value(const field_kind& kind, std::string_view text) {
+  std::string message = std::string{"the "} + kind.name + " cannot be '" + std::string{text} + "'";
+  if (text == "?") return wrong(message + ": write * for any");
+  return wrong(message + ": it is " + kind.allowed);
+}
+
+std::string to_upper(std::string_view text) {
+  std::string upper{text};
+  for (char& letter : upper) {
+    if (letter >= 'a' && letter <= 'z') letter = static_cast<char>(letter - 'a' + 'A');
+  }
+  return upper;
+}
+
+std::vector<std::string_view> split(std::string_view text, char separator) {
+  std::vector<std::string_view> parts;
+  for (std::size_t from = 0; from <= text.size();) {
+    const std::size_t end = std::min(text.find(separator, from), text.size());
+    parts.push_back(text.substr(from, end - from));
+    from = end + 1;
+  }
+  return parts;
+}
+
+std::vector<std::string_view> split_fields(std::string_view text) {
+  std::vector<std::string_view> fields;
+  constexpr std::string_view blanks = " \t";
+  for (std::size_t from = text.find_first_not_of(blanks); from != std::string_view::npos;) {
+    const std::size_t end = std::min(text.find_first_of(blanks, from), text.size());
+    fields.push_back(text.substr(from, end - from));
+    from = text.find_first_not_of(blanks, end);
+  }
+  return fields;
+}
+
+std::optional<int> read_number(std::string_view text) {
+  int value = 0;
+  const char* const end = text.data() + text.size();
+  const auto read = std::from_chars(text.data(), end, value);
+  const bool is_number = !text.empty() && text.front() != '-' && read.ec == std::errc{} && read.ptr == end;
+  return is_number ? std::optional{value} : std::nullopt;
+}
+
+result<int> read_value(const field_kind& kind, std::string_view text) {
+  if (const auto number = read_number(text)) {
+    if (*number >= kind.least && *number <= kind.most) return *number;
+    return wrong_value(kind, text);
+  }
+  const auto word = std::find(kind.words.begin(), kind.words.end(), to_upper(text));
+  if (text.empty() || word == kind.words.end()) return wrong_value(kind, text);
+  return kind.least + static_cast<int>(word - kind.words.begin());
+}
+
+/// One part of a list: "*", "5", "8-17", each but the second also with "/2".
+result<std::uint64_t> read_part(const field_kind& kind, std::string_view text) {
+  const std::size_t slash = text.find('/');
+  const std::string_view range = text.substr(0, slash);
+  int step = 1;
+  if (slash != std::string_view::npos) {
+    const auto number = read_number(text.substr(slash + 1));
+    if (!number || *number < 1 || *number > kind.most) {
+      return wrong(std::string{"the "} + kind.name + " has a step that is not 1 to " + std::to_string(kind.most) +
+                   ": '" + std::string{text} + "'");
+    }
+    step = *number;
+  }
+  int first = kind.least;
+  int last = kind.most;
+  if (range != "*") {
+    const std::size_t dash = range.find('-');
+    const auto from = read_value(kind, range.substr(0, dash));
+    if (!from) return from.failure();
+    const auto to = dash == std::string_view::npos ? from : read_value(kind, range.substr(dash + 1));
+    if (!to) return to.failure();
+    if (slash != std::string_view::npos && dash == std::string_view::npos) {
+      return wrong(std::string{"the "} + kind.name + " has a step behind a single value, '" + std::string{text} +
+                   "': write " + std::string{range} + "-" + std::to_string(kind.most) + "/" + std::to_string(step));
+    }
+    first = *from;
+    last = *to == 0 && first > 0 && kind.most == sunday_again ? sunday_again : *to;  // FRI-SUN
+    if (first > last) {
+      return wrong(std::string{"the "} + kind.name + " has a range that ends before it begins, '" + std::string{text} +
+                   "': write two, with a comma");
+    }
+  }
+  std::uint64_t bits = 0;
+  for (int value = first; value <= last; value += step) bits |= std::uint64_t{1} << static_cast<unsigned>(value);
+  return bits;
+}
+
+bool has_bit(std::uint64_t bits, unsigned number) { return ((bits >> number) & 1U) != 0; }
+
+}  // namespace
+
+result<cron_line> cron_line::parse(std::string_view text) {
+  if (text.size() > line_bytes_max)
+    return wrong("a cron line has at most " + std::to_string(line_bytes_max) + " characters");
+  std::vector<std::string_view> fields = split_fields(text);
+  if (fields.size() == 1 && fields[0].starts_with('@')) {
+    const auto named = std::find_if(named_lines.begin(), named_lines.end(),
+                                    [&](const named_line& known) { return fields[0] == known.name; });
+    if (named == named_lines.end()) {
+      const std::vector<std::string> names{"@hourly", "@daily", "@weekly", "@monthly", "@yearly"};
+      return wrong("there is no '" + std::string{fields[0]} + "': it is @hourly, @daily, @weekly, @monthly or @yearly" +
+                   did_you_mean(std::string{fields[0]}, names));
+    }
+    fields = split_fields(named->line);
+  }
+  if (fields.size() != kinds.size()) {
+    const std::string hint = fields.size() == kinds.size() + 1 ? "; there are no seconds and no years" : "";
+    return wrong("a cron line has 5 fields: minute, hour, day of the month, month, day of the week; this one has " +
+                 std::to_string(fields.size()) + hint);
+  }
+  std::array<std::uint64_t, kinds.size()> bits{};
+  cron_line line;
+  for (std::size_t i = 0; i < kinds.size(); ++i) {
+    for (const std::string_view part : split(fields[i], ',')) {
+      if (i == day_field && (part == "L" || part == "l")) {
+        line.has_last_day_ = true;
+        continue;
+      }
+      const auto read = read_part(kinds[i], part);
+      if (!read) return read.failure();
+      bits[i] |= *read;
+    }
+  }
+  line.minutes_ = bits[0];
+  line.hours_ = bits[1];
+  line.days_ = bits[day_field];
+  line.months_ = bits[3];
+  line.weekdays_ = bits[weekday_field] | (has_bit(bits[weekday_field], sunday_again) ? 1U : 0U);
+  line.is_hourly_ = fields[1].starts_with('*');
+  line.is_either_day_enough_ = !fields[day_field].starts_with('*') && !fields[weekday_field].starts_with('*');
+  if (!line.next(0)) return wrong("no day ever fits '" + std::string{text} + "': look at its day and month");
+  return line;
+}
+
+bool cron_line::fits_day(std::int64_t day) const {
+  const date::sys_days at{date::days{day}};
+  const date::year_month_day on{at};
+  if (!has_bit(months_, static_cast<unsigned>(on.month()))) return false;
+  const bool is_last = has_last_day_ && on == date::year_month_day{on.year() / on.month() / date::last};
+  const bool fits_month = is_last || has_bit(days_, static_cast<unsigned>(on.day()));
+  const bool fits_week = has_bit(weekdays_, date::weekday{at}.c_encoding());
+  return is_either_day_enough_ ? fits_month || fits_week : fits_month && fits_week;
+}
+
+std::optional<int> cron_line::next_of_day(int minute_of_day) const {
+  for (int hour = minute_of_day / 60, from = minute_of_day % 60; hour < 24; ++hour, from = 0) {
+    if (!has_bit(hours_, static_cast<unsigned>(hour))) continue;
+    const std::uint64_t left = minutes_ >> static_cast<unsigned>(from);
+    if (left != 0) return hour * 60 + from + std::countr_zero(left);
+  }
+  return std::nullopt;
+}
+
+std::optional<local_minute> cron_line::next(local_minute from) const {
+  std::int64_t day = from / minutes_a_day;
+  int minute = static_cast<int>(from % minutes_a_day);
+  const std::int64_t end = day + days_searched;
+  for (; day < end; ++day, minute = 0) {
+    const date::year_month_day on{date::sys_days{date::days{day}}};
+    if (!has_bit(months_, static_cast<unsigned>(on.month()))) {
+      const date::sys_days last{on.year() / on.month() / date::last};
+      day = last.time_since_epoch().count();
+      continue;
+    }
+    if (!fits_day(day)) continue;
+    if (const auto found = next_of_day(minute)) return day * minutes_a_day + *found;
+  }
+  return std::nullopt;
+}
+
+std::uint64_t cron_line::count(local_minute from, local_minute to) const {
+  const auto a_day =
+      static_cast<std::uint64_t>(std::popcount(minutes_)) * static_cast<std::uint64_t>(std::popcount(hours_));
+  std::uint64_t found = 0;
+  while (from < to) {
+    const std::int64_t day = from / minutes_a_day;
+    const local_minute next_day = (day + 1) * minutes_a_day;
+    if (fits_day(day)) {
+      if (from % minutes_a_day == 0 && next_day <= to) {
+        found += a_day;
+      } else {
+        for (auto at = next_of_day(static_cast<int>(from % minutes_a_day)); at && day * minutes_a_day + *at < to;
+             at = next_of_day(*at + 1)) {
+          ++found;
+        }
+      }
+    }
+    from = next_day;
+  }
+  return found;
+}
+
+}  // namespace hive::cron

@@ -1,0 +1,167 @@
+#include "core/expr/json.hpp"
+
+#include <utility>
+
+#include "base/utf8.hpp"
+#include "core/expr/notation/json_scanner.hpp"
+#include "core/expr/notation/number_text.hpp"
+
+namespace hive::expr {
+namespace {
+
+/// Reads one document; recursion ends at json_depth_max.
+class json_reader {
+ public:
+  json_reader(std::string_view text, const budget& cost) : scanner_(text), cost_(cost) {}
+
+  result<value> document() {
+    auto what = any(0);
+    if (what && !scanner_.is_at_end()) return scanner_.refuse("nothing may follow the value");
+    return what;
+  }
+
+ private:
+  result<value> any(std::size_t depth) {
+    if (depth > json_depth_max) return scanner_.refuse("more than 64 lists and maps in each other");
+    const char first = scanner_.peek();
+    auto what = first == '{' ? object(depth) : first == '[' ? array(depth) : simple(first);
+    if (!what) return what;
+    // Counted while it grows: a small text can be a large value.
+    bytes_ += value::bytes_of_one + (what->is_string() ? what->as_string().size() : 0);
+    if (!cost_.has_room(bytes_)) return out_of_room();
+    return what;
+  }
+
+  result<value> simple(char first) {
+    if (first == '"') {
+      auto text = scanner_.string();
+      return text ? result<value>{value{std::move(*text)}} : text.failure();
+    }
+    if (first == '-' || (first >= '0' && first <= '9')) return number();
+    const auto word = scanner_.word();
+    if (!word) return word.failure();
+    return *word == "null" ? value{} : value{*word == "true"};
+  }
+
+  result<value> number() {
+    const std::size_t begin = scanner_.offset();
+    const auto text = scanner_.number();
+    if (!text) return text.failure();
+    if (text->find_first_of(".eE") == std::string_view::npos) {
+      if (const auto whole = read_integer(*text)) return value{*whole};
+      return json_scanner::refuse("the integer does not fit 64 bits; write it as a string", begin);
+    }
+    if (const auto real = read_double(*text)) return value{*real};
+    return json_scanner::refuse("the number is beyond the range of a double", begin);
+  }
+
+  result<value> array(std::size_t depth) {
+    scanner_.take('[');
+    list elements;
+    if (scanner_.take(']')) return value{std::move(elements)};
+    do {
+      auto element = any(depth + 1);
+      if (!element) return element;
+      elements.push_back(std::move(*element));
+    } while (scanner_.take(','));
+    if (!scanner_.take(']')) return scanner_.refuse("',' or ']' must stand here");
+    return value{std::move(elements)};
+  }
+
+  result<value> object(std::size_t depth) {
+    scanner_.take('{');
+    map members;
+    if (scanner_.take('}')) return value{std::move(members)};
+    do {
+      if (const auto added = member(members, depth); !added) return added.failure();
+    } while (scanner_.take(','));
+    if (!scanner_.take('}')) return scanner_.refuse("',' or '}' must stand here");
+    return value{std::move(members)};
+  }
+
+  result<void> member(map& members, std::size_t depth) {
+    if (scanner_.peek() != '"') return scanner_.refuse("a key must stand here");
+    const std::size_t begin = scanner_.offset();
+    auto key = scanner_.string();
+    if (!key) return key.failure();
+    if (members.contains(*key)) return json_scanner::refuse("the key '" + *key + "' stands there twice", begin);
+    if (!scanner_.take(':')) return scanner_.refuse("':' must stand here");
+    auto what = any(depth + 1);
+    if (!what) return what.failure();
+    bytes_ += key->size();
+    members.emplace(std::move(*key), std::move(*what));
+    return {};
+  }
+
+  json_scanner scanner_;
+  const budget& cost_;
+  std::uint64_t bytes_ = 0;
+};
+
+void write_string(std::string& out, std::string_view text) {
+  static constexpr std::string_view digits = "0123456789abcdef";
+  static constexpr std::string_view controls = "\b\t\n\f\r";
+  static constexpr std::string_view names = "btnfr";
+  out += '"';
+  for (const char letter : text) {
+    const auto byte = static_cast<unsigned char>(letter);
+    if (letter == '"' || letter == '\\') {
+      (out += '\\') += letter;
+    } else if (byte >= 0x20) {
+      out += letter;
+    } else if (const std::size_t index = controls.find(letter); index != std::string_view::npos) {
+      (out += '\\') += names[index];
+    } else {
+      ((out += "\\u00") += digits[byte >> 4U]) += digits[byte & 15U];
+    }
+  }
+  out += '"';
+}
+
+void write(std::string& out, const value& what, whole_double form) {
+  if (what.is_null()) {
+    out += "null";
+  } else if (what.is_bool()) {
+    out += what.as_bool() ? "true" : "false";
+  } else if (what.is_int()) {
+    out += std::to_string(what.as_int());
+  } else if (what.is_double()) {
+    const std::string text = double_text(what.as_double());
+    out += text;
+    if (form == whole_double::with_point && text.find_first_of(".e") == std::string::npos) out += ".0";
+  } else if (what.is_string()) {
+    write_string(out, what.as_string());
+  } else if (what.is_list()) {
+    char before = '[';
+    for (const value& element : what.as_list()) {
+      out += std::exchange(before, ',');
+      write(out, element, form);
+    }
+    out += what.as_list().empty() ? "[]" : "]";
+  } else {
+    char before = '{';
+    for (const auto& [key, member] : what.as_map()) {
+      out += std::exchange(before, ',');
+      write_string(out, key);
+      out += ':';
+      write(out, member, form);
+    }
+    out += what.as_map().empty() ? "{}" : "}";
+  }
+}
+
+}  // namespace
+
+result<value> read_json(std::string_view text, budget& cost) {
+  if (!cost.spend_bytes(text.size())) return out_of_work(cost);
+  if (!is_utf8(text)) return error{errc::invalid_argument, "the JSON is not UTF-8", {}};
+  return json_reader{text, cost}.document();
+}
+
+std::string write_json(const value& what, whole_double form) {
+  std::string out;
+  write(out, what, form);
+  return out;
+}
+
+}  // namespace hive::expr

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "core/expr/budget.hpp"
+#include "core/expr/value.hpp"
+
+namespace hive::expr {
+
+/// How deep lists and maps may stand in each other in JSON that is read.
+constexpr std::size_t json_depth_max = 64;
+
+/// Numbers without `.` and `e` are integers, others doubles. invalid_argument, with the byte it is about: no JSON (RFC
+/// 8259) or not UTF-8, an integer beyond 64 bits, a double beyond its range, a key twice, deeper than json_depth_max.
+/// resource_exhausted: more work than `cost` has left, or a value larger than it has room for. The value does not count
+/// as live yet.
+result<value> read_json(std::string_view text, budget& cost);
+
+/// How a double without a fraction is written.
+enum class whole_double : std::uint8_t {
+  plain,       // 2, for people and programs
+  with_point,  // 2.0, which read_json() takes for a double again
+};
+
+/// Without spaces, maps in the order of their keys' bytes, doubles as ECMAScript's Number::toString writes them.
+std::string write_json(const value& what, whole_double form = whole_double::plain);
+
+}  // namespace hive::expr

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+
+#include "base/result.hpp"
+#include "core/expr/budget.hpp"
+#include "core/expr/value.hpp"
+
+namespace hive::expr {
+
+/// Where names get their values from.
+class scope {
+ public:
+  struct found {
+    value what;
+    std::size_t used = 0;  // how many parts of the path the value answers, at least 1: the rest is selected from it
+  };
+
+  scope() = default;
+  scope(const scope&) = delete;
+  scope& operator=(const scope&) = delete;
+  virtual ~scope() = default;
+
+  /// `path`: a name with the constant field names behind it: steps.build.json.x is {"steps", "build", "json", "x"}, and
+  /// so is steps['build'].json.x. What reading costs is taken from `cost` here. not_found says that there is no such
+  /// name or field: has() is then false; any other error makes has() fail as well.
+  virtual result<found> find(std::span<const std::string> path, budget& cost) = 0;
+};
+
+}  // namespace hive::expr

@@ -1,0 +1,71 @@
+#include "core/expr/value.hpp"
+
+#include <array>
+#include <limits>
+#include <utility>
+
+#include "core/expr/json.hpp"
+
+namespace hive::expr {
+namespace {
+
+/// What holds itself many times over, as [x, x] in [x, x], would count more than 64 bits.
+std::uint64_t add_up_to_max(std::uint64_t left, std::uint64_t right) {
+  const std::uint64_t sum = left + right;
+  return sum < left ? std::numeric_limits<std::uint64_t>::max() : sum;
+}
+
+std::uint64_t bytes_of(const list& elements) {
+  std::uint64_t bytes = value::bytes_of_one;
+  for (const value& element : elements) bytes = add_up_to_max(bytes, element.bytes());
+  return bytes;
+}
+
+std::uint64_t bytes_of(const map& members) {
+  std::uint64_t bytes = value::bytes_of_one;
+  for (const auto& [key, member] : members) bytes = add_up_to_max(add_up_to_max(bytes, key.size()), member.bytes());
+  return bytes;
+}
+
+}  // namespace
+
+value::value(std::string what) {
+  const std::uint64_t bytes = bytes_of_one + what.size();
+  what_ = std::make_shared<const counted<std::string>>(counted<std::string>{std::move(what), bytes});
+}
+
+value::value(list what) {
+  const std::uint64_t bytes = bytes_of(what);
+  what_ = std::make_shared<const counted<list>>(counted<list>{std::move(what), bytes});
+}
+
+value::value(map what) {
+  const std::uint64_t bytes = bytes_of(what);
+  what_ = std::make_shared<const counted<map>>(counted<map>{std::move(what), bytes});
+}
+
+value value::member(std::string_view name) const {
+  if (!is_map()) return {};
+  const auto found = as_map().find(std::string{name});
+  return found == as_map().end() ? value{} : found->second;
+}
+
+std::uint64_t value::bytes() const {
+  if (const auto* text = std::get_if<held<std::string>>(&what_)) return (*text)->bytes;
+  if (const auto* elements = std::get_if<held<list>>(&what_)) return (*elements)->bytes;
+  if (const auto* members = std::get_if<held<map>>(&what_)) return (*members)->bytes;
+  return bytes_of_one;
+}
+
+std::string_view value::type_name() const {
+  static constexpr std::array<std::string_view, 7> names{"null",     "a boolean", "an integer", "a double",
+                                                         "a string", "a list",    "a map"};
+  return names[what_.index()];
+}
+
+std::string to_text(const value& what) {
+  if (what.is_null()) return {};
+  return what.is_string() ? what.as_string() : write_json(what);
+}
+
+}  // namespace hive::expr

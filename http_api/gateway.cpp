@@ -1,0 +1,198 @@
+#include "http_api/gateway.hpp"
+
+#include <utility>
+
+#include <spdlog/spdlog.h>
+
+#include "client/network/runtime.hpp"
+#include "config/logging.hpp"
+#include "http_api/pages/dashboard.hpp"
+#include "http_api/requests/extra_routes.hpp"
+#include "http_api/requests/problem.hpp"
+#include "wire/gate/acceptor/log_limit.hpp"
+#include "wire/gate/access/access_token.hpp"
+#include "wire/gate/access/local_peer.hpp"
+#include "wire/schema/access.hpp"
+
+namespace hive::gateway {
+namespace {
+
+/// Never destroyed, like the one of the process.
+const std::shared_ptr<runtime>& own_runtime() {
+  static const auto* const shared = new std::shared_ptr<runtime>(std::make_shared<runtime>());
+  return *shared;
+}
+
+/// To this node alone, whether it leads or not. prefer = "any" would go to another one once this one was late.
+std::shared_ptr<channel> reach_own_node(const config::client_config& client, caf::strong_actor_ptr node) {
+  link::options how;
+  how.endpoints = {config::parse_endpoint(client.endpoint, "client.endpoint").value()};
+  how.aim = link_aim::this_node;
+  how.own_node = std::move(node);
+  auto made = std::make_shared<channel>(link::make(own_runtime(), std::move(how)), client);
+  made->connection().observe(made);
+  return made;
+}
+
+std::string bearer_token(const http::request& request) {
+  constexpr std::string_view scheme = "Bearer ";
+  const auto shown = request.header("Authorization");
+  return std::string(shown.starts_with(scheme) ? shown.substr(scheme.size()) : std::string_view{});
+}
+
+/// Without the port.
+std::string_view host_of(std::string_view address) {
+  const auto end = address.starts_with('[') ? address.find(']') + 1 : address.find(':');
+  return address.substr(0, end);
+}
+
+/// A browser runs as one of our users and shows pages of strangers: a page may neither send requests here nor pass its
+/// own name off as this machine's. With TLS the browser has checked the name.
+result<void> check_site(const http::request& request, bool has_tls) {
+  const auto host = request.header("Host");
+  if (!has_tls && !host.empty() && !config::is_loopback(std::string(host_of(host))))
+    return error{errc::permission_denied, "this API is for this machine, not for " + std::string(host), "Host"};
+  const auto origin = request.header("Origin");
+  if (origin.empty() || origin == (has_tls ? "https://" : "http://") + std::string(host)) return {};
+  return error{errc::permission_denied, "pages of other sites may not use this API", "Origin"};
+}
+
+error too_fast(const gate::identity& who, std::uint32_t per_second_max) {
+  return {errc::resource_exhausted,
+          who.subject() + " makes more than " + std::to_string(per_second_max) +
+              " requests a second (http.requests_per_second_max)",
+          {}};
+}
+
+/// Reading a longer body as JSON would hold up everybody else's requests for more than some milliseconds.
+constexpr std::size_t short_body_bytes_max = 256UL << 10U;
+constexpr std::size_t waiting_bytes_max = 256UL << 20U;
+
+constexpr std::uint64_t log_lines_max = 50;
+constexpr std::chrono::milliseconds log_window{10'000};
+
+/// Says who did not get through TLS, as the gate does.
+auto log_refusals() {
+  return [lines = gate::log_limit(log_lines_max, log_window)](const std::string& address, const std::string& subject,
+                                                              const gate::ending& why) mutable {
+    const auto now = std::chrono::steady_clock::now();
+    if (const auto count = lines.take_left_out(now); count > 0)
+      config::logger("gate")->warn("more refusals of the HTTP API were not logged count={}", count);
+    if (lines.allows(now))
+      config::logger("gate")->warn("refused http peer={} reason={} subject=\"{}\" detail=\"{}\"", address,
+                                   gate::to_string(why.reason), subject, why.detail);
+  };
+}
+
+}  // namespace
+
+gateway::gateway(gateway_options options) : options_(std::move(options)), rate_(options_.requests_per_second_max) {}
+
+gateway::~gateway() {
+  if (tokens_) tokens_->stop();
+}
+
+result<std::unique_ptr<gateway>> gateway::open(gateway_options options) {
+  std::unique_ptr<gateway> made(new gateway(std::move(options)));
+  auto node = channel::open(made->options_.client, own_runtime(), made->options_.node);
+  if (!node) return node.failure();
+  made->node_ = *node;
+  const auto own = reach_own_node(made->options_.client, made->options_.node);
+  made->api_ = std::make_shared<api>(*node, own);
+  add_contents(*made->api_);
+  add_waits(*made->api_);
+  add_whoami(*made->api_);
+  add_documents(*made->api_, made->options_.version);
+  made->events_ = std::make_shared<event_streams>(*node, own);
+  made->events_->start();
+  made->api_->add("GET /events", [events = made->events_](api_call call) { events->answer(std::move(call)); });
+  made->workers_ = std::make_shared<worker_routes>(*node);
+  made->workers_->start();
+  made->workers_->add_to(*made->api_);
+  made->tokens_ = std::make_shared<token_watch>(made->options_.find_token, (*node)->timers());
+  made->tokens_->start();
+  http::peer_rules peers{gate::owner_of_peer, made->options_.tls, {}, log_refusals()};
+  peers.may_send_body = [self = made.get()](const http::request& head, const http::exchange_ptr& exchange) {
+    return self->admit_or_refuse(head, exchange).has_value();
+  };
+  auto server = http::server::open(
+      made->options_.host, made->options_.port,
+      [self = made.get()](http::request request, const http::exchange_ptr& exchange) {
+        self->handle(std::move(request), exchange);
+      },
+      made->options_.limits, std::move(peers));
+  if (!server) {
+    error failure = server.failure();
+    failure.field = "http.listen";
+    return failure;
+  }
+  made->server_ = std::move(*server);
+  return made;
+}
+
+result<gate::identity> gateway::admit(const http::request& request, const http::exchange_ptr& exchange) const {
+  const auto certificate = exchange->certificate();
+  if (!certificate)
+    return error{errc::permission_denied,
+                 "your certificate is refused: " + certificate.failure().message +
+                     ". A good one is made with hivectl tls issue, or rotate",
+                 {}};
+  if (*certificate) return **certificate;
+  const std::string shown = bearer_token(request);
+  if (!gate::is_access_token(shown)) {
+    const auto owner = exchange->owner();
+    const bool is_remote = !owner && !exchange->is_local();
+    return is_remote ? options_.access.admit_remote(shown) : options_.access.admit(owner, shown);
+  }
+  const std::string hash = gate::hash_of_token(shown);
+  const auto token = options_.find_token(hash);
+  if (!token) return token.failure();
+  tokens_->add(hash, exchange);
+  gate::identity who;
+  who.name = token->name();
+  who.roles = schema::role_of(token->role());
+  who.is_token = true;
+  return who;
+}
+
+std::optional<gate::identity> gateway::admit_or_refuse(const http::request& request,
+                                                       const http::exchange_ptr& exchange) const {
+  if (auto checked = check_site(request, options_.tls != nullptr); !checked) {
+    refuse(exchange, checked.failure());
+    return {};
+  }
+  auto who = admit(request, exchange);
+  if (who) return *std::move(who);
+  const bool is_stranger = who.failure().code == errc::permission_denied;
+  exchange->answer(is_stranger ? stranger_answer(who.failure()) : problem_answer(who.failure()));
+  return {};
+}
+
+void gateway::handle(http::request request, const http::exchange_ptr& exchange) {
+  if (auto page = answer_dashboard(request)) {
+    if (auto checked = check_site(request, options_.tls != nullptr); !checked)
+      return refuse(exchange, checked.failure());
+    return exchange->answer(std::move(*page));
+  }
+  auto who = admit_or_refuse(request, exchange);
+  if (!who) return;
+  const bool is_of_this_machine = !who->is_token && who->cluster.empty();
+  if (!is_of_this_machine && !rate_.admit(who->subject(), std::chrono::steady_clock::now()))
+    return exchange->answer(problem_answer(429, too_fast(*who, options_.requests_per_second_max)));
+  if (options_.pages && !request.path.starts_with("/api/")) return options_.pages(std::move(request), exchange);
+  const std::size_t bytes = request.body.size();
+  if (bytes <= short_body_bytes_max) return api_->handle(std::move(request), exchange, std::move(*who));
+  if (waiting_bytes_ >= waiting_bytes_max)
+    return refuse(exchange, {errc::resource_exhausted, "too many long requests wait for their turn", {}});
+  waiting_bytes_ += bytes;
+  long_requests_.after(std::chrono::milliseconds{0},
+                       [this, bytes, exchange, who = std::move(*who), request = std::move(request)]() mutable {
+                         const auto answer = [&](http::request asked, const http::exchange_ptr& to) {
+                           api_->handle(std::move(asked), to, std::move(who));
+                         };
+                         http::serve(answer, std::move(request), exchange);
+                         waiting_bytes_ -= bytes;
+                       });
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/result.hpp"
+#include "client/network/timer_queue.hpp"
+#include "config/config.hpp"
+#include "http_api/events/event_streams.hpp"
+#include "http_api/request_rate.hpp"
+#include "http_api/requests/api.hpp"
+#include "http_api/token_watch.hpp"
+#include "http_api/workers/worker_routes.hpp"
+#include "wire/gate/access/plain_access.hpp"
+#include "wire/gate/streams/tls_context.hpp"
+#include "wire/http/server.hpp"
+
+namespace hive::gateway {
+
+struct gateway_options {
+  std::string host;  // to listen at
+  std::uint16_t port = 0;
+  std::string version;  // of the program
+  http::limits limits;
+  http::handler pages;        // of what is not below /api/; empty: nothing is
+  gate::plain_access access;  // who is served without a token or a certificate
+  token_finder find_token;
+  std::uint32_t requests_per_second_max = 0;  // of each token and certificate; 0: no limit
+  /// With it the API speaks TLS only: see http::peer_rules.
+  std::function<std::shared_ptr<const gate::tls_context>()> tls;
+  config::client_config client;  // how nodes are reached; the first endpoint is that of
+  caf::strong_actor_ptr node;    // its own one
+};
+
+/// The HTTP API of a node, a client of the node that it is part of: what only a leader may do travels on to the leader
+/// as with any client. Its own node it speaks with directly. Has a CAF system of its own, since BASP keeps one route to
+/// a process and the node's connections to its peers have theirs.
+class gateway {
+ public:
+  /// unavailable if it cannot bind; as link::open for the client's settings.
+  static result<std::unique_ptr<gateway>> open(gateway_options options);
+  /// Ends all connections.
+  ~gateway();
+  gateway(const gateway&) = delete;
+  gateway& operator=(const gateway&) = delete;
+
+  [[nodiscard]] std::uint16_t port() const { return server_->port(); }
+
+ private:
+  explicit gateway(gateway_options options);
+  void handle(http::request request, const http::exchange_ptr& exchange);
+  /// Who asks. permission_denied: nobody knows; other failures: it cannot be told now.
+  [[nodiscard]] result<gate::identity> admit(const http::request& request, const http::exchange_ptr& exchange) const;
+  /// Nothing: the exchange has its answer.
+  [[nodiscard]] std::optional<gate::identity> admit_or_refuse(const http::request& request,
+                                                              const http::exchange_ptr& exchange) const;
+
+  const gateway_options options_;
+  std::shared_ptr<channel> node_;
+  std::shared_ptr<api> api_;  // answers under way ask whether it is still there
+  std::shared_ptr<event_streams> events_;
+  std::shared_ptr<worker_routes> workers_;
+  std::shared_ptr<token_watch> tokens_;
+  request_rate rate_;  // of the server's thread
+  std::atomic<std::size_t> waiting_bytes_{0};
+  timer_queue long_requests_{timer_queue::patience::much};  // a thread for them, one after the other
+  std::unique_ptr<http::server> server_;                    // first to end: it uses the others
+};
+
+}  // namespace hive::gateway

@@ -1,0 +1,33 @@
+#include <nlohmann/json.hpp>
+
+#include "http_api/openapi/openapi.hpp"
+#include "http_api/openapi/page_files.hpp"
+#include "http_api/requests/extra_routes.hpp"
+
+namespace hive::gateway {
+namespace {
+
+/// Nothing from elsewhere, and nothing that is not in one of our files.
+constexpr const char* page_policy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; frame-ancestors 'none'";
+
+api::handler file_answer(std::string content_type, std::string text) {
+  return [content_type = std::move(content_type), text = std::move(text)](const api_call& call) {
+    call.exchange->answer(
+        {200, content_type, text, {{"Content-Security-Policy", page_policy}, {"X-Content-Type-Options", "nosniff"}}});
+  };
+}
+
+/// Who is served at all may do this.
+constexpr std::string_view everybody = "Ping";
+
+}  // namespace
+
+void add_documents(api& to, const std::string& version) {
+  to.add("GET /openapi.json", file_answer("application/json", describe_api(version).dump() + "\n"), everybody);
+  to.add("GET /", file_answer("text/html; charset=utf-8", std::string(page_html)), everybody);
+  to.add("GET /page.css", file_answer("text/css; charset=utf-8", std::string(page_css)), everybody);
+  to.add("GET /page.js", file_answer("text/javascript; charset=utf-8", std::string(page_js)), everybody);
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,148 @@
+#include "http_api/openapi/openapi.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <utility>
+#include <vector>
+
+#include <google/protobuf/descriptor.h>
+
+#include "http_api/openapi/openapi_types.hpp"
+#include "http_api/requests/conditions.hpp"
+#include "http_api/requests/item_requests.hpp"
+#include "wire/schema/json_fields.hpp"
+#include "wire/schema/operations.hpp"
+
+namespace hive::gateway {
+namespace {
+
+using google::protobuf::Descriptor;
+using json = nlohmann::ordered_json;
+
+/// The message that an operation's HTTP request is about: its item, or the request itself.
+const Descriptor& subject_of(const schema::operation& what) {
+  const auto* const item = message_item(what);
+  return item == nullptr ? *what.request : *item->message_type();
+}
+
+/// What the one item of a response holds, or the response.
+const Descriptor& answer_of(const schema::operation& what) {
+  const auto* const items = what.response->FindFieldByName("items");
+  if (items == nullptr) return *what.response;
+  const auto* const task = items->message_type()->FindFieldByName("task");
+  return task == nullptr ? *items->message_type() : *task->message_type();
+}
+
+/// Of a field of the path: of a list it names one item.
+std::string shown_name(const std::string& name, const google::protobuf::FieldDescriptor& field) {
+  return field.is_repeated() ? name.substr(0, name.size() - 1) : name;
+}
+
+std::vector<std::string> names_in_braces(const std::string& path) {
+  std::vector<std::string> names;
+  for (auto at = path.find('{'); at != std::string::npos; at = path.find('{', at + 1))
+    names.push_back(path.substr(at + 1, path.find('}', at) - at - 1));
+  return names;
+}
+
+/// What every request takes, and what follows from the fields of a message.
+void add_common_parameters(const schema::operation& what, bool has_body, json& list) {
+  const auto& subject = subject_of(what);
+  const json text{{"type", "string"}};
+  if (has_body && subject.FindFieldByName("idempotency_key") != nullptr)
+    list.push_back(describe_parameter("Idempotency-Key", "header", text, "The same key does it once"));
+  if (subject.FindFieldByName("expected_revision") != nullptr)
+    list.push_back(describe_parameter("If-Match", "header", text, "ETag: only if nothing has changed since"));
+  if (has_tag(what))
+    list.push_back(describe_parameter("If-None-Match", "header", text, "ETag: status 304 if nothing has changed"));
+  list.push_back(describe_parameter("timeout", "query", text, "For the node's part, such as 10s; at most 10m"));
+}
+
+json parameters_of(const schema::operation& what, const std::string& path, bool has_body, type_describer& types) {
+  json list = json::array();
+  const auto named = names_in_braces(path);
+  const auto& subject = subject_of(what);
+  for (const auto& name : named) {
+    const auto& field = *subject.FindFieldByName(name);
+    list.push_back(describe_parameter(shown_name(name, field), "path", types.single(field)));
+  }
+  for (int i = 0; i < subject.field_count() && !has_body; ++i) {
+    const auto& field = *subject.field(i);
+    if (std::find(named.begin(), named.end(), field.name()) != named.end() || schema::is_hidden(field)) continue;
+    if (schema::is_labels(field))
+      list.push_back(describe_parameter("label", "query", {{"type", "string"}}, "KEY=VALUE, may be repeated"));
+    else
+      list.push_back(describe_parameter(schema::json_name(field), "query", types.field(field)));
+  }
+  add_common_parameters(what, has_body, list);
+  return list;
+}
+
+json operation_json(const schema::operation& what, const std::string& method, const std::string& path,
+                    type_describer& types) {
+  const bool has_body = method == "POST" || method == "PATCH";
+  json made{{"operationId", what.name},
+            {"summary", what.rules.summary()},
+            {"tags", {what.service}},
+            {"parameters", parameters_of(what, path, has_body, types)}};
+  json body = types.message(subject_of(what));
+  if (takes_list(what)) body = {{"anyOf", {body, {{"type", "array"}, {"items", body}, {"maxItems", items_max}}}}};
+  if (has_body) made["requestBody"] = {{"content", describe_content(std::move(body))}};
+  json& answers = made["responses"];
+  answers = describe_answers(is_created(what) ? 201 : 200, describe_content(types.message(answer_of(what))));
+  if (takes_list(what)) {
+    answers["200"] = {{"description", "of a list: what became of each item"},
+                      {"content", describe_content(types.message(*what.response))}};
+  }
+  if (has_tag(what)) answers["304"] = {{"description", "nothing has changed"}};
+  return made;
+}
+
+json problem_schema() {
+  json properties = json::object();
+  for (const char* name : {"type", "title", "code", "detail", "field", "next"}) properties[name] = {{"type", "string"}};
+  properties["status"] = {{"type", "integer"}};
+  return {
+      {"type", "object"}, {"required", {"title", "status", "code", "detail"}}, {"properties", std::move(properties)}};
+}
+
+}  // namespace
+
+std::string shown_route(const schema::operation& what) {
+  std::string route = what.rules.http();
+  for (const auto& name : names_in_braces(route)) {
+    const auto at = route.find("{" + name + "}") + 1;
+    route.replace(at, name.size(), shown_name(name, *subject_of(what).FindFieldByName(name)));
+  }
+  return route;
+}
+
+json describe_api(const std::string& version) {
+  type_describer types;
+  json paths = json::object();
+  for (const auto& one : schema::operations()) {
+    if (one.rules.http().empty()) continue;
+    const auto space = one.rules.http().find(' ');
+    std::string method = one.rules.http().substr(0, space);
+    const std::string path = one.rules.http().substr(space + 1);
+    const json described = operation_json(one, method, path, types);
+    const std::string shown = shown_route(one).substr(space + 1);
+    std::transform(method.begin(), method.end(), method.begin(),
+                   [](unsigned char letter) { return std::tolower(letter); });
+    paths[shown][method] = described;
+  }
+  describe_extra_routes(paths, types);
+  types.schemas["Status"]["properties"]["next"] = {{"type", "string"}};
+  types.schemas["Problem"] = problem_schema();
+  return {{"openapi", "3.1.0"},
+          {"info", {{"title", "hive"}, {"version", version}, {"license", {{"name", "Apache-2.0"}}}}},
+          {"servers", {{{"url", "/api/v1"}}}},
+          {"paths", std::move(paths)},
+          // The node's own user and holders of a certificate need no token.
+          {"security", {{{"token", json::array()}}, json::object()}},
+          {"components",
+           {{"schemas", std::move(types.schemas)},
+            {"securitySchemes", {{"token", {{"type", "http"}, {"scheme", "bearer"}}}}}}}};
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,158 @@
+#include "http_api/requests/api.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "base/ids.hpp"
+#include "http_api/requests/extra_routes.hpp"
+#include "http_api/requests/item_requests.hpp"
+#include "http_api/requests/problem.hpp"
+#include "wire/schema/access.hpp"
+#include "wire/schema/message_json.hpp"
+
+namespace hive::gateway {
+namespace {
+
+constexpr std::string_view base_path = "/api/v1";
+
+std::string joined(std::vector<std::string> names) {
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  std::string list;
+  for (const auto& name : names) list += (list.empty() ? "" : ", ") + name;
+  return list;
+}
+
+void refuse_method(const http::exchange_ptr& exchange, const std::vector<std::string>& methods) {
+  const std::string allowed = joined(methods);
+  auto answer = problem_answer(405, {errc::invalid_argument, "this path takes " + allowed, {}});
+  answer.headers.push_back({"Allow", allowed});
+  exchange->answer(std::move(answer));
+}
+
+/// Decodes path, query and the timeout.
+result<void> read_fields(api_call& call) {
+  for (auto& [name, text] : call.path) {
+    auto decoded = decode_url(text, false);
+    if (!decoded) return decoded.failure();
+    text = std::move(*decoded);
+  }
+  auto query = parse_query(call.request.query);
+  if (!query) return query.failure();
+  call.query = std::move(*query);
+  const auto timeout = take_duration(call.query, "timeout");
+  if (!timeout) return timeout.failure();
+  call.timeout = timeout->value_or(std::chrono::milliseconds{0});
+  return {};
+}
+
+/// The node asks on behalf of whoever asks it.
+void set_asker(google::protobuf::Message& request, const std::string& who) {
+  const auto* const field = request.GetDescriptor()->FindFieldByName("on_behalf_of");
+  if (field != nullptr) request.GetReflection()->AddString(&request, field, who);
+}
+
+/// What a node says, with the field as JSON has it: times are called otherwise there.
+error named_as_in_json(error failure) {
+  constexpr std::string_view time_ending = "_unix_ms";
+  std::string& field = failure.field;
+  if (field.ends_with(time_ending)) field.replace(field.size() - time_ending.size(), time_ending.size(), "_at");
+  return failure;
+}
+
+/// A failure of this operation. A spec that is only a part of the body, beside other fields, is named.
+void refuse_call(const http::exchange_ptr& exchange, const schema::operation& what, error failure) {
+  std::string& field = failure.field;
+  const bool is_part =
+      field.starts_with("spec.") && message_item(what) == nullptr && what.request->FindFieldByName("spec") != nullptr;
+  if (is_part) field.insert(0, "spec.");  // which problem_answer takes for the whole body, and leaves out
+  refuse(exchange, failure);
+}
+
+/// The part of the path that should be a worker's id and is none; nullptr: there is no such part.
+std::string* find_worker_name(api_call& call) {
+  for (auto& [name, text] : call.path) {
+    if (name == "worker_id" && !parse_worker_id(text)) return &text;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+void refuse(const http::exchange_ptr& exchange, const error& failure) { exchange->answer(problem_answer(failure)); }
+
+http::answer json_answer(const nlohmann::ordered_json& value, unsigned status) {
+  return {status, "application/json", schema::json_text(value) + "\n", {}};
+}
+
+void answer_json(const http::exchange_ptr& exchange, const nlohmann::ordered_json& value, unsigned status) {
+  exchange->answer(json_answer(value, status));
+}
+
+void answer_json(const http::exchange_ptr& exchange, const google::protobuf::Message& message, unsigned status) {
+  exchange->answer({status, "application/json", schema::to_json_text(message) + "\n", {}});
+}
+
+api::api(std::shared_ptr<channel> node, std::shared_ptr<channel> own) : node_(std::move(node)), own_(std::move(own)) {
+  for (const auto& one : schema::operations()) {
+    if (one.rules.http().empty()) continue;
+    add(one.rules.http(), [this, &one](api_call asked) { call(one, std::move(asked)); });
+  }
+}
+
+void api::add(std::string_view route, handler answer, std::string_view like) {
+  for (const auto& one : schema::operations()) {
+    if (like.empty() ? one.rules.http() == route : one.name == like)
+      return routes_.add(route, {&one, std::move(answer)});
+  }
+  throw std::logic_error("nobody says who may " + std::string(route));
+}
+
+void api::call(const schema::operation& what, api_call asked) const {
+  if (find_worker_name(asked) != nullptr) return find_worker(what, std::move(asked));
+  auto request = make_request(what, asked);
+  if (!request) return refuse_call(asked.exchange, what, request.failure());
+  set_asker(*request->message, asked.who.subject());
+  const auto& asked_node = what.rules.kind() == v1::Operation::NODE ? own_ : node_;
+  call_operation(asked_node, what, *request->message, asked.timeout,
+                 [&what, exchange = asked.exchange, is_list = request->is_list,
+                  known = std::string(asked.request.header("If-None-Match"))](const result<message_ptr>& response) {
+                   if (!response) return refuse_call(exchange, what, named_as_in_json(response.failure()));
+                   answer_response(exchange, what, **response, is_list, known);
+                 });
+}
+
+void api::find_worker(const schema::operation& what, api_call asked) const {
+  v1::GetWorkerRequest request;
+  request.set_name(*find_worker_name(asked));
+  const auto kept = std::make_shared<api_call>(std::move(asked));
+  node_->start<v1::GetWorkerResponse>(
+      front::worker_registry, std::move(request), repeat::always,
+      [weak = weak_from_this(), &what, kept](const result<v1::GetWorkerResponse>& found) {
+        const auto self = weak.lock();
+        if (!self) return;  // the gateway has ended
+        if (!found) return refuse(kept->exchange, found.failure());
+        *find_worker_name(*kept) = to_string(worker_id{found->worker().id()});
+        self->call(what, std::move(*kept));
+      },
+      kept->timeout);
+}
+
+void api::handle(http::request request, const http::exchange_ptr& exchange, gate::identity who) const {
+  const std::string_view path = request.path;
+  if (!path.starts_with(base_path) || (path.size() > base_path.size() && path[base_path.size()] != '/'))
+    return exchange->answer(problem_answer({errc::not_found, "there is nothing here; the API is at /api/v1", {}}));
+  const auto found = routes_.find(request.method == "HEAD" ? "GET" : request.method, path.substr(base_path.size()));
+  if (found.target == nullptr && !found.methods.empty()) return refuse_method(exchange, found.methods);
+  if (found.target == nullptr)
+    return exchange->answer(problem_answer({errc::not_found, "there is no such resource: " + request.path, {}}));
+  if (auto allowed = schema::authorize(who.roles, *found.target->like); !allowed)
+    return refuse(exchange, allowed.failure());
+  api_call call{std::move(request), exchange, found.fields, {}, {}, std::move(who)};
+  if (auto read = read_fields(call); !read) return refuse(exchange, read.failure());
+  found.target->answer(std::move(call));
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <sys/types.h>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "client/calls/channel.hpp"
+#include "http_api/requests/caller.hpp"
+#include "http_api/requests/query.hpp"
+#include "http_api/requests/routes.hpp"
+#include "wire/gate/access/identity.hpp"
+#include "wire/http/exchange.hpp"
+#include "wire/schema/operations.hpp"
+
+namespace hive::gateway {
+
+/// What an operation's request needs of the outside.
+struct api_call {
+  http::request request;
+  http::exchange_ptr exchange;
+  path_fields path;
+  query_fields query;
+  std::chrono::milliseconds timeout{0};  // 0: the channel's
+  gate::identity who;
+};
+
+/// Every operation of the schema that has an HTTP route, below /api/v1. What HTTP has besides is added by others
+/// (extra_routes.hpp) before the first request; from then on thread-safe.
+class api : public std::enable_shared_from_this<api> {
+ public:
+  using handler = std::function<void(api_call)>;
+
+  /// `node`: the one that leads. `own`: the one that this API is a part of, for what is asked about it.
+  api(std::shared_ptr<channel> node, std::shared_ptr<channel> own);
+
+  /// Replaces or adds a route: "GET /events". Who may do `like`, an operation of the schema, may use it; without a name
+  /// that is the one with the same route.
+  void add(std::string_view route, handler answer, std::string_view like = {});
+  /// The answer of an operation to its HTTP request.
+  void call(const schema::operation& what, api_call asked) const;
+  /// On the server's thread, or on another one if that takes long; waits for nobody.
+  void handle(http::request request, const http::exchange_ptr& exchange, gate::identity who) const;
+
+  [[nodiscard]] const std::shared_ptr<channel>& node() const { return node_; }
+
+ private:
+  /// Workers are known by name as well as by id.
+  void find_worker(const schema::operation& what, api_call asked) const;
+
+  struct way {
+    const schema::operation* like = nullptr;
+    handler answer;
+  };
+  const std::shared_ptr<channel> node_;
+  const std::shared_ptr<channel> own_;
+  route_table<way> routes_;
+};
+
+/// Answers with the failure as a problem.
+void refuse(const http::exchange_ptr& exchange, const error& failure);
+/// The whole answer that JSON is.
+http::answer json_answer(const nlohmann::ordered_json& value, unsigned status = 200);
+/// Answers with a message in JSON.
+void answer_json(const http::exchange_ptr& exchange, const google::protobuf::Message& message, unsigned status = 200);
+/// Any JSON.
+void answer_json(const http::exchange_ptr& exchange, const nlohmann::ordered_json& value, unsigned status = 200);
+
+}  // namespace hive::gateway

@@ -1,0 +1,55 @@
+#include "http_api/requests/conditions.hpp"
+
+#include <functional>
+#include <string>
+
+#include <google/protobuf/descriptor.h>
+#include <nlohmann/json.hpp>
+
+#include "hive/v1/api.pb.h"
+
+namespace hive::gateway {
+namespace {
+
+using google::protobuf::Message;
+
+constexpr const char* revision_name = "expected_revision";
+
+/// Empty: it has none.
+std::string revision_of(const Message& thing) {
+  if (const auto* const task = dynamic_cast<const v1::Task*>(&thing)) return task->revision();
+  if (const auto* const plan = dynamic_cast<const v1::GetPlanStatusResponse*>(&thing)) return plan->plan().revision();
+  if (const auto* const worker = dynamic_cast<const v1::GetWorkerResponse*>(&thing)) return worker->worker().revision();
+  return {};
+}
+
+}  // namespace
+
+result<void> add_condition(const http::request& request, const Message& target, nlohmann::ordered_json& body) {
+  const std::string_view wanted = request.header("If-Match");
+  if (wanted.empty() || wanted == "*") return {};
+  if (target.GetDescriptor()->FindFieldByName(revision_name) == nullptr)
+    return error{errc::invalid_argument, "this request takes no condition", "If-Match"};
+  const bool is_quoted = wanted.size() > 2 && wanted.starts_with('"') && wanted.find('"', 1) == wanted.size() - 1 &&
+                         wanted[1] != '-';  // before it stands the revision
+  if (!is_quoted)
+    return error{errc::invalid_argument, "must be the ETag of an answer, with its quotation marks", "If-Match"};
+  const std::string_view tag = wanted.substr(1, wanted.size() - 2);
+  if (!body.contains(revision_name)) body[revision_name] = std::string(tag.substr(0, tag.find('-')));
+  return {};
+}
+
+bool has_tag(const schema::operation& what) {
+  return what.request == v1::GetTasksRequest::descriptor() || what.request == v1::GetPlanStatusRequest::descriptor() ||
+         what.request == v1::GetWorkerRequest::descriptor();
+}
+
+void set_tag(http::answer& answer, const Message& thing, std::string_view if_none_match) {
+  const std::string revision = revision_of(thing);
+  if (revision.empty()) return;
+  const std::string tag = '"' + revision + '-' + std::to_string(std::hash<std::string>{}(answer.body)) + '"';
+  if (if_none_match == "*" || if_none_match.find(tag) != std::string_view::npos) answer = {304, {}, {}, {}};
+  answer.headers.push_back({"ETag", tag});
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string_view>
+
+#include <google/protobuf/message.h>
+#include <nlohmann/json_fwd.hpp>
+
+#include "base/result.hpp"
+#include "wire/http/exchange.hpp"
+#include "wire/schema/operations.hpp"
+
+namespace hive::gateway {
+
+// Conditional requests of RFC 9110. An ETag is "REVISION-HASH": a change asks for the revision of the thing, whoever
+// polls for the whole answer, which also has what is not part of the thing itself, such as a worker's last heartbeat.
+
+/// Puts what If-Match asks for into the body, as `expected_revision`. invalid_argument if that is no ETag, or `target`
+/// has no such field.
+result<void> add_condition(const http::request& request, const google::protobuf::Message& target,
+                           nlohmann::ordered_json& body);
+
+/// Whether the operation shows a task, plan or worker, which has a revision.
+bool has_tag(const schema::operation& what);
+/// Gives the answer about such a thing its ETag, and leaves only that (status 304) if the client named it in
+/// `if_none_match`. Does nothing for other answers.
+void set_tag(http::answer& answer, const google::protobuf::Message& thing, std::string_view if_none_match);
+
+}  // namespace hive::gateway

@@ -1,0 +1,193 @@
+#include "http_api/requests/item_requests.hpp"
+
+#include <utility>
+
+#include <google/protobuf/descriptor.h>
+#include <nlohmann/json.hpp>
+
+#include "base/trace_context.hpp"
+#include "hive/v1/status.pb.h"
+#include "http_api/requests/conditions.hpp"
+#include "http_api/requests/problem.hpp"
+#include "wire/schema/message_json.hpp"
+
+namespace hive::gateway {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+using json = nlohmann::ordered_json;
+
+/// What the node takes.
+constexpr std::size_t key_bytes_max = 128;
+
+message_ptr new_message(const google::protobuf::Descriptor& type) {
+  return message_ptr(google::protobuf::MessageFactory::generated_factory()->GetPrototype(&type)->New());
+}
+
+Message& add_part(Message& request, const FieldDescriptor& item) {
+  return item.is_repeated() ? *request.GetReflection()->AddMessage(&request, &item)
+                            : *request.GetReflection()->MutableMessage(&request, &item);
+}
+
+/// The header does what the field of the body does. Of a list each item gets the key with its number (`ending`), so
+/// that all of it is created once.
+result<void> add_key(const http::request& from, Message& to, const std::string& ending = {}) {
+  const std::string_view key = from.header("Idempotency-Key");
+  const auto* const field = to.GetDescriptor()->FindFieldByName("idempotency_key");
+  if (key.empty() || field == nullptr || !to.GetReflection()->GetString(to, field).empty()) return {};
+  if (!ending.empty() && key.size() + ending.size() > key_bytes_max)
+    return error{errc::invalid_argument,
+                 "is too long for a list: with " + ending + " behind it there are more than " +
+                     std::to_string(key_bytes_max) + " bytes",
+                 "Idempotency-Key"};
+  to.GetReflection()->SetString(&to, field, std::string(key) + ending);
+  return {};
+}
+
+/// Of who asks, for a task, and for a plan the task that it is under. What is no trace context is passed over, as the
+/// standard has it.
+void add_trace(const http::request& from, Message& to) {
+  const std::string trace(from.header("traceparent"));
+  if (trace.empty() || !parse_trace_parent(trace)) return;
+  Message* target = &to;
+  const auto* const parent = to.GetDescriptor()->FindFieldByName("parent_spec");
+  if (parent != nullptr) target = to.GetReflection()->MutableMessage(&to, parent);
+  const auto* const field = target->GetDescriptor()->FindFieldByName("trace_parent");
+  if (field == nullptr || !target->GetReflection()->GetString(*target, field).empty()) return;
+  target->GetReflection()->SetString(target, field, trace);
+}
+
+result<void> read_list(const json& list, const http::request& from, Message& request, const FieldDescriptor& item) {
+  if (list.size() > items_max)
+    return error{errc::invalid_argument, "a list has at most " + std::to_string(items_max) + " items", {}};
+  std::size_t index = 0;
+  for (const auto& one : list) {
+    Message& part = add_part(request, item);
+    if (auto read = schema::from_json(one, part); !read)
+      return schema::error_within("[" + std::to_string(index) + "]", read.failure());
+    if (auto added = add_key(from, part, "/" + std::to_string(index)); !added) return added;
+    add_trace(from, part);
+    ++index;
+  }
+  return {};
+}
+
+/// What is asked for in full unless it says otherwise.
+void set_defaults(Message& request) {
+  if (auto* const get = dynamic_cast<v1::GetTasksRequest*>(&request)) {
+    get->set_with_payload(true);
+    get->set_with_result(true);
+  }
+}
+
+const v1::Status& status_of(const Message& item) {
+  const auto* const status = item.GetDescriptor()->FindFieldByName("status");
+  return static_cast<const v1::Status&>(item.GetReflection()->GetMessage(item, status));
+}
+
+/// Of a list that the path names one item of.
+error one_of_path(error failure) {
+  constexpr std::string_view ending = "s[0]";
+  if (failure.field.ends_with(ending)) failure.field.resize(failure.field.size() - ending.size());
+  return failure;
+}
+
+/// What the path names is not named again: a list would be about more than the path says.
+result<void> check_left_to_path(const path_fields& path, const Message& target) {
+  const auto& how = *target.GetReflection();
+  for (const auto& [name, text] : path) {
+    const auto* const field = target.GetDescriptor()->FindFieldByName(name);
+    if (field->is_repeated() && text.find(',') != std::string::npos)
+      return one_of_path({errc::invalid_argument, "must be one, not a list", name + "[0]"});
+    const bool is_set = field->is_repeated() ? how.FieldSize(target, field) > 0 : how.HasField(target, field);
+    if (is_set)
+      return one_of_path(
+          {errc::invalid_argument, "is named by the path already", field->is_repeated() ? name + "[0]" : name});
+  }
+  return {};
+}
+
+/// A refused item says what to do next, as a problem does.
+void add_next_steps(const Message& response, json& answer) {
+  const auto& list = *response.GetDescriptor()->FindFieldByName("items");
+  for (std::size_t i = 0; i < answer["items"].size(); ++i) {
+    const Message& item = response.GetReflection()->GetRepeatedMessage(response, &list, static_cast<int>(i));
+    const auto& status = status_of(item);
+    if (!is_ok(status)) answer["items"][i]["status"]["next"] = next_step(to_error(status));
+  }
+}
+
+}  // namespace
+
+const FieldDescriptor* message_item(const schema::operation& what) {
+  const auto* const item = what.request->FindFieldByName(what.rules.item());
+  return item != nullptr && item->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE ? item : nullptr;
+}
+
+bool takes_list(const schema::operation& what) {
+  const auto* const item = message_item(what);
+  return item != nullptr && item->is_repeated() && what.rules.http().find('{') == std::string::npos;
+}
+
+bool is_created(const schema::operation& what) {
+  return what.rules.http().starts_with("POST") && what.rules.http().find('{') == std::string::npos &&
+         what.rules.kind() == v1::Operation::CHANGE;
+}
+
+result<json> read_body(const http::request& request) {
+  // Whatever it is called: curl calls JSON a form unless told otherwise.
+  return request.body.empty() ? json::object() : schema::parse_json(request.body);
+}
+
+result<operation_request> make_request(const schema::operation& what, const api_call& call) {
+  operation_request made{new_message(*what.request), false};
+  set_defaults(*made.message);
+  const auto* const item = message_item(what);
+  auto body = read_body(call.request);
+  if (!body) return body.failure();
+  if (body->is_array() && takes_list(what)) {
+    made.is_list = true;
+    if (auto read = read_list(*body, call.request, *made.message, *item); !read) return read.failure();
+    return made;
+  }
+  Message& target = item == nullptr ? *made.message : add_part(*made.message, *item);
+  if (body->is_object()) {
+    if (auto added = add_condition(call.request, target, *body); !added) return added.failure();
+  }
+  if (auto read = schema::from_json(*body, target); !read) return read.failure();
+  if (auto added = add_key(call.request, target); !added) return added.failure();
+  add_trace(call.request, target);
+  if (auto read = set_fields(call.query, target); !read) return read.failure();
+  if (auto checked = check_left_to_path(call.path, target); !checked) return checked.failure();
+  if (auto read = set_fields(call.path, target); !read) return one_of_path(read.failure());
+  return made;
+}
+
+result<const Message*> only_item(const Message& response) {
+  const auto* const items = response.GetDescriptor()->FindFieldByName("items");
+  if (items == nullptr) return &response;
+  const auto& how = *response.GetReflection();
+  if (how.FieldSize(response, items) != 1)
+    return error{errc::internal, "the node answered another number of items", {}};
+  const Message& one = how.GetRepeatedMessage(response, items, 0);
+  if (const auto& said = status_of(one); !is_ok(said)) return to_error(said);
+  const auto* const part = one.GetDescriptor()->FindFieldByName("task");
+  return part == nullptr ? &one : &one.GetReflection()->GetMessage(one, part);
+}
+
+void answer_response(const http::exchange_ptr& exchange, const schema::operation& what, const Message& response,
+                     bool is_list, std::string_view if_none_match) {
+  if (is_list) {
+    json answer = schema::to_json(response);
+    add_next_steps(response, answer);
+    return answer_json(exchange, answer);
+  }
+  const auto one = only_item(response);
+  if (!one) return refuse(exchange, one.failure());
+  auto answer = json_answer(schema::to_json(**one), is_created(what) ? 201 : 200);
+  set_tag(answer, **one, if_none_match);
+  exchange->answer(std::move(answer));
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "http_api/requests/api.hpp"
+
+namespace hive::gateway {
+
+// Between an HTTP request about one thing and the messages of the schema, which are about many.
+
+/// The field that a request is about, if that is a message: body and path are its fields. nullptr: those of the
+/// request.
+const google::protobuf::FieldDescriptor* message_item(const schema::operation& what);
+
+/// Most items of a list that is the body of a request.
+inline constexpr std::size_t items_max = 1'000;
+/// Whether the body may be a list of what it is about.
+bool takes_list(const schema::operation& what);
+
+/// Whether the operation makes something new, which status 201 tells.
+bool is_created(const schema::operation& what);
+
+/// The JSON of the body; an empty object if there is none.
+result<nlohmann::ordered_json> read_body(const http::request& request);
+
+struct operation_request {
+  message_ptr message;
+  bool is_list = false;  // the body was a list: the answer tells of each item
+};
+
+/// The request message from path, query and body. invalid_argument names the field.
+result<operation_request> make_request(const schema::operation& what, const api_call& call);
+
+/// The response as JSON; of one about a single item that item alone, or its failure. `if_none_match`: as set_tag.
+void answer_response(const http::exchange_ptr& exchange, const schema::operation& what,
+                     const google::protobuf::Message& response, bool is_list, std::string_view if_none_match);
+
+/// The single item of a response with a list of `items`: its part ("task"), or itself; its failure if it has one.
+/// `response` if it has no items.
+result<const google::protobuf::Message*> only_item(const google::protobuf::Message& response);
+
+}  // namespace hive::gateway

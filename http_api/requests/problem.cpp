@@ -1,0 +1,60 @@
+#include "http_api/requests/problem.hpp"
+
+#include <string_view>
+
+#include "wire/http/problem.hpp"
+
+namespace hive::gateway {
+namespace {
+
+/// A node that does not lead has passed the request on: that nobody took it means that nobody leads now. The spec of
+/// a message is the whole body of a request.
+error as_shown(const error& failure) {
+  constexpr std::string_view whole_body = "spec.";
+  if (failure.code == errc::not_leader) return {errc::unavailable, "no node leads at the moment", {}};
+  if (!failure.field.starts_with(whole_body)) return failure;
+  return {failure.code, failure.message, failure.field.substr(whole_body.size())};
+}
+
+}  // namespace
+
+std::string next_step(const error& failure) {
+  switch (failure.code) {
+    case errc::invalid_argument:
+      return "correct the request: /api/v1/openapi.json says what it takes";
+    case errc::not_found:
+      return failure.field.empty() ? "see what there is: /api/v1/"
+                                   : "look for it in the list; tasks that have ended are removed after some time";
+    case errc::already_exists:
+      return failure.field.ends_with("idempotency_key") ? "use another idempotency key, or the thing that has it"
+                                                        : "choose another one, or use what is there";
+    case errc::failed_precondition:
+      return "read its present state, and decide anew";
+    case errc::resource_exhausted:
+    case errc::unavailable:
+      return "try again, with growing pauses";
+    case errc::deadline_exceeded:
+      return "look whether it was done; with the same idempotency key it may be repeated";
+    default:
+      return "";
+  }
+}
+
+std::string problem_text(unsigned status, const error& failure) { return problem_answer(status, failure).body; }
+
+http::answer problem_answer(unsigned status, const error& failure) {
+  return http::problem_answer(status, failure, next_step(failure));
+}
+
+http::answer stranger_answer(const error& failure) {
+  auto answer = problem_answer(401, failure);
+  answer.headers.push_back({"WWW-Authenticate", "Bearer"});
+  return answer;
+}
+
+http::answer problem_answer(const error& failure) {
+  const error shown = as_shown(failure);
+  return problem_answer(static_cast<unsigned>(http_status(shown.code)), shown);
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,59 @@
+#include "http_api/token_watch.hpp"
+
+#include <utility>
+
+#include "http_api/requests/problem.hpp"
+
+namespace hive::gateway {
+namespace {
+
+constexpr std::chrono::milliseconds look_interval{1'000};
+
+}  // namespace
+
+void token_watch::start() {
+  timers_.after(look_interval, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->look();
+    self->start();
+  });
+}
+
+void token_watch::stop() {
+  const std::lock_guard lock(looking_);
+  is_stopped_ = true;
+}
+
+void token_watch::add(const std::string& secret_hash, const http::exchange_ptr& request) {
+  const std::lock_guard lock(mutex_);
+  requests_[secret_hash].push_back(request);
+}
+
+void token_watch::look() {
+  const std::lock_guard looking(looking_);
+  if (is_stopped_) return;
+  decltype(requests_) all;
+  {
+    const std::lock_guard lock(mutex_);
+    all.swap(requests_);
+  }
+  for (auto& [secret_hash, requests] : all) {
+    std::erase_if(requests, [](const auto& request) { return request.expired(); });
+    if (requests.empty()) continue;
+    const auto token = find_(secret_hash);
+    if (token || token.failure().code != errc::permission_denied) continue;
+    for (const auto& request : requests) {
+      if (const auto open = request.lock()) open->cut_off(stranger_answer(token.failure()));
+    }
+    requests.clear();
+  }
+  const std::lock_guard lock(mutex_);
+  for (auto& [secret_hash, requests] : all) {
+    if (requests.empty()) continue;
+    auto& list = requests_[secret_hash];
+    list.insert(list.end(), std::make_move_iterator(requests.begin()), std::make_move_iterator(requests.end()));
+  }
+}
+
+}  // namespace hive::gateway

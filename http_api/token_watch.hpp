@@ -1,0 +1,44 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "client/network/timer_queue.hpp"
+#include "hive/v1/token.pb.h"
+#include "wire/http/exchange.hpp"
+
+namespace hive::gateway {
+
+/// The token whose secret has this hash, from the node's own tables. permission_denied: there is none, any more. Any
+/// thread; must not block for long.
+using token_finder = std::function<result<v1::Token>(std::string_view secret_hash)>;
+
+/// Ends what is under way for a token once that is revoked or has expired: streams, waits, long transfers. Looks once a
+/// second. Thread-safe.
+class token_watch : public std::enable_shared_from_this<token_watch> {
+ public:
+  token_watch(token_finder find, timer_queue& timers) : find_(std::move(find)), timers_(timers) {}
+
+  /// Before the first request.
+  void start();
+  /// Waits until nobody looks for a token any more.
+  void stop();
+  void add(const std::string& secret_hash, const http::exchange_ptr& request);
+
+ private:
+  void look();
+
+  const token_finder find_;
+  timer_queue& timers_;
+  std::mutex looking_;  // held while it looks
+  bool is_stopped_ = false;
+  std::mutex mutex_;
+  std::map<std::string, std::vector<std::weak_ptr<http::exchange>>> requests_;  // by the hash of the secret
+};
+
+}  // namespace hive::gateway

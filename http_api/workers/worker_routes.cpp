@@ -1,0 +1,276 @@
+#include "http_api/workers/worker_routes.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <spdlog/logger.h>
+#include <nlohmann/json.hpp>
+
+#include "base/random.hpp"
+#include "client/calls/text_rules.hpp"
+#include "config/logging.hpp"
+#include "http_api/requests/extra_routes.hpp"
+#include "http_api/requests/item_requests.hpp"
+#include "http_api/requests/problem.hpp"
+#include "wire/schema/message_json.hpp"
+
+namespace hive::gateway {
+namespace {
+
+using json = nlohmann::ordered_json;
+using std::chrono::milliseconds;
+
+constexpr milliseconds sweep_interval{500};
+/// Until it is answered only its connection tells whether the worker lives.
+constexpr milliseconds claim_wait_max{20'000};
+constexpr std::size_t claim_tasks_max = 4'096;
+constexpr std::size_t sessions_max = 10'000;
+constexpr std::size_t reports_max = 1'000;
+
+std::string new_session_id() {
+  constexpr std::string_view digits = "0123456789abcdefghjkmnpqrstvwxyz";
+  std::string id = "session-";
+  for (int word = 0; word < 2; ++word) {
+    std::uint64_t left = system_random();
+    for (int digit = 0; digit < 12; ++digit, left >>= 5U) id += digits[left & 31U];
+  }
+  return id;
+}
+
+/// Takes a member out of the object.
+json take(json& object, const char* name) {
+  if (!object.is_object() || !object.contains(name)) return nullptr;
+  json value = std::move(object[name]);
+  object.erase(name);
+  return value;
+}
+
+/// The messages of a list; nothing if there is none.
+template <class Message>
+result<std::optional<std::vector<Message>>> read_messages(const json& list, const std::string& field,
+                                                          std::size_t most) {
+  using read_list = std::optional<std::vector<Message>>;
+  if (list.is_null()) return read_list{};
+  if (!list.is_array() || list.size() > most)
+    return error{errc::invalid_argument, "must be a list of at most " + std::to_string(most), field};
+  std::vector<Message> messages;
+  for (const auto& one : list) {
+    Message message;
+    if (auto read = schema::from_json(one, message); !read)
+      return schema::error_within(field + "[" + std::to_string(messages.size()) + "]", read.failure());
+    messages.push_back(std::move(message));
+  }
+  return read_list(std::move(messages));
+}
+
+result<void> check_rest(const json& rest) {
+  if (!rest.is_object()) return error{errc::invalid_argument, "must be an object", {}};
+  if (rest.empty()) return {};
+  return error{errc::invalid_argument, "there is no such field", rest.begin().key()};
+}
+
+/// What the worker says that it holds, taken out of the body.
+result<std::optional<held_list>> take_running(json& body) {
+  return read_messages<v1::TaskAttempt>(take(body, "running"), "running", claim_tasks_max);
+}
+
+template <class Message>
+json list_json(const std::vector<Message>& messages) {
+  json list = json::array();
+  for (const auto& one : messages) list.push_back(schema::to_json(one));
+  return list;
+}
+
+void answer_work(const http::exchange_ptr& exchange, const work& taken) {
+  answer_json(exchange, json{{"tasks", list_json(taken.tasks)},
+                             {"cancel", list_json(taken.canceled)},
+                             {"is_draining", taken.is_draining}});
+}
+
+void claim(const std::shared_ptr<remote_worker>& worker, api_call call) {
+  const auto wait = take_duration(call.query, "wait");
+  if (!wait) return refuse(call.exchange, wait.failure());
+  auto body = read_body(call.request);
+  if (!body) return refuse(call.exchange, body.failure());
+  const json most = take(*body, "max");
+  if (!most.is_null() && (!most.is_number_unsigned() || most > claim_tasks_max || most == 0))
+    return refuse(call.exchange, {errc::invalid_argument,
+                                  "must be 1 to " + std::to_string(claim_tasks_max) + ", is " + most.dump(), "max"});
+  const auto held = take_running(*body);
+  if (!held) return refuse(call.exchange, held.failure());
+  if (auto checked = check_rest(*body); !checked) return refuse(call.exchange, checked.failure());
+  const auto number = worker->claim(*held, most.is_null() ? claim_tasks_max : most.get<std::size_t>(),
+                                    std::min(wait->value_or(claim_wait_max), claim_wait_max),
+                                    [exchange = call.exchange](const work& taken) { answer_work(exchange, taken); });
+  call.exchange->on_gone([weak = std::weak_ptr(worker), number] {
+    if (const auto asked = weak.lock()) asked->forget_claim(number);
+  });
+}
+
+void beat(const std::shared_ptr<remote_worker>& worker, api_call call) {
+  auto body = read_body(call.request);
+  if (!body) return refuse(call.exchange, body.failure());
+  const auto held = take_running(*body);
+  if (!held) return refuse(call.exchange, held.failure());
+  if (auto checked = check_rest(*body); !checked) return refuse(call.exchange, checked.failure());
+  const auto taken = worker->beat(*held);
+  answer_json(call.exchange, json{{"cancel", list_json(taken.canceled)}, {"is_draining", taken.is_draining}});
+}
+
+void report(const std::shared_ptr<remote_worker>& worker, api_call call) {
+  auto body = read_body(call.request);
+  if (!body) return refuse(call.exchange, body.failure());
+  const json prefetch = take(*body, "prefetch");
+  if (!prefetch.is_null() && (!prefetch.is_number_unsigned() || prefetch > claim_tasks_max))
+    return refuse(call.exchange,
+                  {errc::invalid_argument, "must be 0 to " + std::to_string(claim_tasks_max), "prefetch"});
+  auto reports = read_messages<v1::TaskReport>(take(*body, "reports"), "reports", reports_max);
+  if (!reports) return refuse(call.exchange, reports.failure());
+  if (auto checked = check_rest(*body); !checked) return refuse(call.exchange, checked.failure());
+  worker->report(reports->value_or(std::vector<v1::TaskReport>{}),
+                 prefetch.is_null() ? 0 : prefetch.get<std::uint32_t>(),
+                 [exchange = call.exchange](const result<v1::ReportTasksResponse>& reply) {
+                   if (!reply) return refuse(exchange, reply.failure());
+                   answer_json(exchange, *reply);
+                 });
+}
+
+void drain(const std::shared_ptr<remote_worker>& worker, api_call call) {
+  worker->drain();
+  answer_json(call.exchange, json::object());
+}
+
+}  // namespace
+
+void worker_routes::add_to(api& routes) {
+  const auto with_session = [this](session_handler answer) {
+    return [self = shared_from_this(), answer](api_call call) { self->serve(std::move(call), answer); };
+  };
+  routes.add(
+      "POST /sessions", [self = shared_from_this()](const api_call& call) { self->open(call); }, "RegisterWorker");
+  routes.add("POST /sessions/{session_id}/claim", with_session(claim), "ReportTasks");
+  routes.add("POST /sessions/{session_id}/reports", with_session(report), "ReportTasks");
+  routes.add("POST /sessions/{session_id}/heartbeat", with_session(beat), "ReportTasks");
+  routes.add("POST /sessions/{session_id}/drain", with_session(drain), "ReportTasks");
+  routes.add(
+      "DELETE /sessions/{session_id}", [self = shared_from_this()](const api_call& call) { self->close(call); },
+      "RegisterWorker");
+}
+
+void worker_routes::open(const api_call& call) {
+  auto body = read_body(call.request);
+  if (!body) return refuse(call.exchange, body.failure());
+  const auto running = take_running(*body);
+  if (!running) return refuse(call.exchange, running.failure());
+  const json incarnation = take(*body, "incarnation");
+  if (!incarnation.is_null() && !incarnation.is_number_unsigned())
+    return refuse(call.exchange, {errc::invalid_argument, "must be a whole number from 0", "incarnation"});
+  v1::WorkerSpec spec;
+  if (auto read = schema::from_json(*body, spec); !read) return refuse(call.exchange, read.failure());
+  if (auto checked = check_texts(spec); !checked) return refuse(call.exchange, checked.failure());
+  if (spec.slots() == 0) spec.set_slots(1);
+  // By it the node tells a worker that comes back from one that was started anew and has nothing of what it held.
+  spec.set_incarnation(incarnation.is_null() ? system_random() : incarnation.get<std::uint64_t>());
+  const auto worker =
+      std::make_shared<remote_worker>(node_, std::move(spec), running->value_or(held_list{}), call.who.subject());
+  const std::string id = new_session_id();
+  std::shared_ptr<remote_worker> replaced;
+  {
+    const std::lock_guard lock(mutex_);
+    // The answer to an earlier try may have been lost: nobody knows that session.
+    if (const auto known = sessions_.find(worker->name()); known != sessions_.end()) replaced = forget(known->second);
+    if (workers_.size() >= sessions_max)
+      return refuse(call.exchange, {errc::resource_exhausted,
+                                    "there are " + std::to_string(sessions_max) + " sessions at this node already",
+                                    {}});
+    workers_.emplace(id, worker);
+    sessions_.emplace(worker->name(), id);
+  }
+  if (replaced) replaced->give_up();
+  worker->start(
+      [weak = weak_from_this(), id, exchange = call.exchange](const result<v1::RegisterWorkerResponse>& reply) {
+        if (reply) {
+          json answer{{"session_id", id}};
+          answer.update(schema::to_json(*reply));
+          return answer_json(exchange, answer, 201);
+        }
+        refuse(exchange, reply.failure());
+        const auto self = weak.lock();
+        if (!self) return;
+        std::shared_ptr<remote_worker> refused;
+        {
+          const std::lock_guard lock(self->mutex_);
+          refused = self->forget(id);
+        }
+        if (refused && !refused->is_over()) refused->end();
+      });
+}
+
+std::shared_ptr<remote_worker> worker_routes::find(const std::string& id) {
+  const std::lock_guard lock(mutex_);
+  const auto found = workers_.find(id);
+  return found == workers_.end() || found->second->is_over() ? nullptr : found->second;
+}
+
+std::shared_ptr<remote_worker> worker_routes::forget(const std::string& id) {
+  const auto found = workers_.find(id);
+  if (found == workers_.end()) return nullptr;
+  auto worker = std::move(found->second);
+  workers_.erase(found);
+  sessions_.erase(worker->name());
+  return worker;
+}
+
+void worker_routes::serve(api_call call, session_handler answer) {
+  const auto worker = find(call.path.front().second);
+  if (!worker)
+    return refuse(
+        call.exchange,
+        {errc::not_found, "there is no such session at this node: open a new one, with what is running", "session_id"});
+  answer(worker, std::move(call));
+}
+
+void worker_routes::close(const api_call& call) {
+  std::shared_ptr<remote_worker> worker = find(call.path.front().second);
+  if (!worker) return refuse(call.exchange, {errc::not_found, "there is no such session at this node", "session_id"});
+  {
+    const std::lock_guard lock(mutex_);
+    forget(call.path.front().second);
+  }
+  worker->end();
+  answer_json(call.exchange, json::object());
+}
+
+void worker_routes::start() {
+  node_->timers().after(sweep_interval, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->sweep();
+    self->start();
+  });
+}
+
+void worker_routes::sweep() {
+  std::vector<std::shared_ptr<remote_worker>> silent;
+  {
+    const std::lock_guard lock(mutex_);
+    for (auto at = workers_.begin(); at != workers_.end();) {
+      if (!at->second->is_over() && at->second->silence() <= at->second->grace()) {
+        ++at;
+        continue;
+      }
+      sessions_.erase(at->second->name());
+      silent.push_back(std::move(at->second));
+      at = workers_.erase(at);
+    }
+  }
+  for (const auto& one : silent) {
+    if (!one->is_over())
+      config::logger("worker")->warn("the session of a silent HTTP worker has ended name=\"{}\" grace_ms={}",
+                                     one->name(), one->grace().count());
+  }
+}
+
+}  // namespace hive::gateway

@@ -1,0 +1,149 @@
+#include "plan_files/argo/fields.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+
+#include "base/nearest_name.hpp"
+
+namespace hive::plan_files {
+namespace {
+
+/// Where pods run, as whom, how their images are found, and how long records are kept.
+constexpr std::array<std::string_view, 45> ignored_keys{"affinity",
+                                                        "annotations",
+                                                        "archiveLocation",
+                                                        "archiveLogs",
+                                                        "artifactGC",
+                                                        "artifactRepositoryRef",
+                                                        "automountServiceAccountToken",
+                                                        "dnsConfig",
+                                                        "dnsPolicy",
+                                                        "executor",
+                                                        "hostAliases",
+                                                        "hostNetwork",
+                                                        "image",
+                                                        "imagePullPolicy",
+                                                        "imagePullSecrets",
+                                                        "labels",
+                                                        "livenessProbe",
+                                                        "metadata",
+                                                        "metrics",
+                                                        "name",
+                                                        "podDisruptionBudget",
+                                                        "podGC",
+                                                        "podMetadata",
+                                                        "podPriorityClassName",
+                                                        "podResources",
+                                                        "ports",
+                                                        "priorityClassName",
+                                                        "readinessProbe",
+                                                        "resizePolicy",
+                                                        "resources",
+                                                        "schedulerName",
+                                                        "securityContext",
+                                                        "serviceAccountName",
+                                                        "startupProbe",
+                                                        "stdin",
+                                                        "stdinOnce",
+                                                        "terminationMessagePath",
+                                                        "terminationMessagePolicy",
+                                                        "tolerations",
+                                                        "ttlStrategy",
+                                                        "tty",
+                                                        "volumeClaimGC",
+                                                        "volumeClaimTemplates",
+                                                        "volumes",
+                                                        "workflowMetadata"};
+
+struct unsupported_key {
+  std::string_view key;
+  std::string_view why;
+};
+
+constexpr std::array unsupported_keys{
+    unsupported_key{"containerSet", "several containers in one pod are not supported: make each of them a step"},
+    unsupported_key{"data", "data templates are not supported: list the files with a command"},
+    unsupported_key{"envFrom", "is not supported: name each variable under 'env'"},
+    unsupported_key{"http", "HTTP templates are not supported: call curl in a container template"},
+    unsupported_key{"initContainers",
+                    "containers beside the main one are not supported: make each of them a step before it"},
+    unsupported_key{"lifecycle", "hooks of containers are not supported"},
+    unsupported_key{"plugin", "plugins are not supported"},
+    unsupported_key{"podSpecPatch", "there is no pod that could be patched"},
+    unsupported_key{"resource", "resource templates are not supported: call kubectl in a container template"},
+    unsupported_key{"resourceClaims", "devices cannot be claimed"},
+    unsupported_key{"sidecars",
+                    "containers beside the main one are not supported: the worker's machine must have the service"},
+    unsupported_key{"synchronization", "a plan has no locks and semaphores"},
+    unsupported_key{"templateRef", "the template is in another file: copy it into this one"},
+    unsupported_key{"volumeDevices", "there are no volumes: the command sees the worker's disks"},
+    unsupported_key{"volumeMounts", "there are no volumes: the command sees the worker's disks"},
+    unsupported_key{"workflowTemplateRef", "the templates are in another file: read that one"}};
+
+}  // namespace
+
+std::optional<field> argo_map::find(std::string_view key) const {
+  for (const auto& [name, value] : entries_) {
+    if (name == key && !value.node.is_null()) return value;
+  }
+  return std::nullopt;
+}
+
+bool argo_map::has(std::string_view key) const {
+  return std::any_of(entries_.begin(), entries_.end(), [&](const auto& entry) { return entry.first == key; });
+}
+
+field argo_map::require(std::string_view key) const {
+  if (auto found = find(key)) return *found;
+  field missing = where_;
+  missing.path += (missing.path.empty() ? "" : ".") + std::string{key};
+  refuse(missing, "is missing");
+}
+
+bool argo_map::is_set(std::string_view key) const {
+  const auto found = find(key);
+  return found && found->node.is_text() && found->node.text() == "true";
+}
+
+void argo_map::check_keys(const argo_keys& known, argo_findings& findings) const {
+  for (const auto& [name, value] : entries_) {
+    if (value.node.is_null() || std::find(known.begin(), known.end(), name) != known.end()) continue;
+    if (std::find(ignored_keys.begin(), ignored_keys.end(), name) != ignored_keys.end()) continue;
+    const auto problem = std::find_if(unsupported_keys.begin(), unsupported_keys.end(),
+                                      [&, &key = name](const auto& one) { return one.key == key; });
+    field key = value;
+    key.node = {};  // told with the line of the key
+    findings.leave_out(key, problem == unsupported_keys.end() ? "a plan has nothing like it" + did_you_mean(name, known)
+                                                              : std::string{problem->why});
+  }
+}
+
+std::vector<field> items_of(const std::optional<field>& list) {
+  return list ? read_items(*list) : std::vector<field>{};
+}
+
+std::optional<std::int64_t> parse_argo_duration_ms(std::string_view text) {
+  constexpr std::array<std::pair<std::string_view, double>, 6> units{
+      {{"ms", 1}, {"us", 1e-3}, {"ns", 1e-6}, {"s", 1e3}, {"m", 60e3}, {"h", 3600e3}}};
+  constexpr double duration_ms_max = 1e15;
+  double total_ms = 0;
+  if (text.empty()) return std::nullopt;
+  while (!text.empty()) {
+    double number = 0;
+    const auto [end, problem] =
+        std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);
+    if (problem != std::errc{} || !(number >= 0)) return std::nullopt;
+    text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+    const auto unit =
+        std::find_if(units.begin(), units.end(), [&](const auto& one) { return text.starts_with(one.first); });
+    if (unit == units.end() && !text.empty()) return std::nullopt;
+    total_ms += number * (unit == units.end() ? 1e3 : unit->second);  // without a unit: seconds
+    if (unit != units.end()) text.remove_prefix(unit->first.size());
+  }
+  if (total_ms > duration_ms_max) return std::nullopt;
+  return std::llround(total_ms);
+}
+
+}  // namespace hive::plan_files

@@ -1,0 +1,314 @@
+#include <algorithm>
+#include <cstdio>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "core/plan_validation/plan_validator.hpp"
+#include "core/plan_validation/step_rules.hpp"
+#include "core/validation/limits.hpp"
+#include "core/validation/text_rules.hpp"
+#include "plan_files/file_text.hpp"
+#include "plan_files/plan_checks.hpp"
+#include "plan_files/plan_files.hpp"
+#include "plan_files/steps/rule_fields.hpp"
+#include "plan_files/steps/step_reader.hpp"
+
+namespace hive::plan_files {
+namespace {
+
+const core::core_limits limits;
+
+v1::FailurePolicy read_failure_policy(const field& where) {
+  const std::string text = read_text(where);
+  if (text == "fail_fast") return v1::FAILURE_POLICY_FAIL_FAST;
+  if (text == "continue") return v1::FAILURE_POLICY_CONTINUE;
+  refuse(where, "must be fail_fast or continue, is " + kind_of(where.node));
+}
+
+/// JSON writes letters beyond 16 bits as two escapes; YAML knows one long escape only. Lines stay where they are.
+std::string with_long_escapes(std::string_view text) {
+  const auto hex_at = [&](std::size_t at) -> unsigned {
+    if (at + 6 > text.size() || text[at] != '\\' || text[at + 1] != 'u') return 0;
+    unsigned value = 0;
+    for (std::size_t i = at + 2; i < at + 6; ++i) {
+      const auto digit = std::string_view{"0123456789abcdef"}.find(
+          static_cast<char>(text[i] >= 'A' && text[i] <= 'F' ? text[i] + 32 : text[i]));
+      if (digit == std::string_view::npos) return 0;
+      value = value * 16 + static_cast<unsigned>(digit);
+    }
+    return value;
+  };
+  std::string converted;
+  converted.reserve(text.size());
+  for (std::size_t i = 0; i < text.size();) {
+    const unsigned high = hex_at(i);
+    const unsigned low = high >= 0xD800 && high < 0xDC00 ? hex_at(i + 6) : 0;
+    if (low >= 0xDC00 && low < 0xE000) {
+      char escape[16];
+      std::snprintf(escape, sizeof escape, "\\U%08X", 0x10000 + ((high - 0xD800) << 10) + (low - 0xDC00));
+      converted += escape;
+      i += 12;
+      continue;
+    }
+    const std::size_t length = text[i] == '\\' && i + 1 < text.size() ? 2 : 1;  // "\\u" is no escape of a letter
+    converted += text.substr(i, length);
+    i += length;
+  }
+  return converted;
+}
+
+/// JSON with an escape of half a letter.
+bool needs_long_escapes(std::string_view text) {
+  const std::size_t first = text.find_first_not_of(" \t\r\n");
+  if (first == std::string_view::npos || text[first] != '{') return false;
+  return text.find("\\ud") != std::string_view::npos || text.find("\\uD") != std::string_view::npos;
+}
+
+using key_names = std::vector<std::pair<std::string, std::vector<const char*>>>;
+
+/// What a step of a file calls the fields that the rules refuse, most likely first.
+const key_names step_field_names = {{".condition", {"if"}},
+                                    {".repeat.until", {"repeat"}},
+                                    {".retry_", {"retry"}},
+                                    {".failure_condition", {"allow_failure"}},
+                                    {".priority", {"priority"}},
+                                    {".title", {"title", "wait", "message"}},
+                                    {".payload", {"run", "argv", "script", "payload", "env", "stdin", "cwd"}},
+                                    {".required_capabilities", {"requires"}},
+                                    {".worker_selector", {"worker_labels"}},
+                                    {".limits", {"limits"}},
+                                    {".queue", {"queue"}},
+                                    {".fairness", {"fairness"}},
+                                    {".type", {"type"}},
+                                    {".wait", {"wait"}},
+                                    {".fan_out.exclude", {"exclude"}},
+                                    {".fan_out.include", {"include"}},
+                                    {".fan_out", {"foreach", "array"}},
+                                    {".fails_plan", {"fails_plan"}},
+                                    {".repeat", {"repeat"}},
+                                    {".on_exit", {"on_exit"}},
+                                    {".ends_plan", {"end_plan"}},
+                                    {".needs", {"needs"}}};
+
+/// The same of parameters.
+const key_names parameter_field_names = {{".default_value", {"default"}}, {".allowed_values", {"enum"}},
+                                         {".minimum", {"min"}},           {".maximum", {"max"}},
+                                         {".pattern", {"pattern"}},       {".is_secret", {"secret"}}};
+
+/// Reads a file from its beginning to its end, step by step, so that the tree of all of it is never there.
+class plan_reader {
+ public:
+  plan_reader(std::string_view text, std::string_view file_name) : text_(text), file_name_(file_name) {}
+
+  packed_plan read() {
+    const field root{file_name_, {}, walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); })};
+    read_head(root);
+    if (late_defaults_) {  // they stand behind the steps: once more, with them
+      plan_ = packed_plan{};
+      refused_.reset();
+      walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); });
+      read_head(root);
+    }
+    if (refused_) throw refusal{*std::move(refused_)};
+    if (plan_.size() == 0) refuse(map_reader{root, keys(), extension}.require("steps"), "must not be empty");
+    graph_fault fault;
+    if (!check_graph(plan_, fault)) refuse_graph(fault);
+    check_rules();
+    return std::move(plan_);
+  }
+
+ private:
+  static constexpr std::string_view extension = "x-";
+
+  static std::vector<std::string> keys() {
+    return {"name",  "failure_policy", "deadline", "max_parallel",    "limits",      "params", "defaults",
+            "steps", "finally",        "result",   "finally_timeout", "description", "labels"};
+  }
+
+  static std::string path_of(std::size_t step) { return "steps[" + std::to_string(step) + "]"; }
+
+  yaml_node walk(std::function<void(std::size_t, const yaml_node&)> on_step) {
+    const tree_visitor visitor{[this](const yaml_node& key, const yaml_node& value) { see_entry(key, value); },
+                               std::move(on_step)};
+    return read_tree(text_, file_name_, visitor);
+  }
+
+  void see_entry(const yaml_node& key, const yaml_node& value) {
+    if (key.text() != "defaults" || has_defaults_ || has_seen_steps_) return;
+    defaults_ = read_defaults({file_name_, "defaults", value, key.line()});
+    has_defaults_ = true;
+  }
+
+  void add_step(std::size_t i, const yaml_node& step) {
+    has_seen_steps_ = true;
+    if (refused_) return;  // the defaults may still come, and make it right
+    if (i >= limits.plan_steps_max) {
+      refuse({file_name_, "steps", step},
+             "there are more than " + std::to_string(limits.plan_steps_max) + " steps; no more are allowed");
+    }
+    try {
+      add(read_step({file_name_, path_of(i), step}, defaults_));
+    } catch (refusal& refused) {
+      refused_ = std::move(refused.failure);
+    }
+  }
+
+  void read_head(const field& root) {
+    refuse_wfformat(root);
+    const map_reader map{root, keys(), extension};
+    v1::PlanDocument& head = plan_.head();
+    if (const auto name = map.find("name")) head.set_name(read_name(*name, limits.name_bytes_max));
+    if (const auto policy = map.find("failure_policy")) head.set_failure_policy(read_failure_policy(*policy));
+    if (const auto deadline = map.find("deadline")) head.set_deadline_ms(read_duration_ms(*deadline));
+    if (const auto most = map.find("max_parallel")) {
+      head.set_max_parallel(static_cast<std::uint32_t>(read_integer(*most, 1, limits.plan_steps_max)));
+    }
+    if (const auto held = map.find("limits")) read_held(*held, head);
+    if (const auto text = map.find("description"))
+      head.set_description(read_bounded(*text, core::description_bytes_max));
+    if (const auto labels = map.find("labels")) read_labels(*labels, *head.mutable_labels(), false);
+    const auto defaults = map.find("defaults");
+    late_defaults_ = defaults && !has_defaults_;
+    if (late_defaults_) defaults_ = read_defaults(*defaults);
+    has_defaults_ = true;
+    // What is a list was read on the way, unless it stands elsewhere.
+    const field steps = map.require("steps");
+    const auto items = read_items(steps);
+    for (std::size_t i = 0; !late_defaults_ && i < items.size(); ++i) add_step(i, items[i].node);
+    if (const auto params = map.find("params")) read_parameters(*params, head);
+    if (const auto result = map.find("result")) head.set_result(read_expression(*result));
+    const auto last = map.find("finally");
+    if (const auto timeout = map.find("finally_timeout")) {
+      if (!last) refuse(*timeout, "needs steps under 'finally'");
+      head.set_finally_timeout_ms(read_duration_ms(*timeout));
+    }
+    if (last && !late_defaults_ && !refused_) add_finally(*last);
+  }
+
+  /// What the plan as a whole holds.
+  static void read_held(const field& where, v1::PlanDocument& head) {
+    read_limits(where, *head.mutable_limits());
+    for (const auto& use : head.limits())
+      if (use.key().find("${{") != std::string::npos) refuse(where, "a plan's own limits have no expressions");
+    if (const auto checked = core::check_head(head, limits); !checked) refuse(where, checked.failure().message);
+  }
+
+  void add_finally(const field& where) {
+    first_finally_ = plan_.size();
+    for (const field& item : read_items(where)) {
+      v1::PlanStepSpec step = read_step(item, defaults_);
+      step.set_is_finally(true);
+      add(step);
+    }
+  }
+
+  void add(const v1::PlanStepSpec& step) {
+    has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
+    plan_.add(step);
+  }
+
+  /// What steps and parameters say beyond names and needs.
+  void check_rules() {
+    const v1::PlanDocument& head = plan_.head();
+    if (!has_rules_ && head.result().empty() && head.parameters().empty()) return;
+    if (const auto checked = core::check_plan(plan_, limits); !checked) refuse_field(checked.failure());
+  }
+
+  [[nodiscard]] std::string path_at(std::size_t index) const {
+    return index < first_finally_ ? path_of(index) : "finally[" + std::to_string(index - first_finally_) + "]";
+  }
+
+  /// Names the line of a field that the rules refuse: steps[3].condition is what the file calls `if`.
+  [[noreturn]] void refuse_field(error why) {
+    why = core::without_own_name(std::move(why));
+    std::size_t index = 0;
+    if (std::sscanf(why.field.c_str(), "steps[%zu]", &index) == 1) {
+      const map_reader map{{file_name_, path_at(index), find_step(index)}, step_keys()};
+      refuse(find_named(map, step_field_names, why.field).value_or(map.where()), why.message);
+    }
+    const yaml_node root = walk([](std::size_t, const yaml_node&) {});
+    const map_reader map{{file_name_, {}, root}, keys(), extension};
+    if (std::sscanf(why.field.c_str(), "parameters[%zu]", &index) == 1) {
+      const field parameter = read_entries(map.require("params"))[index].second;
+      if (!parameter.node.is_mapping()) refuse(parameter, why.message);
+      refuse(find_named({parameter, parameter_keys}, parameter_field_names, why.field).value_or(parameter),
+             why.message);
+    }
+    refuse(map.find(why.field).value_or(map.where()), why.message);
+  }
+
+  /// The key of a step or parameter that says what the rules call `name`.
+  static std::optional<field> find_named(const map_reader& map, const key_names& names, const std::string& name) {
+    for (const auto& [part, keys] : names) {
+      if (name.find(part) == std::string::npos) continue;
+      for (const char* key : keys) {
+        if (auto found = map.find(key)) return found;
+      }
+    }
+    return std::nullopt;
+  }
+
+  yaml_node find_step(std::size_t index) {
+    yaml_node step;
+    const yaml_node root = walk([&](std::size_t i, const yaml_node& seen) {
+      if (i == index) step = seen;
+    });
+    for (const auto& [key, value] : root.entries()) {
+      const bool is_finally = index >= first_finally_;
+      const std::size_t at = is_finally ? index - first_finally_ : index;
+      if (key.text() == (is_finally ? "finally" : "steps") && at < value.items().size()) step = value.items()[at];
+    }
+    return step;
+  }
+
+  static void refuse_wfformat(const field& root) {
+    bool has_version = false;
+    bool has_workflow = false;
+    for (const auto& [key, value] : root.node.entries()) {
+      has_version = has_version || key.text() == "schemaVersion";
+      has_workflow = has_workflow || (key.text() == "workflow" && value.is_mapping());
+    }
+    if (has_version && has_workflow) refuse(root, "is a recorded workflow in WfFormat: read it with --from wfformat");
+  }
+
+  /// Reads up to the step once more, for the lines of its name and its needs.
+  [[noreturn]] void refuse_graph(const graph_fault& fault) {
+    const auto faulty = static_cast<std::size_t>(fault.step);
+    const map_reader map{{file_name_, path_at(faulty), find_step(faulty)}, step_keys()};
+    if (fault.need < 0) {
+      field name = map.require("name");
+      name.path = path_at(faulty);
+      refuse(name, fault.message);
+    }
+    const field needs = map.require("needs");
+    if (!needs.node.is_list()) refuse(needs, fault.message);
+    refuse(read_items(needs)[static_cast<std::size_t>(fault.need)], fault.message);
+  }
+
+  std::string_view text_;
+  std::string_view file_name_;
+  packed_plan plan_;
+  step_defaults defaults_;
+  bool has_defaults_ = false;
+  bool has_seen_steps_ = false;
+  bool late_defaults_ = false;
+  bool has_rules_ = false;        // a step says more than its task and its needs
+  std::optional<error> refused_;  // the first step that is
+  std::size_t first_finally_ = SIZE_MAX;
+};
+
+}  // namespace
+
+result<packed_plan> read_plan(std::string_view text, const std::string& file_name) {
+  try {
+    const std::string converted = needs_long_escapes(text) ? with_long_escapes(text) : std::string{};
+    return plan_reader{converted.empty() ? text : std::string_view{converted}, file_name}.read();
+  } catch (const refusal& refused) {
+    return refused.failure;
+  }
+}
+
+result<packed_plan> read_plan_file(const std::string& path) { return read_named_file(path, read_plan); }
+
+}  // namespace hive::plan_files

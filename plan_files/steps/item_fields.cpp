@@ -1,0 +1,78 @@
+#include "plan_files/steps/item_fields.hpp"
+
+#include "core/validation/fan_out_rules.hpp"
+#include "core/validation/limits.hpp"
+#include "plan_files/yaml/yaml_json.hpp"
+
+namespace hive::plan_files {
+namespace {
+
+const core::core_limits limits;
+constexpr std::string_view opening = "${{";
+
+/// A list, or one expression that gives it.
+std::string read_values(const field& where) {
+  const bool is_expression = where.node.is_text() && where.node.text().starts_with(opening);
+  if (where.node.is_list() || is_expression) return to_json(where).dump();
+  refuse(where, "must be a list, or one expression such as ${{ steps.scan.json }}, is " + kind_of(where.node));
+}
+
+void read_foreach(const field& where, v1::FanOut& items) {
+  if (!where.node.is_mapping()) return items.set_items(read_values(where));
+  for (const auto& [name, values] : read_entries(where)) {
+    v1::FanOut::Axis& axis = *items.add_axes();
+    axis.set_name(name);
+    axis.set_values(read_values(values));
+  }
+  if (items.axes().empty()) refuse(where, "must not be empty");
+}
+
+using set_text = result<void> (*)(std::string_view text, v1::FanOut& items);
+
+void read_by(const field& where, set_text set, v1::FanOut& items) {
+  if (const auto done = set(read_text(where), items); !done) refuse(where, done.failure().message);
+}
+
+/// One combination, or a list of them.
+std::string read_combinations(const field& where) {
+  if (!where.node.is_mapping()) return read_values(where);
+  return json::array({to_json(where)}).dump();
+}
+
+}  // namespace
+
+const std::vector<std::string> item_keys = {"foreach", "array", "exclude", "include", "max_parallel", "max_failures"};
+
+void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
+  const auto foreach_key = map.find("foreach");
+  const auto array = map.find("array");
+  if (foreach_key && array) refuse(*array, "stands beside 'foreach'; one of them says what the items are");
+  if (!foreach_key && !array) {
+    for (const std::string& key : item_keys) {
+      if (const auto stray = map.find(key)) refuse(*stray, "needs 'foreach' or 'array' beside it");
+    }
+    return;
+  }
+  v1::FanOut& items = *task.mutable_fan_out();
+  if (foreach_key) read_foreach(*foreach_key, items);
+  if (array) read_by(*array, core::set_range, items);
+  if (const auto excluded = map.find("exclude")) {
+    const bool has_combinations = foreach_key && !foreach_key->node.is_list();
+    if (!has_combinations) refuse(*excluded, "is for combinations: 'foreach' with several lists");
+    items.set_exclude(read_combinations(*excluded));
+  }
+  if (const auto further = map.find("include")) {
+    if (array) refuse(*further, "goes with 'foreach', not with 'array'");
+    items.set_include(read_combinations(*further));
+  }
+  if (const auto most = map.find("max_parallel")) {
+    items.set_max_parallel(static_cast<std::uint32_t>(read_integer(*most, 1, core::items_max)));
+  }
+  if (const auto most = map.find("max_failures")) read_by(*most, core::set_max_failures, items);
+  if (task.fan_out().ByteSizeLong() > limits.payload_bytes_max) {
+    refuse(map.where(), "its items have more than " + std::to_string(limits.payload_bytes_max) +
+                            " bytes: let them be the output of a step, or give their number by 'array'");
+  }
+}
+
+}  // namespace hive::plan_files

@@ -1,0 +1,266 @@
+#include "plan_files/steps/step_reader.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include "core/validation/limit_checks.hpp"
+#include "core/validation/limits.hpp"
+#include "plan_files/steps/item_fields.hpp"
+#include "plan_files/steps/process_fields.hpp"
+#include "plan_files/steps/rule_fields.hpp"
+
+namespace hive::plan_files {
+namespace {
+
+const core::core_limits limits;
+constexpr double permille = 1000.0;
+constexpr std::int64_t units_max = 1'000'000;
+constexpr std::int64_t weight_max = 1'000;
+
+std::vector<std::string> concatenated(std::vector<std::string> keys, const std::vector<std::string>& more) {
+  keys.insert(keys.end(), more.begin(), more.end());
+  return keys;
+}
+
+void refuse_expression(const field& where, const std::string& text) {
+  if (text.find("${{") != std::string::npos)
+    refuse(where, "cannot hold an expression: labels and the names of limits are known when the plan is submitted");
+}
+
+/// Keeps the field in `kept` if it is a template. If it is none, a template of the defaults does not hold either.
+bool read_template(const field& where, std::string& kept) {
+  kept = is_template(where) ? read_text(where) : std::string{};
+  return !kept.empty();
+}
+
+/// A node takes 0 for its default.
+std::int64_t read_pause_ms(const field& where) {
+  const std::int64_t pause_ms = read_duration_ms(where);
+  if (pause_ms == 0) refuse(where, "must be at least 1ms");
+  return pause_ms;
+}
+
+void read_retry(const field& where, v1::PlanStepSpec& step) {
+  v1::RetryPolicy& retry = *step.mutable_task()->mutable_retry();
+  std::vector<std::string> keys{"max_attempts", "backoff", "backoff_max", "multiplier", "jitter", "max_time"};
+  if (!step.name().empty()) keys.emplace_back("when");  // not of the defaults
+  const map_reader map{where, keys};
+  if (const auto when = map.find("when")) step.set_retry_condition(read_expression(*when));
+  if (const auto time = map.find("max_time")) step.set_retry_time_ms(read_duration_ms(*time));
+  if (const auto attempts = map.find("max_attempts")) {
+    retry.set_max_attempts(static_cast<std::uint32_t>(read_integer(*attempts, 1, limits.attempts_max)));
+  }
+  if (const auto backoff = map.find("backoff")) retry.set_backoff_initial_ms(read_pause_ms(*backoff));
+  if (const auto longest = map.find("backoff_max")) retry.set_backoff_max_ms(read_pause_ms(*longest));
+  if (const auto multiplier = map.find("multiplier")) {
+    retry.set_backoff_multiplier_permille(
+        static_cast<std::uint32_t>(std::lround(read_number(*multiplier, 1, 100) * permille)));
+  }
+  if (const auto jitter = map.find("jitter")) {
+    retry.set_jitter_permille(static_cast<std::uint32_t>(std::lround(read_number(*jitter, 0, 1) * permille)));
+  }
+}
+
+void read_timeouts(const field& where, v1::Timeouts& timeouts) {
+  const map_reader map{where, {"queue", "run", "total"}};
+  if (const auto queue = map.find("queue")) timeouts.set_queue_ms(read_duration_ms(*queue));
+  if (const auto run = map.find("run")) timeouts.set_run_ms(read_duration_ms(*run));
+  if (const auto total = map.find("total")) timeouts.set_total_ms(read_duration_ms(*total));
+}
+
+/// A key, or a mapping with its weight.
+void read_fairness(const field& where, v1::TaskSpec& task, v1::StepPlacement& placement) {
+  field key = where;
+  std::uint32_t weight = 0;
+  if (where.node.is_mapping()) {
+    const map_reader map{where, {"key", "weight"}};
+    key = map.require("key");
+    if (const auto given = map.find("weight")) weight = static_cast<std::uint32_t>(read_integer(*given, 1, weight_max));
+  }
+  if (read_template(key, *placement.mutable_fairness_key())) return placement.set_fairness_weight(weight);
+  placement.clear_fairness_weight();
+  task.mutable_fairness()->set_key(read_name(key, limits.name_bytes_max));
+  task.mutable_fairness()->set_weight(weight);
+}
+
+/// The keys that are either the task's, or templates.
+void read_placement(const map_reader& map, v1::PlanStepSpec& step) {
+  v1::TaskSpec& task = *step.mutable_task();
+  v1::StepPlacement& placement = *step.mutable_placement();
+  if (const auto type = map.find("type"); type && !read_template(*type, *placement.mutable_type()))
+    task.set_type(read_name(*type, limits.name_bytes_max));
+  if (const auto priority = map.find("priority"); priority && !read_template(*priority, *placement.mutable_priority()))
+    task.set_priority(static_cast<std::int32_t>(read_integer(*priority, INT32_MIN, INT32_MAX)));
+  if (const auto queue = map.find("queue"); queue && !read_template(*queue, *placement.mutable_queue()))
+    task.set_queue(read_name(*queue, limits.name_bytes_max));
+  if (const auto fairness = map.find("fairness")) read_fairness(*fairness, task, placement);
+  if (placement.ByteSizeLong() == 0) step.clear_placement();
+}
+
+const std::vector<std::string> shared_keys = {"type",  "priority", "requires", "labels", "worker_labels",
+                                              "queue", "limits",   "fairness", "retry",  "timeouts"};
+
+/// The keys that steps and defaults have in common.
+void read_shared_fields(const map_reader& map, v1::PlanStepSpec& step) {
+  read_placement(map, step);
+  v1::TaskSpec& task = *step.mutable_task();
+  if (const auto required = map.find("requires")) {
+    task.clear_required_capabilities();
+    for (const auto& name : read_texts(*required, limits.capabilities_max, limits.name_bytes_max)) {
+      task.add_required_capabilities(name);
+    }
+  }
+  if (const auto labels = map.find("labels")) read_labels(*labels, *task.mutable_labels(), false);
+  if (const auto selector = map.find("worker_labels")) read_labels(*selector, *task.mutable_worker_selector(), true);
+  if (const auto wanted = map.find("limits")) read_limits(*wanted, *task.mutable_limits());
+  if (const auto retry = map.find("retry")) read_retry(*retry, step);
+  if (const auto timeouts = map.find("timeouts")) read_timeouts(*timeouts, *task.mutable_timeouts());
+}
+
+std::string serialized(const field& where, const json& payload) {
+  std::string text = payload.dump();
+  if (text.size() > limits.payload_bytes_max) {
+    refuse(where, "the payload has " + std::to_string(text.size()) + " bytes; at most " +
+                      std::to_string(limits.payload_bytes_max) + " are allowed");
+  }
+  return text;
+}
+
+/// As it is written.
+const std::string& type_of(const v1::PlanStepSpec& step) {
+  return step.placement().type().empty() ? step.task().type() : step.placement().type();
+}
+
+/// The payload from `payload:`, or from the keys that describe a process.
+void read_payload(const map_reader& map, const step_defaults& defaults, v1::PlanStepSpec& step) {
+  v1::TaskSpec& task = *step.mutable_task();
+  const std::string given = type_of(step);
+  const auto payload = map.find("payload");
+  if (has_program(map)) {
+    if (payload) refuse(*payload, "stands beside run, argv or script, which make the payload themselves");
+    if (!given.empty() && given != process_type) {
+      const auto type = map.find("type");
+      refuse(type ? *type : map.where(), "is '" + given + "', but run, argv and script need type process");
+    }
+    task.set_type(process_type);
+    json process = defaults.process;
+    if (!map.find("script")) process.erase("interpreter");
+    read_process_fields(map, process);
+    if (const auto interpreter = map.find("interpreter"); interpreter && !map.find("script")) {
+      refuse(*interpreter, "needs 'script'");
+    }
+    task.set_payload(serialized(map.where(), process));
+    return;
+  }
+  for (const std::string& key : process_keys) {
+    if (const auto stray = map.find(key)) refuse(*stray, "needs one of run, argv, script");
+  }
+  if (payload && given.empty()) refuse(*payload, "needs a type beside it, which says who takes it");
+  if (payload) task.set_payload(serialized(*payload, to_json(*payload)));
+}
+
+/// A step that waits or ends the plan has nothing to run.
+void refuse_work(const map_reader& map) {
+  for (const char* key : {"type", "payload", "run", "argv", "script", "repeat", "on_exit"}) {
+    if (const auto found = map.find(key)) refuse(*found, "stands beside 'wait' or 'end_plan', which are no work");
+  }
+}
+
+/// What a step with items cannot have. Of the defaults it takes no time in the queue: items wait as long as they must.
+void check_array(const map_reader& map, v1::TaskSpec& task) {
+  const auto timeouts = map.find("timeouts");
+  if (timeouts && map_reader{*timeouts, {"queue", "run", "total"}}.find("queue")) {
+    refuse(*timeouts, "a step with items has no time in the queue: items wait as long as they must");
+  }
+  if (task.has_timeouts()) task.mutable_timeouts()->clear_queue_ms();
+}
+
+}  // namespace
+
+const std::vector<std::string>& step_keys() {
+  static const std::vector<std::string> keys = concatenated(
+      concatenated(concatenated(concatenated({"name", "needs"}, rule_keys), item_keys), {"title", "payload"}),
+      concatenated(shared_keys, process_keys));
+  return keys;
+}
+
+void read_limits(const field& where, google::protobuf::RepeatedPtrField<v1::LimitUse>& uses) {
+  uses.Clear();
+  const auto items = where.node.is_list() ? read_items(where) : std::vector<field>{where};
+  for (const field& item : items) {
+    v1::LimitUse& use = *uses.Add();
+    if (!item.node.is_mapping()) {
+      const std::string text = read_name(item, 2 * limits.label_value_bytes_max);
+      refuse_expression(item, text);
+      const auto short_form = core::parse_limit_use(text);
+      if (!short_form) refuse(item, short_form.failure().message);
+      use = *short_form;
+      continue;
+    }
+    const map_reader map{item, {"name", "key", "units"}};
+    const field name = map.require("name");
+    use.set_name(read_name(name, limits.name_bytes_max));
+    refuse_expression(name, use.name());
+    if (const auto key = map.find("key")) use.set_key(read_name(*key, limits.label_value_bytes_max));
+    if (const auto units = map.find("units"))
+      use.set_units(static_cast<std::uint32_t>(read_integer(*units, 1, units_max)));
+  }
+}
+
+void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Label>& labels, bool may_be_template) {
+  for (const auto& [key, value] : read_entries(where)) {
+    if (key.empty() || key.size() > limits.name_bytes_max) {
+      refuse(value, "a label's key has 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
+    }
+    if (has_control_character(key)) refuse(value, "has a control character");
+    const std::string text = read_text(value);
+    if (!may_be_template) refuse_expression(value, text);
+    if (text.size() > limits.label_value_bytes_max) {
+      refuse(value, "has " + std::to_string(text.size()) + " bytes; at most " +
+                        std::to_string(limits.label_value_bytes_max) + " are allowed");
+    }
+    const auto same =
+        std::find_if(labels.begin(), labels.end(), [&, &name = key](const auto& label) { return label.key() == name; });
+    v1::Label* label = same == labels.end() ? labels.Add() : &*same;
+    label->set_key(key);
+    label->set_value(text);
+  }
+  if (labels.size() > static_cast<int>(limits.labels_max)) {
+    refuse(where, "gives " + std::to_string(labels.size()) + " labels; at most " + std::to_string(limits.labels_max) +
+                      " are allowed");
+  }
+}
+
+step_defaults read_defaults(const field& where) {
+  const map_reader map{where, concatenated(shared_keys, process_default_keys)};
+  step_defaults defaults;
+  read_shared_fields(map, defaults.step);
+  read_process_fields(map, defaults.process);
+  return defaults;
+}
+
+v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
+  const map_reader map{where, step_keys()};
+  v1::PlanStepSpec step = defaults.step;
+  step.set_name(read_name(map.require("name"), limits.name_bytes_max));
+  if (const auto needs = map.find("needs")) {
+    for (const auto& need : read_texts(*needs, limits.step_needs_max, limits.name_bytes_max)) step.add_needs(need);
+  }
+  if (const auto title = map.find("title"))
+    step.mutable_task()->set_title(read_bounded(*title, limits.title_bytes_max));
+  read_rules(map, step);
+  if (is_no_work(step)) {
+    step.mutable_task()->clear_type();
+    step.clear_placement();
+    refuse_work(map);
+  }
+  read_shared_fields(map, step);
+  if (!is_no_work(step)) read_payload(map, defaults, step);
+  if (type_of(step).empty()) step.clear_placement();  // no worker gets it
+  read_fan_out(map, *step.mutable_task());
+  if (step.task().has_fan_out()) check_array(map, *step.mutable_task());
+  find_templates(step);
+  return step;
+}
+
+}  // namespace hive::plan_files

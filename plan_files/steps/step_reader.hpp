@@ -1,0 +1,32 @@
+#pragma once
+
+#include "hive/v1/plan.pb.h"
+#include "plan_files/yaml/yaml_json.hpp"
+
+namespace hive::plan_files {
+
+/// What `defaults:` gives to every step that does not say otherwise.
+struct step_defaults {
+  v1::PlanStepSpec step;
+  json process = json::object();  // keys of a process payload; used by process steps only
+};
+
+/// What a step may say.
+const std::vector<std::string>& step_keys();
+
+/// Reads the mapping `defaults:`.
+step_defaults read_defaults(const field& where);
+
+/// Reads one item of `steps:`. Names of needs are not resolved here.
+v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults);
+
+/// Labels given later win over those that stand there already.
+void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Label>& labels, bool may_be_template);
+
+/// Reads `limits:`: each NAME:KEY=UNITS, or a mapping, whose key can be an expression.
+void read_limits(const field& where, google::protobuf::RepeatedPtrField<v1::LimitUse>& uses);
+
+/// The task type that the process executor takes.
+constexpr const char* process_type = "process";
+
+}  // namespace hive::plan_files

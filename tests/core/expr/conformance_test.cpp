@@ -1,0 +1,60 @@
+// The cases of CEL itself: cel_conformance.txt says where they come from and how they are written.
+#include <fstream>
+#include <string>
+
+#include <catch2/catch.hpp>
+
+#include "core/expr/expression.hpp"
+#include "core/expr/json.hpp"
+#include "tests/core/expr/map_scope.hpp"
+
+using namespace hive;
+
+namespace {
+
+expr::value read(const std::string& json) {
+  expr::budget cost;
+  const auto what = expr::read_json(json, cost);
+  INFO(json);
+  REQUIRE(what);
+  return *what;
+}
+
+/// What comes out, with its type: 2 and 2.0 are written alike.
+std::string described(const result<expr::value>& what) {
+  return what ? std::string{what->type_name()} + " " + write_json(*what) : "error";
+}
+
+std::string outcome(const std::string& source, const std::string& names) {
+  const auto parsed = expr::expression::parse(source);
+  if (!parsed) return "error";
+  test::map_scope scope{names};
+  expr::budget cost;
+  return described(parsed->evaluate(scope, cost));
+}
+
+}  // namespace
+
+TEST_CASE("the conformance cases of CEL pass") {
+  std::ifstream file{HIVE_SOURCE_DIR "/tests/core/expr/cel_conformance.txt"};
+  int count = 0;
+  std::string section;
+  std::string names = "{}";
+  for (std::string line; std::getline(file, line);) {
+    const std::size_t arrow = line.find(" --> ");
+    if (line.starts_with("given ")) {
+      names = line.substr(6);
+    } else if (arrow == std::string::npos) {
+      section = line;
+    } else {
+      std::string source = line.substr(0, arrow);
+      if (source.starts_with("text ")) source = read(source.substr(5)).as_string();
+      const std::string expected = line.substr(arrow + 5);
+      INFO(section << "\n" << line);
+      CHECK(outcome(source, names) == (expected == "error" ? expected : described(read(expected))));
+      names = "{}";
+      ++count;
+    }
+  }
+  CHECK(count > 600);
+}

@@ -1,0 +1,153 @@
+#include <google/protobuf/util/message_differencer.h>
+#include <catch2/catch.hpp>
+
+#include "hive/v1/api.pb.h"
+#include "wire/schema/message_json.hpp"
+
+using namespace hive;
+using google::protobuf::util::MessageDifferencer;
+
+namespace {
+
+template <class Message>
+Message read(const char* text) {
+  Message message;
+  const auto object = schema::parse_json(text);
+  REQUIRE(object.has_value());
+  const auto done = schema::from_json(*object, message);
+  INFO(text << ": " << (done ? "" : to_string(done.failure())));
+  REQUIRE(done.has_value());
+  return message;
+}
+
+template <class Message>
+error refusal(const std::string& text) {
+  Message message;
+  const auto object = schema::parse_json(text);
+  if (!object) return object.failure();
+  const auto done = schema::from_json(*object, message);
+  return done ? error{errc::none, {}, {}} : done.failure();
+}
+
+/// Everything that JSON can say of a task.
+v1::Task full_task() {
+  v1::Task task;
+  task.set_id(516);
+  task.set_step_name("build");
+  auto& spec = *task.mutable_spec();
+  spec.set_title("a title, \"quoted\" \xC3\xA4");
+  spec.set_type("analysis");
+  spec.set_payload(R"({"a":[1,null,true]})");
+  spec.set_content_type("application/json");
+  spec.set_priority(-5);
+  spec.add_required_capabilities("gpu");
+  auto& label = *spec.add_labels();
+  label.set_key("team");
+  label.set_value("red");
+  spec.set_not_before_unix_ms(1'700'000'000'123);
+  spec.mutable_retry()->set_max_attempts(4);
+  spec.mutable_timeouts()->set_run_ms(5'000);
+  auto& status = *task.mutable_status();
+  status.set_state(v1::TASK_STATE_RUNNING);
+  status.set_reason(v1::REASON_EXECUTING);
+  status.set_attempt(2);
+  status.set_worker_id(7);
+  status.set_ran_ms(0);
+  auto& result = *task.mutable_result();
+  result.set_payload("\xFF\xFE\x01");
+  result.set_content_type("image/png");
+  return task;
+}
+
+}  // namespace
+
+TEST_CASE("what was written is read as it was") {
+  const auto task = full_task();
+  v1::Task back;
+  const auto read_back = schema::from_json(schema::to_json(task), back);
+  INFO((read_back ? "" : to_string(read_back.failure())));
+  REQUIRE(read_back.has_value());
+  CHECK(MessageDifferencer::Equals(task, back));
+}
+
+TEST_CASE("the words of people are read") {
+  const auto update = read<v1::TaskStatusUpdate>(R"({"task_id": "task-00000000000g4", "state": "cancelled"})");
+  CHECK(update.task_id() == 516);
+  CHECK(update.state() == v1::TASK_STATE_CANCELED);
+  CHECK(read<v1::CancelTasksRequest>(R"({"task_ids": [516, "task-00000000000g4"]})").task_ids_size() == 2);
+  CHECK(read<v1::ControlPlanRequest>(R"({"action": "pause"})").action() == 1);
+  CHECK(read<v1::TaskSpec>(R"({"title": null, "type": "t"})").type() == "t");
+}
+
+TEST_CASE("what is given is known to be given") {
+  CHECK(read<v1::TaskStatusUpdate>(R"({"result": null})").has_result());
+  CHECK(read<v1::TaskStatusUpdate>(R"({"progress_ppm": 0})").has_progress());
+  CHECK_FALSE(read<v1::TaskStatusUpdate>(R"({"progress_ppm": 0, "has_progress": false})").has_progress());
+  CHECK_FALSE(read<v1::TaskStatusUpdate>(R"({"message": "x"})").has_result());
+}
+
+TEST_CASE("a payload is JSON unless its content type says otherwise, wherever that stands") {
+  CHECK(read<v1::TaskSpec>(R"({"payload": "text"})").payload() == "\"text\"");
+  CHECK(read<v1::TaskSpec>(R"({"payload": null})").payload() == "null");
+  CHECK(read<v1::TaskSpec>(R"({"payload": "text", "content_type": "text/plain"})").payload() == "text");
+  CHECK(read<v1::TaskSpec>(R"({"payload": {"base64": "//4="}, "content_type": "image/png"})").payload() == "\xFF\xFE");
+  CHECK(read<v1::TaskSpec>(R"({"payload": {"base64": "_-4"}, "content_type": "image/png"})").payload() == "\xFF\xEE");
+  CHECK(read<v1::TaskEvent>(R"({"data": {"a": 1}})").data() == R"({"a":1})");
+  CHECK(read<v1::TaskEvent>(R"({"data": "plain"})").data() == "plain");
+}
+
+TEST_CASE("what cannot be read is refused with its field") {
+  struct row {
+    const char* text;
+    const char* field;
+    const char* words;
+  };
+  const row rows[] = {
+      {R"([])", "", "must be an object"},
+      {R"("x")", "", "must be an object"},
+      {R"({"titel": "x"})", "titel", "did you mean 'title'"},
+      {R"({"title": 5})", "title", "must be a text, is 5"},
+      {R"({"title": ["x"]})", "title", "is a list"},
+      {R"({"priority": "high"})", "priority", "must be a whole number"},
+      {R"({"priority": 1.5})", "priority", "is 1.5"},
+      {R"({"priority": 3000000000})", "priority", "from -2147483648 to 2147483647"},
+      {R"({"labels": ["a"]})", "labels", "must be an object of texts"},
+      {R"({"labels": {"a": 1}})", "labels.a", "must be a text"},
+      {R"({"required_capabilities": "gpu"})", "required_capabilities", "must be a list"},
+      {R"({"required_capabilities": ["gpu", 1]})", "required_capabilities[1]", "must be a text"},
+      {R"({"retry": {"max_attempts": -1}})", "retry.max_attempts", "from 0 to 4294967295"},
+      {R"({"retry": {"attempts": 1}})", "retry.attempts", "no such field"},
+      {R"({"retry": 3})", "retry", "must be an object"},
+      {R"({"not_before_at": "tomorrow"})", "not_before_at", "must be a time such as"},
+      {R"({"not_before_unix_ms": 5})", "not_before_unix_ms", "no such field"},
+      {R"({"plan_id": "task-xyz"})", "plan_id", "is not an id"},
+      {R"({"payload": {"a": 1}, "content_type": "text/plain"})", "payload", "must be a text or"},
+      {R"({"payload": {"base64": "%"}, "content_type": "image/png"})", "payload", "is not base64"},
+      {R"({"payload": {"base64": "A"}, "content_type": "image/png"})", "payload", "is not base64"},
+      {R"({"title": )", "", "the body is no JSON"},
+      {"{\"title\": \"\xFF\"}", "", "the body is no JSON"},
+  };
+  for (const auto& [text, field, words] : rows) {
+    INFO(text);
+    const error failure = refusal<v1::TaskSpec>(text);
+    CHECK(failure.code == errc::invalid_argument);
+    CHECK(failure.field == field);
+    CHECK_THAT(failure.message, Catch::Contains(words));
+  }
+}
+
+TEST_CASE("words of an enum are listed, and the nearest one named") {
+  const error failure = refusal<v1::TaskStatusUpdate>(R"({"state": "runing"})");
+  CHECK(failure.field == "state");
+  CHECK_THAT(failure.message, Catch::Contains("did you mean 'running'"));
+}
+
+TEST_CASE("of parts that exclude each other one is taken") {
+  const error failure = refusal<v1::TaskReport>(R"({"started": {}, "completed": {}})");
+  CHECK(failure.field == "completed");
+  CHECK_THAT(failure.message, Catch::Contains("excludes"));
+}
+
+TEST_CASE("JSON nested without end is refused before it is read") {
+  CHECK_THAT(refusal<v1::TaskSpec>(std::string(1'000'000, '[')).message, Catch::Contains("nested deeper"));
+}

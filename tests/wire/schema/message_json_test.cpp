@@ -1,0 +1,81 @@
+#include "wire/schema/message_json.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "hive/v1/api.pb.h"
+
+using namespace hive;
+using nlohmann::ordered_json;
+
+TEST_CASE("a task in JSON has text ids, ISO times, words for states and nested payloads") {
+  v1::Task task;
+  task.set_id(516);
+  task.mutable_spec()->set_type("t");
+  task.mutable_spec()->set_payload(R"({"a":[1]})");
+  task.mutable_spec()->set_content_type("application/json");
+  auto* label = task.mutable_spec()->add_labels();
+  label->set_key("k");
+  label->set_value("v");
+  task.mutable_status()->set_state(v1::TASK_STATE_RUNNING);
+  task.mutable_status()->set_worker_id(1);
+  task.mutable_status()->set_created_unix_ms(1'700'000'000'123);
+  const ordered_json root = schema::to_json(task);
+  CHECK(root["id"] == "task-00000000000g4");
+  CHECK(root["spec"]["payload"] == ordered_json::parse(R"({"a":[1]})"));
+  CHECK(root["spec"]["labels"] == ordered_json::parse(R"({"k":"v"})"));
+  CHECK(root["status"]["state"] == "running");
+  CHECK(root["status"]["worker_id"] == "worker-0000000000001");
+  CHECK(root["status"]["created_at"] == "2023-11-14T22:13:20.123Z");
+  CHECK_FALSE(root["status"].contains("started_at"));
+  CHECK_FALSE(root["spec"].contains("plan_id"));
+}
+
+TEST_CASE("bytes that are neither JSON nor text are base64") {
+  v1::TaskResult result;
+  result.set_payload("\xFF\xFE");
+  CHECK(schema::to_json(result)["payload"]["base64"] == "//4=");
+  result.set_payload("no json");
+  CHECK(schema::to_json(result)["payload"] == "no json");
+}
+
+TEST_CASE("counts by state become an object of words") {
+  v1::TypeCounts counts;
+  for (std::uint64_t i = 0; i < 4; ++i) counts.add_by_state(i);
+  CHECK(schema::to_json(counts)["by_state"] == ordered_json::parse(R"({"scheduled":1,"blocked":2,"queued":3})"));
+}
+
+TEST_CASE("the text of a message is that of its JSON, lists of numbers included") {
+  v1::GetPlanStatusResponse plan;
+  plan.mutable_plan()->set_id(0x800000000001);
+  plan.mutable_plan()->mutable_spec()->set_name("\"nightly\"\n");
+  for (const std::uint64_t time : {std::uint64_t{0}, std::uint64_t{17}, UINT64_MAX})
+    plan.mutable_columns()->add_started(time);
+  for (const std::uint32_t need : {0U, UINT32_MAX}) plan.mutable_columns()->add_needs(need);
+  plan.mutable_columns()->add_worker_ids(0x800000000002);
+  v1::TypeCounts status;
+  for (const std::uint64_t count : {1U, 2U, 3U}) status.add_by_state(count);
+  for (const google::protobuf::Message* message :
+       {static_cast<google::protobuf::Message*>(&plan), static_cast<google::protobuf::Message*>(&status)}) {
+    CHECK(schema::to_json_text(*message) == schema::json_text(schema::to_json(*message)));
+  }
+  CHECK(schema::to_json_text(plan).find(R"("started":[0,17,18446744073709551615])") != std::string::npos);
+  CHECK(schema::to_json_text(v1::Label{}) == schema::json_text(schema::to_json(v1::Label{})));
+}
+
+TEST_CASE("JSON that is nested too deep for its writers stays text") {
+  v1::TaskResult result;
+  result.set_payload(std::string(100'000, '[') + std::string(100'000, ']'));
+  CHECK(schema::to_json(result)["payload"].is_string());
+  CHECK(schema::to_json(result).dump().size() > 200'000);
+}
+
+TEST_CASE("what people publish with an event is nested if it is an object, and a log is text whatever it holds") {
+  v1::TaskEvent event;
+  event.set_data(R"({"a":1})");
+  CHECK(schema::to_json(event)["data"]["a"] == 1);
+  event.set_data("42");
+  CHECK(schema::to_json(event)["data"] == "42");
+  v1::TaskLogChunk chunk;
+  chunk.set_data(R"({"a":1})");
+  CHECK(schema::to_json(chunk)["data"] == R"({"a":1})");
+}

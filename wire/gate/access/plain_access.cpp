@@ -1,0 +1,150 @@
+#include "wire/gate/access/plain_access.hpp"
+
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <cstring>
+#include <filesystem>
+#include <limits>
+#include <utility>
+
+#include <fcntl.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/random.hpp"
+#include "wire/gate/access/greeting.hpp"
+
+namespace hive::gate {
+namespace {
+
+constexpr std::size_t token_words = 4;
+/// What the library needs for one user's line.
+constexpr std::size_t user_bytes_max = 16U << 10U;
+
+std::optional<uid_t> find_user(const std::string& text) {
+  uid_t number = 0;
+  const char* const end = text.data() + text.size();
+  if (const auto [stop, failure] = std::from_chars(text.data(), end, number); failure == std::errc{} && stop == end)
+    return number;
+  passwd entry{};
+  passwd* found = nullptr;
+  std::vector<char> text_of_entry(user_bytes_max);
+  ::getpwnam_r(text.c_str(), &entry, text_of_entry.data(), text_of_entry.size(), &found);
+  return found == nullptr ? std::nullopt : std::optional(entry.pw_uid);
+}
+
+std::string name_of(uid_t user) {
+  passwd entry{};
+  passwd* found = nullptr;
+  std::vector<char> text_of_entry(user_bytes_max);
+  ::getpwuid_r(user, &entry, text_of_entry.data(), text_of_entry.size(), &found);
+  return found == nullptr ? std::to_string(user) : std::string(entry.pw_name);
+}
+
+std::string random_token() {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string token;
+  for (std::size_t word = 0; word < token_words; ++word) {
+    std::uint64_t left = system_random();
+    for (int digit = 0; digit < 16; ++digit, left >>= 4U) token += digits[left & 0xFU];
+  }
+  return token;
+}
+
+error file_failure(const std::string& path) {
+  return {errc::unavailable, "cannot make the token file " + path + ": " + std::strerror(errno), "node.data_dir"};
+}
+
+/// Whole or not at all: a node that was ended meanwhile must not leave an empty token behind.
+result<void> make_token_file(const std::string& path) {
+  const std::string draft = path + ".new";
+  ::unlink(draft.c_str());
+  const int file = ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  if (file < 0) return file_failure(draft);
+  const std::string line = random_token() + "\n";
+  const bool is_written = ::write(file, line.data(), line.size()) == static_cast<ssize_t>(line.size());
+  const bool is_closed = ::close(file) == 0;
+  if (!is_written || !is_closed || ::rename(draft.c_str(), path.c_str()) != 0) return file_failure(path);
+  return {};
+}
+
+result<std::string> token_of_node(const std::string& path) {
+  struct stat status {};
+  if (::stat(path.c_str(), &status) != 0) {
+    if (auto made = make_token_file(path); !made) return made.failure();
+  } else if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    return error{errc::unavailable,
+                 "others than the owner may use the token file " + path + ": chmod 600, or remove it", "node.data_dir"};
+  }
+  auto token = read_token_file(path);
+  if (!token)
+    return error{errc::unavailable, token.failure().message + "; remove it, and a new one is made", "node.data_dir"};
+  return token;
+}
+
+/// In the same time wherever they differ.
+bool is_same_token(const std::string& left, const std::string& right) {
+  if (left.size() != right.size()) return false;
+  unsigned difference = 0;
+  for (std::size_t at = 0; at < left.size(); ++at) difference |= static_cast<unsigned>(left[at] ^ right[at]);
+  return difference == 0;
+}
+
+identity with_all_roles(std::string name) {
+  identity who;
+  who.name = std::move(name);
+  who.roles = all_roles();
+  who.valid_until_unix_s = std::numeric_limits<std::int64_t>::max();
+  return who;
+}
+
+}  // namespace
+
+result<identity> plain_access::admit(std::optional<uid_t> owner, const std::string& shown_token) const {
+  const auto known = owner ? users.find(*owner) : users.end();
+  if (trusts_loopback || known != users.end() || (!shown_token.empty() && is_same_token(shown_token, token)))
+    return with_all_roles(known != users.end() ? known->second : owner ? std::to_string(*owner) : "unknown");
+  std::string served;
+  for (const auto& [number, name] : users) served += (served.empty() ? "" : ", ") + name;
+  const std::string number = owner ? std::to_string(*owner) : std::string{};
+  return error{errc::permission_denied,
+               "this node serves the users " + served +
+                   (owner ? ", not you (" + number + ")" : ", and cannot tell whose connection this is") +
+                   ". Let whoever runs it " + (owner ? "add \"" + number + "\" or your name to plain.users, or " : "") +
+                   "give you a copy of its token file " + token_path +
+                   ", to be named in client.token_file or HIVE_CLIENT_TOKEN_FILE" +
+                   (shown_token.empty() ? "" : " (the token that was shown is another one)") +
+                   ", or start it with --trust-loopback for everybody on this machine",
+               {}};
+}
+
+result<identity> plain_access::admit_remote(const std::string& shown_token) const {
+  if (!shown_token.empty() && is_same_token(shown_token, token)) return with_all_roles("unknown");
+  return error{errc::permission_denied,
+               std::string(shown_token.empty() ? "nothing says who you are" : "this node does not know your token") +
+                   ": show a certificate of its authority (hivectl tls issue), or a token as "
+                   "Authorization: Bearer TOKEN",
+               {}};
+}
+
+result<plain_access> make_plain_access(const std::vector<std::string>& users, bool trusts_loopback,
+                                       const std::string& data_folder) {
+  plain_access made;
+  made.trusts_loopback = trusts_loopback;
+  made.users = {{0, "root"}};
+  made.users.emplace(::geteuid(), name_of(::geteuid()));
+  for (const auto& text : users) {
+    const auto user = find_user(text);
+    if (!user) return error{errc::invalid_argument, "there is no user \"" + text + "\" on this machine", "plain.users"};
+    made.users.emplace(*user, text);
+  }
+  made.token_path = std::filesystem::absolute(std::filesystem::path(data_folder) / "token").string();
+  auto token = token_of_node(made.token_path);
+  if (!token) return token.failure();
+  made.token = std::move(*token);
+  return made;
+}
+
+}  // namespace hive::gate

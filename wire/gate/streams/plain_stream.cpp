@@ -1,0 +1,100 @@
+#include "wire/gate/streams/plain_stream.hpp"
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "wire/gate/access/greeting.hpp"
+#include "wire/gate/access/local_peer.hpp"
+
+namespace hive::gate {
+namespace {
+
+constexpr char tls_handshake_record = 0x16;
+
+bool is_worth_waiting(int failure) { return failure == EAGAIN || failure == EWOULDBLOCK || failure == EINTR; }
+
+}  // namespace
+
+void refuse_in_words(int socket, const error& why) {
+  const std::string answer = write_refusal(why);
+  [[maybe_unused]] const auto sent = ::send(socket, answer.data(), answer.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  std::array<char, greeting_bytes_max> unread{};
+  [[maybe_unused]] const auto taken = ::recv(socket, unread.data(), unread.size(), MSG_DONTWAIT);
+}
+
+plain_stream::plain_stream(std::shared_ptr<const plain_access> access, int socket)
+    : access_(std::move(access)), socket_(socket) {}
+
+plain_stream::~plain_stream() { ::close(socket_); }
+
+byte_stream::progress plain_stream::fail(refusal reason, std::string detail) {
+  failure_ = {reason, std::move(detail)};
+  return progress::failed;
+}
+
+byte_stream::progress plain_stream::handshake() {
+  // Peeks: what follows the greeting is BASP's.
+  std::array<char, greeting_bytes_max> bytes{};
+  const ssize_t count = ::recv(socket_, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+  if (count < 0) return is_worth_waiting(errno) ? progress::blocked : fail(refusal::none, std::strerror(errno));
+  if (count == 0) return fail(refusal::none, "the peer closed the connection");
+  const std::string_view text(bytes.data(), static_cast<std::size_t>(count));
+  if (text.front() == tls_handshake_record) {
+    refuse_in_words(socket_, {errc::failed_precondition, "this node does not speak TLS", {}});
+    return fail(refusal::handshake_failed, "speaks TLS, and this node does not");
+  }
+  if (text.front() != greeting_start) return admit(false, {});
+  const std::size_t size = greeting_size(text);
+  if (size == 0 && text.size() < greeting_bytes_max) return progress::blocked;
+  const auto token = read_greeting(text.substr(0, size));
+  if (!token) return fail(refusal::bad_frame, "a malformed greeting");
+  if (::recv(socket_, bytes.data(), size, MSG_DONTWAIT) != static_cast<ssize_t>(size))
+    return fail(refusal::internal, "a greeting came and went");
+  return admit(true, *token);
+}
+
+byte_stream::progress plain_stream::admit(bool is_greeted, const std::string& token) {
+  const auto owner = access_->trusts_loopback ? std::nullopt : owner_of_peer(socket_);
+  subject_ = owner ? "uid " + std::to_string(*owner) : "uid unknown";
+  auto who = access_->admit(owner, token);
+  if (!who) {
+    if (is_greeted) refuse_in_words(socket_, who.failure());
+    return fail(refusal::wrong_user, "not one of those that are served");
+  }
+  who_ = std::move(*who);
+  if (!is_greeted) return progress::done;
+  const std::string answer = write_welcome();
+  // It has been sent nothing so far, so that there is room.
+  if (::send(socket_, answer.data(), answer.size(), MSG_NOSIGNAL | MSG_DONTWAIT) != static_cast<ssize_t>(answer.size()))
+    return fail(refusal::none, std::strerror(errno));
+  return progress::done;
+}
+
+byte_stream::moved plain_stream::read(std::span<std::uint8_t> into) {
+  const ssize_t count = ::recv(socket_, into.data(), into.size(), MSG_DONTWAIT);
+  if (count > 0) return {progress::done, static_cast<std::size_t>(count)};
+  if (count == 0) return {progress::closed, 0};
+  if (is_worth_waiting(errno)) return {progress::blocked, 0};
+  return {fail(refusal::none, std::strerror(errno)), 0};
+}
+
+byte_stream::moved plain_stream::write(std::span<const std::uint8_t> from) {
+  const ssize_t count = ::send(socket_, from.data(), from.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  if (count >= 0) return {progress::done, static_cast<std::size_t>(count)};
+  if (is_worth_waiting(errno)) return {progress::blocked, 0};
+  return {fail(refusal::none, std::strerror(errno)), 0};
+}
+
+void plain_stream::say_goodbye() { ::shutdown(socket_, SHUT_WR); }
+
+result<identity> plain_stream::peer() const { return who_; }
+
+}  // namespace hive::gate

@@ -1,0 +1,300 @@
+// The only source that includes Boost: its templates take long to compile.
+#include "wire/http/server.hpp"
+
+#include <array>
+#include <atomic>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <sstream>
+#include <thread>
+#include <utility>
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include "wire/http/problem.hpp"
+#include "wire/http/session.hpp"
+
+namespace hive::http {
+
+namespace {
+
+/// How often the server looks for connections whose time is over.
+constexpr std::chrono::milliseconds sweep_interval{250};
+/// Out of descriptors: not at once again.
+constexpr std::chrono::milliseconds accept_pause{100};
+constexpr int backlog = 1024;
+/// A machine that vanishes says nothing: after so many seconds of silence it is asked whether it is there, and again
+/// after each interval. 11 s until its connection ends.
+constexpr int silence_max_s = 5;
+constexpr int probe_interval_s = 2;
+constexpr int probes_max = 3;
+
+std::string text_of(boost::string_view text) { return {text.data(), text.size()}; }
+
+/// Connections that a socket accepts have its options.
+void probe_peers(int listening_socket) {
+  const auto set = [&](int level, int option, int value) {
+    ::setsockopt(listening_socket, level, option, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, silence_max_s);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, probe_interval_s);
+  set(IPPROTO_TCP, TCP_KEEPCNT, probes_max);
+}
+
+request head_of(const wire::request<wire::string_body>& message) {
+  request request;
+  request.method = text_of(message.method_string());
+  const std::string target = text_of(message.target());
+  const auto query_at = target.find('?');
+  request.path = target.substr(0, query_at);
+  if (query_at != std::string::npos) request.query = target.substr(query_at + 1);
+  for (const auto& field : message) request.headers.push_back({text_of(field.name_string()), text_of(field.value())});
+  return request;
+}
+
+/// Tells a client that there is no room for it, as far as that goes without waiting.
+void turn_away(tcp::socket& socket) {
+  static const std::string refusal = [] {
+    const auto answer = problem_answer(503, {errc::unavailable, "all connections of this server are busy", {}});
+    wire::response<wire::string_body> response(wire::status::service_unavailable, 11, answer.body);
+    response.set(wire::field::content_type, answer.content_type);
+    for (const auto& one : answer.headers) response.set(one.name, one.value);
+    response.keep_alive(false);
+    response.prepare_payload();
+    std::ostringstream text;
+    text << response;
+    return text.str();
+  }();
+  // What was sent and not read would make the kernel throw the answer away.
+  std::array<char, 4096> ignored{};
+  ::recv(socket.native_handle(), ignored.data(), ignored.size(), MSG_DONTWAIT);
+  ::send(socket.native_handle(), refusal.data(), refusal.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+/// The answer to one request, given from any thread: passed on to the thread of the connection.
+class answering final : public exchange, public std::enable_shared_from_this<answering> {
+ public:
+  answering(std::shared_ptr<server_core> core, const session_ptr& from, std::uint64_t number,
+            std::shared_ptr<progress> state)
+      : core_(std::move(core)), session_(from), number_(number), progress_(std::move(state)) {}
+  ~answering() override {
+    if (!is_ended_) cut_off(problem_answer(500, {errc::internal, "the request was dropped", {}}));
+  }
+
+  void answer(http::answer whole) override {
+    if (is_begun_.exchange(true)) return;
+    is_ended_ = true;
+    tell(
+        [whole = std::move(whole), number = number_](session& at) mutable { at.send_whole(number, std::move(whole)); });
+  }
+
+  void answer_after(std::chrono::milliseconds delay, http::answer late) override {
+    const auto timer = std::make_shared<asio::steady_timer>(core_->io, delay);
+    timer->async_wait([timer, weak = weak_from_this(), late = std::move(late)](const error_code& problem) mutable {
+      const auto self = weak.lock();
+      if (!problem && self) self->answer(std::move(late));
+    });
+  }
+
+  void begin(http::answer head) override {
+    if (is_begun_.exchange(true)) return;
+    std::string first = std::move(head.body);
+    tell([head = std::move(head), number = number_](session& at) mutable { at.send_head(number, std::move(head)); });
+    write(std::move(first));
+  }
+
+  bool write(std::string piece) override {
+    if (progress_->is_gone()) return false;
+    if (piece.empty()) return true;
+    if (progress_->waiting_bytes.fetch_add(piece.size()) > core_->limits.waiting_bytes_max) {
+      tell([number = number_](session& at) { at.give_up(number); });
+      return false;
+    }
+    tell(
+        [piece = std::move(piece), number = number_](session& at) mutable { at.send_piece(number, std::move(piece)); });
+    return true;
+  }
+
+  [[nodiscard]] std::size_t waiting_bytes() const override { return progress_->waiting_bytes; }
+  void end() override {
+    is_ended_ = true;
+    tell([number = number_](session& at) { at.send_end(number); });
+  }
+  void cut_off(http::answer refusal) override {
+    if (is_begun_) return tell([number = number_](session& at) { at.give_up(number); });
+    answer(std::move(refusal));
+  }
+  void on_gone(std::function<void()> callback) override { progress_->on_gone(std::move(callback)); }
+  std::optional<uid_t> owner() override {
+    const auto at = session_.lock();
+    return at ? at->owner() : std::nullopt;
+  }
+  result<std::optional<gate::identity>> certificate() override {
+    const auto at = session_.lock();
+    return at ? at->certificate() : std::optional<gate::identity>{};
+  }
+  bool is_local() override {
+    const auto at = session_.lock();
+    return at && at->is_local();
+  }
+
+ private:
+  template <class Action>
+  void tell(Action action) {
+    asio::post(core_->io, [weak = session_, action = std::move(action)]() mutable {
+      if (const auto at = weak.lock()) action(*at);
+    });
+  }
+
+  const std::shared_ptr<server_core> core_;
+  const std::weak_ptr<session> session_;
+  const std::uint64_t number_;
+  const std::shared_ptr<progress> progress_;
+  std::atomic<bool> is_begun_{false};
+  std::atomic<bool> is_ended_{false};
+};
+
+}  // namespace
+
+exchange_ptr session::begin_exchange() {
+  is_begun_ = false;
+  current_ = std::make_shared<progress>();
+  return std::make_shared<answering>(core_.shared_from_this(), shared_from_this(), number_, current_);
+}
+
+bool session::may_send_body() {
+  const auto length = parser_->content_length_remaining();
+  const bool is_here = parser_->is_done() || (length && *length <= buffer_.size());
+  if (is_here || !core_.peers.may_send_body) return true;
+  if (!core_.peers.may_send_body(head_of(parser_->get()), begin_exchange())) return false;
+  current_.reset();
+  ++number_;  // nothing that is said to that exchange counts any more
+  return true;
+}
+
+void session::handle() {
+  expect_nothing();
+  auto message = parser_->release();
+  is_kept_ = message.keep_alive();
+  is_head_ = message.method() == wire::verb::head;
+  const exchange_ptr answered_by = begin_exchange();
+  watch();
+  auto request = head_of(message);
+  request.body = std::move(message.body());
+  serve(core_.handler, std::move(request), answered_by);
+}
+
+struct server::state {
+  state(http::handler handle_with, http::limits limits, peer_rules peers)
+      : core(std::make_shared<server_core>(std::move(handle_with), limits, std::move(peers))),
+        acceptor(core->io),
+        pause(core->io),
+        next_sweep(core->io) {}
+
+  ~state() {
+    asio::post(core->io, [this] {
+      error_code ignored;
+      acceptor.close(ignored);
+      pause.cancel();
+      next_sweep.cancel();
+      while (!core->sessions.empty()) (*core->sessions.begin())->close();
+      core->io.stop();
+    });
+    if (thread.joinable()) thread.join();
+  }
+
+  result<void> listen(const std::string& host, std::uint16_t port) {
+    error_code problem;
+    const bool is_bracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
+    const auto address = asio::ip::make_address(host == "localhost" ? "127.0.0.1"
+                                                : is_bracketed      ? host.substr(1, host.size() - 2)
+                                                                    : host,
+                                                problem);
+    if (problem) return error{errc::invalid_argument, "not an IP address: " + host, {}};
+    const tcp::endpoint where(address, port);
+    acceptor.open(where.protocol(), problem);
+    if (!problem) acceptor.set_option(tcp::acceptor::reuse_address(true), problem);
+    if (!problem) probe_peers(acceptor.native_handle());
+    if (!problem) acceptor.bind(where, problem);
+    if (!problem) acceptor.listen(backlog, problem);
+    if (problem)
+      return error{errc::unavailable,
+                   "cannot serve HTTP at " + host + ":" + std::to_string(port) + ": " + problem.message(),
+                   {}};
+    taken_port = acceptor.local_endpoint().port();
+    return {};
+  }
+
+  void accept() {
+    acceptor.async_accept([this](const error_code& problem, tcp::socket socket) {
+      if (problem == asio::error::operation_aborted) return;
+      if (problem) {
+        // Most likely there are no descriptors left: who is silent must not keep others out.
+        if (!core->idle.empty()) core->idle.front()->close();
+        pause.expires_after(accept_pause);
+        pause.async_wait([this](const error_code& canceled) {
+          if (!canceled) accept();
+        });
+        return;
+      }
+      admit(std::move(socket));
+      accept();
+    });
+  }
+
+  /// Busy connections stay: only if there is no idle one the new one has to go.
+  void admit(tcp::socket socket) const {
+    if (core->sessions.size() >= core->limits.connections_max) {
+      if (core->idle.empty()) {
+        if (!core->peers.tls) turn_away(socket);
+        return;
+      }
+      core->idle.front()->close();
+    }
+    error_code ignored;
+    socket.set_option(tcp::no_delay(true), ignored);
+    const auto made = std::make_shared<session>(*core, std::move(socket));
+    core->sessions.insert(made);
+    made->start();
+  }
+
+  void sweep() {
+    next_sweep.expires_after(sweep_interval);
+    next_sweep.async_wait([this](const error_code& canceled) {
+      if (canceled) return;
+      const auto now = session::clock::now();
+      for (auto next = core->sessions.begin(); next != core->sessions.end();) {
+        const session_ptr one = *next++;  // it may go
+        one->close_if_overdue(now);
+      }
+      sweep();
+    });
+  }
+
+  const std::shared_ptr<server_core> core;
+  tcp::acceptor acceptor;
+  asio::steady_timer pause;
+  asio::steady_timer next_sweep;
+  std::uint16_t taken_port = 0;
+  std::thread thread;  // runs core->io
+};
+
+server::server(std::unique_ptr<state> made) : state_(std::move(made)) {}
+server::~server() = default;
+
+std::uint16_t server::port() const { return state_->taken_port; }
+
+result<std::unique_ptr<server>> server::open(const std::string& host, std::uint16_t port, http::handler handle_with,
+                                             http::limits limits, peer_rules peers) {
+  auto made = std::make_unique<state>(std::move(handle_with), limits, std::move(peers));
+  if (auto listening = made->listen(host, port); !listening) return listening.failure();
+  made->accept();
+  made->sweep();
+  made->thread = std::thread([core = made->core] { core->io.run(); });
+  return std::unique_ptr<server>(new server(std::move(made)));
+}
+
+}  // namespace hive::http

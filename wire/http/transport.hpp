@@ -1,0 +1,148 @@
+// Of server.cpp alone: Boost's templates take long to compile.
+#pragma once
+
+#include <array>
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/compose.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/beast/core/buffer_traits.hpp>
+#include <boost/beast/core/error.hpp>
+#include <cerrno>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include <poll.h>
+#include <sys/socket.h>
+
+#include "wire/gate/streams/tls_stream.hpp"
+
+namespace hive::http {
+
+/// What Beast reads from and writes to: a socket, from begin_tls() on with TLS. Boost's own stream for TLS keeps 68 KiB
+/// of buffers for each connection; the gate's keeps none while a connection rests.
+class transport {
+ public:
+  using error_code = boost::beast::error_code;
+  using tcp = boost::asio::ip::tcp;
+  using executor_type = tcp::socket::executor_type;
+  using stream = gate::tls_stream;
+
+  explicit transport(tcp::socket socket) : socket_(std::move(socket)) {}
+  ~transport() { close(); }
+  transport(const transport&) = delete;
+  transport& operator=(const transport&) = delete;
+
+  executor_type get_executor() { return socket_.get_executor(); }
+  [[nodiscard]] tcp::socket& socket() { return socket_; }
+  /// Null without TLS.
+  [[nodiscard]] stream* tls() { return tls_ ? &*tls_ : nullptr; }
+
+  /// Its handshake is to follow, step by step. False: there is no memory for it.
+  bool begin_tls(const std::shared_ptr<const gate::tls_context>& context) {
+    error_code ignored;
+    socket_.native_non_blocking(true, ignored);
+    auto made = stream::make(context, socket_.native_handle());
+    if (!made) {
+      socket_.release(ignored);  // it is closed already
+      return false;
+    }
+    made->let_everybody_in();
+    tls_.emplace(std::move(*made));
+    return true;
+  }
+
+  template <class Buffers, class Handler>
+  void async_read_some(const Buffers& into, Handler&& done) {
+    if (!tls_) return socket_.async_read_some(into, std::forward<Handler>(done));
+    const boost::asio::mutable_buffer first = boost::beast::buffers_front(into);
+    move_bytes(
+        [this, first] {
+          return tls_->read({static_cast<std::uint8_t*>(first.data()), first.size()});
+        },
+        tcp::socket::wait_read, std::forward<Handler>(done));
+  }
+
+  template <class Buffers, class Handler>
+  void async_write_some(const Buffers& from, Handler&& done) {
+    if (!tls_) return socket_.async_write_some(from, std::forward<Handler>(done));
+    move_bytes([this, from] { return write_record(from); }, tcp::socket::wait_write, std::forward<Handler>(done));
+  }
+
+  enum class news : std::uint8_t { none, bytes, end };
+  /// What the peer has sent and nobody has read. Does not wait.
+  news look() {
+    if (!tls_) {
+      char byte = 0;
+      const auto count = ::recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+      return count > 0 ? news::bytes : count < 0 && errno == EAGAIN ? news::none : news::end;
+    }
+    const auto state = tls_->peek();
+    return state == stream::progress::done ? news::bytes : state == stream::progress::blocked ? news::none : news::end;
+  }
+
+  /// Whether the peer has ended the connection, also while something that it sent before is unread.
+  bool is_ended() {
+    pollfd one{socket_.native_handle(), POLLRDHUP, 0};
+    return ::poll(&one, 1, 0) > 0;
+  }
+
+  /// Nothing more is written; false if the connection is gone.
+  bool end_writing() {
+    if (tls_) tls_->say_goodbye();
+    error_code problem;
+    socket_.shutdown(tcp::socket::shutdown_send, problem);
+    return !problem;
+  }
+
+  /// Whatever is under way ends with an error.
+  void close() {
+    error_code ignored;
+    if (!tls_) {
+      socket_.close(ignored);
+      return;
+    }
+    tls_->say_goodbye();
+    socket_.release(ignored);
+    tls_.reset();  // closes it
+  }
+
+ private:
+  /// As many bytes as one record of TLS holds, from all buffers: a header and its body go out together.
+  template <class Buffers>
+  stream::moved write_record(const Buffers& from) {
+    std::array<std::uint8_t, 16U << 10U> record;  // NOLINT(cppcoreguidelines-pro-type-member-init): written before read
+    const std::size_t count = boost::asio::buffer_copy(boost::asio::buffer(record), from);
+    return count == 0 ? stream::moved{stream::progress::done, 0} : tls_->write({record.data(), count});
+  }
+
+  /// Tries until something has moved; between the tries it waits for the socket.
+  template <class Attempt, class Handler>
+  void move_bytes(Attempt attempt, tcp::socket::wait_type awaited, Handler&& done) {
+    boost::asio::async_compose<Handler, void(error_code, std::size_t)>(
+        [this, attempt, awaited, is_begun = false](auto& self, error_code problem = {}) mutable {
+          // Whoever began it must have returned before it ends.
+          if (!std::exchange(is_begun, true)) return boost::asio::post(get_executor(), std::move(self));
+          if (!problem && !tls_) problem = boost::asio::error::operation_aborted;
+          if (problem) return self.complete(problem, 0);
+          const auto moved = attempt();
+          switch (moved.state) {
+            case stream::progress::done:
+              return self.complete({}, moved.bytes);
+            case stream::progress::blocked:
+              return socket_.async_wait(awaited, std::move(self));
+            case stream::progress::closed:
+              return self.complete(boost::asio::error::eof, 0);
+            case stream::progress::failed:
+              return self.complete(boost::asio::error::connection_reset, 0);
+          }
+        },
+        done, socket_);
+  }
+
+  tcp::socket socket_;
+  std::optional<stream> tls_;
+};
+
+}  // namespace hive::http

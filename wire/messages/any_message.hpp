@@ -1,0 +1,18 @@
+#pragma once
+
+#include <memory>
+
+#include <google/protobuf/message.h>
+#include <caf/message.hpp>
+
+namespace hive {
+
+// For whoever handles messages of whatever wire type by their description.
+
+/// As CAF sends it. Must be of a wire type (wire/messages/message_types.hpp).
+caf::message pack_message(const google::protobuf::Message& message);
+
+/// nullptr if `content` is not exactly one message of a wire type.
+std::unique_ptr<google::protobuf::Message> unpack_message(const caf::message& content);
+
+}  // namespace hive

@@ -1,0 +1,147 @@
+#include "wire/schema/json_fields.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+
+#include "hive/v1/command.pb.h"
+#include "hive/v1/plan.pb.h"
+#include "hive/v1/task.pb.h"
+#include "wire/schema/message_json.hpp"
+
+namespace hive::schema {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+
+constexpr std::array<std::string_view, 22> hidden = {"signature_id",
+                                                     "has_timeouts",
+                                                     "created_seq",
+                                                     "path_ms",
+                                                     "sweep",
+                                                     "path_need_plus_1",
+                                                     "incarnation",
+                                                     "sweep_next",
+                                                     "on_behalf_of",
+                                                     "has_rules",
+                                                     "has_good_need",
+                                                     "has_passed_over_need",
+                                                     "has_place",
+                                                     "finally_steps_final",
+                                                     "is_finishing",
+                                                     "steps_under_way",
+                                                     "schedule_id",
+                                                     "aged_priority",
+                                                     "next_task_id",
+                                                     "last_task_id",
+                                                     "successor_task_id",
+                                                     "retry_until_unix_ms"};
+constexpr std::array<std::string_view, 4> time_bounds = {"created_after_unix_ms", "created_before_unix_ms",
+                                                         "finished_after_unix_ms", "finished_before_unix_ms"};
+constexpr std::string_view time_ending = "_unix_ms";
+
+bool ends_with(std::string_view text, std::string_view end) { return text.ends_with(end); }
+
+}  // namespace
+
+id_kind id_kind_of(const FieldDescriptor& field) {
+  if (field.cpp_type() != FieldDescriptor::CPPTYPE_UINT64) return id_kind::none;
+  const std::string& name = field.name();
+  const std::string& owner = field.containing_type()->name();
+  if (ends_with(name, "worker_id") || name == "worker_ids" || name == "after_id" || name == "next_after_id" ||
+      (name == "id" && owner == "Worker"))
+    return id_kind::worker;
+  const bool is_task = ends_with(name, "task_id") || name == "array_id" || name == "plan_id" || name == "task_ids" ||
+                       name == "plan_ids" || name == "before_id" || name == "next_before_id" ||
+                       (name == "id" && (owner == "Task" || owner == "Plan"));
+  return is_task ? id_kind::task : id_kind::none;
+}
+
+bool is_time(const FieldDescriptor& field) {
+  return field.cpp_type() == FieldDescriptor::CPPTYPE_INT64 && ends_with(field.name(), time_ending);
+}
+
+bool is_time_bound(const FieldDescriptor& field) {
+  return std::find(time_bounds.begin(), time_bounds.end(), field.name()) != time_bounds.end();
+}
+
+std::string json_name(const FieldDescriptor& field) {
+  if (!is_time(field)) return field.name();
+  return field.name().substr(0, field.name().size() - time_ending.size()) + (is_time_bound(field) ? "" : "_at");
+}
+
+const FieldDescriptor* find_json_field(const google::protobuf::Descriptor& descriptor, std::string_view name) {
+  for (int i = 0; i < descriptor.field_count(); ++i) {
+    const auto& field = *descriptor.field(i);
+    if (json_name(field) == name && !is_hidden(field)) return &field;
+  }
+  return nullptr;
+}
+
+bool is_labels(const FieldDescriptor& field) {
+  return field.is_repeated() && field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE &&
+         field.message_type()->name() == "Label";
+}
+
+bool is_hidden(const FieldDescriptor& field) {
+  if (field.name() == "array_id" && field.containing_type()->name() == "TaskStatus") return true;
+  if (field.name() == "id" && field.containing_type()->name() == "Schedule") return true;  // it is known by its name
+  return std::find(hidden.begin(), hidden.end(), field.name()) != hidden.end();
+}
+
+const google::protobuf::EnumDescriptor* enum_of_number(const FieldDescriptor& field) {
+  const bool is_action = field.name() == "action" && field.containing_type()->name() == "ControlPlanRequest";
+  return is_action ? v1::ControlPlan::Action_descriptor() : nullptr;
+}
+
+const google::protobuf::EnumDescriptor* enum_of_counts(const FieldDescriptor& field) {
+  if (field.name() == "by_state" || field.name() == "steps_by_state") return v1::TaskState_descriptor();
+  return field.name() == "plans_by_state" ? v1::PlanState_descriptor() : nullptr;
+}
+
+std::string enum_word(const google::protobuf::EnumValueDescriptor& value) {
+  std::string prefix;
+  for (const char letter : value.type()->name()) {
+    if (letter >= 'A' && letter <= 'Z' && !prefix.empty()) prefix += '_';
+    prefix += static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+  }
+  std::string word = value.name();
+  if (word.starts_with(prefix + "_")) word.erase(0, prefix.size() + 1);
+  std::transform(word.begin(), word.end(), word.begin(), [](unsigned char letter) { return std::tolower(letter); });
+  return word;
+}
+
+std::optional<std::string> content_type_of(const google::protobuf::Message& message) {
+  const std::string& owner = message.GetDescriptor()->name();
+  constexpr std::array<std::string_view, 8> owners = {
+      "PlanDocument", "PlanSpec", "PlanParameter", "FanOut", "Axis", "Task", "TaskAssignment", "AnswerStepRequest"};
+  if (std::find(owners.begin(), owners.end(), owner) != owners.end()) return "application/json";
+  for (const char* name : {"content_type", "result_content_type"}) {
+    const auto* const field = message.GetDescriptor()->FindFieldByName(name);
+    if (field == nullptr) continue;
+    const std::string type = message.GetReflection()->GetString(message, field);
+    return type.empty() ? "application/json" : type;
+  }
+  return std::nullopt;
+}
+
+bool is_json(std::string_view content_type) { return content_type.find("json") != std::string_view::npos; }
+
+bool is_flat_enough(std::string_view text) {
+  int depth = 0;
+  bool is_in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char letter = text[i];
+    if (is_in_string && letter == '\\')
+      ++i;
+    else if (letter == '"')
+      is_in_string = !is_in_string;
+    else if (!is_in_string && (letter == '[' || letter == '{') && ++depth > json_depth_max)
+      return false;
+    else if (!is_in_string && (letter == ']' || letter == '}'))
+      --depth;
+  }
+  return true;
+}
+
+}  // namespace hive::schema
