@@ -18,8 +18,12 @@ function find(names: string[]): string {
   throw new Error("there is no chromium on the PATH; scripts/dev/test-dashboard installs it");
 }
 
+// Chromium calls its maker's services even with background networking off. With these options every name and address
+// except 127.0.0.1 fails inside the browser, before any DNS query.
+const loopbackOnly = ["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server"];
+
 export const launch = (): Promise<Browser> =>
-  chromium.launch({ executablePath: process.env.CHROMIUM ?? find(["chromium", "chromium-browser", "google-chrome"]), args: ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic", "--no-first-run"] });
+  chromium.launch({ executablePath: process.env.CHROMIUM ?? find(["chromium", "chromium-browser", "google-chrome"]), args: ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic", "--no-first-run", ...loopbackOnly] });
 
 /** A page that remembers what went wrong in it: errors of scripts, and what its own policy forbade. */
 export async function open(browser: Browser, url: string, options: Parameters<Browser["newPage"]>[0] = {}): Promise<{ page: Page; faults: string[] }> {

@@ -19,7 +19,7 @@ export async function fill(system: System): Promise<Example> {
   await node.api("POST", "/limits", { name: "database", max_running: 1 });
   await node.api("POST", "/queues", { name: "night", max_running: 2 });
   await node.api("POST", "/queues/night/pause", { message: "until the backup is done" });
-  await node.api("POST", "/webhooks", { name: "chat", url: "https://chat.example.org/hook", filter: { names: ["plan.failed"] } });
+  await node.api("POST", "/webhooks", { name: "chat", url: await system.startReceiver(), filter: { names: ["plan.failed"] } });
   await node.api("POST", "/schedules", { spec: { name: "cleanup", cron: ["30 2 * * *"], time_zone: "Europe/Berlin", task: shell("remove old files", "true") } });
   await node.api("POST", "/schedules", { spec: { name: "heartbeat", every_ms: 1_000, task: shell("say hello", "echo hello") } });
   for (let at = 1; at <= 7; ++at) await create(shell(`import file ${at}`, `echo "row ${at}17 has no column price" >&2; exit 3`));

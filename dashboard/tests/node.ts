@@ -1,6 +1,7 @@
 // Real nodes and workers for the tests, on free ports and in folders of their own.
 import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer as createHttpServer, type Server } from "node:http";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -40,7 +41,7 @@ export class Node {
   async start() {
     const ports = join(this.folder, "ports.json");
     rmSync(ports, { force: true });
-    this.process = spawn(hived, ["--data-dir", this.folder, "--metrics-listen", "127.0.0.1:0", ...this.options], { stdio: ["ignore", "pipe", "pipe"] });
+    this.process = spawn(hived, ["--data-dir", this.folder, "--metrics-listen", "127.0.0.1:0", "--set", "webhooks.allow_private_addresses=true", ...this.options], { stdio: ["ignore", "pipe", "pipe"] });
     const keep = (piece: Buffer) => (this.log = (this.log + piece).slice(-5_000));
     this.process.stdout!.on("data", keep);
     this.process.stderr!.on("data", keep);
@@ -80,6 +81,7 @@ export class System {
   readonly folder = mkdtempSync(join(tmpdir(), "hive-dashboard-"));
   readonly nodes: Node[] = [];
   private readonly workers: ChildProcess[] = [];
+  private readonly receivers: Server[] = [];
 
   static async start(count: 1 | 3 = 1): Promise<System> {
     const made = new System();
@@ -114,9 +116,18 @@ export class System {
     return worker;
   }
 
+  /** Starts a webhook receiver on loopback that accepts every request, and returns its URL. */
+  async startReceiver(): Promise<string> {
+    const receiver = createHttpServer((request, response) => request.resume().on("end", () => response.writeHead(204).end()));
+    this.receivers.push(receiver);
+    await new Promise<void>((listening) => receiver.listen(0, "127.0.0.1", listening));
+    return `http://127.0.0.1:${(receiver.address() as { port: number }).port}/hook`;
+  }
+
   async stop() {
     await Promise.all(this.workers.map((one) => end(one, "SIGKILL")));
     await Promise.all(this.nodes.map((one) => one.stop("SIGKILL")));
+    for (const receiver of this.receivers) receiver.close();
     rmSync(this.folder, { recursive: true, force: true });
   }
 }

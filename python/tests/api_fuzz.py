@@ -1,7 +1,9 @@
 """Makes requests out of the description of the API: right ones, nearly right ones, and hostile ones."""
 
+import ipaddress
 import json
 import random
+import re
 from typing import Any, Callable, Dict, List, Mapping, Sequence, Tuple
 from urllib.parse import quote, urlencode
 
@@ -62,12 +64,24 @@ _BODIES = (
     b"1e99999",
     b'"' + b"x" * 200_000 + b'"',
 )
+# A node connects to the addresses that these operations carry.
+_OUTGOING_PATHS = ("/webhook", "/trac", "/cluster")
+# Their fields that hold no address. Any other text counts as one, so a field that is added later is safe by default.
+_NO_ADDRESS = frozenset(("name", "message", "secret", "filter", *_CHOSEN))
+# Fields that count as an address in every operation.
+_ADDRESS = re.compile(r"(^|_)(url|uri|endpoint|address|host|peer)(s|es)?$")
 
 
 class Generator:
-    """The same ``seed`` makes the same requests of the same ``known`` values: ids and names that there are."""
+    """The same ``seed`` makes the same requests of the same ``known`` values: ids and names that there are.
 
-    def __init__(self, description: Description, known: Sequence[str], seed: int) -> None:
+    ``receiver`` is a loopback HOST:PORT that the test listens on. Requests carry no other address.
+    """
+
+    def __init__(self, description: Description, known: Sequence[str], seed: int, receiver: str) -> None:
+        if not ipaddress.ip_address(receiver.rpartition(":")[0]).is_loopback:
+            raise ValueError(f"the receiver {receiver} is not on loopback")
+        self._receiver = receiver
         self._description = description
         self._operations = [one for one in description.operations() if one.name != "Check"]  # which takes long
         self._known = list(known)
@@ -90,6 +104,8 @@ class Generator:
             if where == "path":
                 value = self._value(parameter["schema"], 0, name)
                 path = path.replace(f"{{{name}}}", quote(str(value), safe="") or "-")
+            elif _ADDRESS.search(name) or (one.path.startswith(_OUTGOING_PATHS) and name not in _NO_ADDRESS):
+                continue  # The damage to the target below could change an address in the query.
             elif rng.random() < (1.0 if name == "wait" else 0.2):
                 value = rng.choice(_CHOSEN[name]) if name in _CHOSEN else self._query_value(parameter["schema"], name)
                 if where == "query":
@@ -112,7 +128,18 @@ class Generator:
         body = self._value(one.body, 0)
         for _ in range(rng.choice((0, 0, 1, 2))):
             body = self._damaged(body)
-        return json.dumps(body).encode()
+        return json.dumps(self._confined(body, "", one.path.startswith(_OUTGOING_PATHS))).encode()
+
+    def _confined(self, value: Any, name: str, is_outgoing: bool) -> Any:
+        """Replaces every address with the receiver's. This is the last step: damage after it could make a new one."""
+        is_outgoing = is_outgoing and name not in _NO_ADDRESS
+        if isinstance(value, list):
+            return [self._confined(one, name, is_outgoing) for one in value]
+        if _ADDRESS.search(name) or (is_outgoing and isinstance(value, str)):
+            return f"http://{self._receiver}/" if name.endswith("url") else self._receiver
+        if isinstance(value, dict):
+            return {key: self._confined(one, key, is_outgoing) for key, one in value.items()}
+        return value
 
     def _query_value(self, schema: Mapping[str, Any], name: str) -> Any:
         value = self._value(schema, 0, name) if self._random.random() < 0.8 else self._damaged("")

@@ -4,14 +4,29 @@ import os
 import random
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from typing import Any, Counter, Dict, List
+from typing import Any, Counter, Dict, Iterator, List
 
+import pytest
 from api_document import Connection
 from api_fuzz import Generator
+from webhook_receiver import Receiver
 
 from hive_orchestration.testing import Server
 
 THREADS = 8
+
+
+@pytest.fixture
+def receiver() -> Iterator[Receiver]:
+    with closing(Receiver()) as made:
+        yield made
+
+
+@pytest.fixture
+def hive_server(receiver: Receiver) -> Iterator[Server]:
+    """A node that may post to the receiver, and that stops before the receiver does."""
+    with Server(["--set", "webhooks.allow_private_addresses=true"]) as server:
+        yield server
 
 
 def do_tasks(api: Connection) -> str:
@@ -110,13 +125,13 @@ def do_workers(api: Connection) -> str:
     return str(session)
 
 
-def do_webhooks(api: Connection) -> str:
-    hook = {"name": "chat", "url": "http://192.0.2.1/", "filter": {"names": ["task.failed"]}, "secret": "s" * 16}
+def do_webhooks(api: Connection, url: str) -> str:
+    hook = {"name": "chat", "url": url, "filter": {"names": ["task.failed"]}, "secret": "s" * 16}
     assert api.ask("SetWebhook", hook)["webhook"]["name"] == "chat"
     assert api.ask("PauseWebhook", {"message": "why not"}, name="chat")["webhook"]["pause_text"] == "why not"
     api.ask("ResumeWebhook", {}, name="chat")
     assert len(api.ask("ListWebhooks")["webhooks"]) == 1
-    api.ask("SetWebhook", {"name": "brief", "url": "http://192.0.2.1/"})
+    api.ask("SetWebhook", {"name": "brief", "url": url})
     api.ask("DeleteWebhook", name="brief")
     return "chat"
 
@@ -135,21 +150,21 @@ def do_the_rest(api: Connection, task: str) -> None:
     assert not api.ask("Check")["violations"]
 
 
-def try_everything(api: Connection) -> List[str]:
+def try_everything(api: Connection, receiver: Receiver) -> List[str]:
     """Ids and names that there are afterwards."""
     task = do_tasks(api)
     plan = do_plans(api)
     schedule = do_schedules(api)
     session = do_workers(api)
     limit = do_limits(api)
-    webhook = do_webhooks(api)
+    webhook = do_webhooks(api, receiver.url)
     do_the_rest(api, task)
     return [task, plan, schedule, limit, webhook, session, "by hand", "w", "task-0000000000zzz"]
 
 
-def test_every_operation_answers_as_it_is_described(hive_server: Server) -> None:
+def test_every_operation_answers_as_it_is_described(hive_server: Server, receiver: Receiver) -> None:
     with closing(Connection(hive_server.url)) as api:
-        try_everything(api)
+        try_everything(api, receiver)
         assert {one.name for one in api.description.operations()} == api.description.tried
 
 
@@ -182,17 +197,18 @@ def ask_many(api: Connection, requests: Generator, count: int) -> Counter[int]:
     return seen
 
 
-def test_no_request_harms_a_node(hive_server: Server) -> None:
+def test_no_request_harms_a_node(hive_server: Server, receiver: Receiver) -> None:
     """10,000 requests. HIVE_FUZZ_SEED repeats those of a run, HIVE_FUZZ_REQUESTS asks for more."""
     seed = int(os.environ.get("HIVE_FUZZ_SEED", "0")) or random.SystemRandom().randrange(1, 2**32)
     count = int(os.environ.get("HIVE_FUZZ_REQUESTS", "10000"))
     print(f"HIVE_FUZZ_SEED={seed}")
     with closing(Connection(hive_server.url)) as first:
-        known = try_everything(first)
+        known = try_everything(first, receiver)
 
         def ask(number: int) -> Counter[int]:
             with closing(Connection(hive_server.url, first.description)) as api:
-                return ask_many(api, Generator(first.description, known, seed + number), count // THREADS)
+                requests = Generator(first.description, known, seed + number, receiver.address)
+                return ask_many(api, requests, count // THREADS)
 
         with ThreadPoolExecutor(THREADS) as threads:
             statuses: Counter[int] = sum(threads.map(ask, range(THREADS)), Counter())

@@ -313,7 +313,7 @@ CASES: Dict[str, Case] = {
     "check: wait is a text": (lambda c: c.check(wait="5"), InvalidArgumentError, "wait"),
     "cluster: unknown change": (lambda c: c.change_cluster("explode"), InvalidArgumentError, "action"),
     "cluster: number is a text": (lambda c: c.change_cluster("add", "2"), InvalidArgumentError, "node_id"),
-    "cluster: endpoint is bytes": (lambda c: c.change_cluster("add", 2, b"h:5"), InvalidArgumentError, "endpoint"),
+    "cluster: endpoint is bytes": (lambda c: c.change_cluster("add", 2, b"[::1]:5"), InvalidArgumentError, "endpoint"),
     "token: name is bytes": (lambda c: c.create_token(b"a", "reader"), InvalidArgumentError, "name"),
     "token: lifetime is a timedelta": (
         lambda c: c.create_token("a", "reader", lifetime=timedelta(hours=1)),
