@@ -17,39 +17,16 @@ try {
     await system.node.api("POST", "/plans", { document: { name: "nightly import", steps } });
     await new Promise((next) => setTimeout(next, 1_500 + 1_500 * Math.random()));
   }
-  const { plans } = await system.node.api<{ plans: { id: string }[] }>("GET", "/plans?limit=1");
   const views: [string, string, string][] = [
     ["overview", "/", "Tasks a second"],
-    ["tasks", "/tasks", "Title"],
-    ["errors", "/tasks?view=errors", "has no column price"],
-    ["task", `/tasks/${example.failed}`, "mail server refused"],
-    ["waiting", `/tasks/${example.waiting}`, "database"],
-    ["plans", "/plans", "monthly report"],
     ["plan", `/plans/${example.report}`, "waits for somebody's approval"],
-    ["timeline", `/plans/${example.report}?tab=timeline`, "steps in"],
-    ["by-worker", `/plans/${plans[0].id}?tab=workers`, "slots that were busy"],
-    ["workers", "/workers", "anna"],
-    ["queues", "/queues", "database"],
-    ["schedule", "/schedules/heartbeat", "Next times"],
-    ["events", "/events", "task.created"],
-    ["cluster", "/cluster", "It stands alone"],
   ];
-  for (const colorScheme of ["light", "dark"] as const) {
-    const { page } = await open(browser, system.node.http, { colorScheme, viewport: { width: 1200, height: 760 } });
-    for (const [name, path, text] of views) {
-      await page.goto(system.node.http + path);
-      await page.getByText(text).first().waitFor({ state: "attached" });
-      await page.waitForTimeout(400);
-      await page.screenshot({ path: `${folder}/${name}-${colorScheme}.png` });
-    }
-    await page.close();
-  }
-  const { page } = await open(browser, system.node.http, { colorScheme: "light", viewport: { width: 390, height: 760 } });
-  for (const [name, path, text] of views.filter(([name]) => ["overview", "tasks", "plan"].includes(name))) {
+  const { page } = await open(browser, system.node.http, { colorScheme: "light", viewport: { width: 1200, height: 760 } });
+  for (const [name, path, text] of views) {
     await page.goto(system.node.http + path);
     await page.getByText(text).first().waitFor({ state: "attached" });
     await page.waitForTimeout(400);
-    await page.screenshot({ path: `${folder}/${name}-phone.png` });
+    await page.screenshot({ path: `${folder}/${name}-light.png` });
   }
 } finally {
   await browser.close();
