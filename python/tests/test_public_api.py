@@ -1,4 +1,4 @@
-"""Every function, method and keyword of the package is used by a test against a real node, or by the README."""
+"""Every function, method and keyword of the package is used by a test against a real node, or by the guide."""
 
 import ast
 import inspect
@@ -11,15 +11,16 @@ import hive_orchestration
 from hive_orchestration import testing
 
 TESTS = Path(__file__).parent
+GUIDE = TESTS.parents[1] / "docs/clients/python.md"  # tests/docs runs its examples
 WITHOUT_A_NODE = ("test_parts.py", "test_bad_calls.py")  # what is refused says nothing of what works
 INNER = {"ask", "run", "here", "begin", "deliver", "spec_of", "renew"}  # for the package's own parts
 MADE_BY_OTHERS = {"Context", "Subscription", "TaskFunction"}
 
 
 def calls() -> Iterator[ast.Call]:
-    """All calls in tests, snippets and README."""
+    """All calls in tests, snippets and the guide."""
     programs = [path.read_text() for path in TESTS.rglob("*.py") if path.name not in WITHOUT_A_NODE]
-    programs += re.findall(r"^```python\n(.*?)^```", (TESTS.parent / "README.md").read_text(), re.M | re.S)
+    programs += re.findall(r"^```python\n(.*?)^```", GUIDE.read_text(), re.M | re.S)
     for program in programs:
         yield from (node for node in ast.walk(ast.parse(program)) if isinstance(node, ast.Call))
 

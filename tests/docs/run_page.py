@@ -83,6 +83,7 @@ class Session:
         if block.language == "python":
             interpreter = self.python = self.python or self.shell.start_python()
         commands = self.commands_of(block)
+        ids_of_block: dict[str, str] = {}
         for command in commands:
             text = with_real_ids(command.text, self.real_ids)
             status, output = interpreter.run(f"{{ {text}\n}} &" if "background" in block.markers else text)
@@ -93,6 +94,8 @@ class Session:
                 ids = match(command.shown, output)
                 if ids is None:
                     return f"unexpected output of:\n{text}\n--- the page shows\n{command.shown}--- actual\n{output}"
+                if changed := [shown for shown in ids if ids_of_block.setdefault(shown, ids[shown]) != ids[shown]]:
+                    return f"the block shows {changed[0]} twice, but the real ids differ:\n{output}"
                 self.real_ids |= ids
         return None
 

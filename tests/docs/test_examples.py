@@ -26,6 +26,7 @@ def test_the_examples_run(page):
         ("```sh\nfalse\ntrue\n```", "exit status 1"),
         ("```sh\nfalse | true\n```", "exit status 1"),
         ("```console\n$ echo one\ntwo\n```", "unexpected output"),
+        ("```console\n" + "".join(f"$ echo task-{n:013}\ntask-{0:013}\n" for n in (1, 2)) + "```", "ids differ"),
         ("```python\nprint(1)  # prints: 2\n```", "unexpected output"),
         ("```python\n1 / 0\n```", "ZeroDivisionError"),
         ("```yaml\nsteps: [{name: a, needs: b}]\n```", "exit status 11"),
