@@ -5,17 +5,14 @@
 #include "core/tasks/idempotency.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/fan_out_rules.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
 
-error invalid(std::string message, std::string field) {
-  return {errc::invalid_argument, std::move(message), std::move(field)};
-}
-
 std::optional<error> check_name(std::string_view name, std::uint32_t bytes_max, const field_path& field) {
-  if (name.empty()) return invalid("must not be empty", field);
-  if (name.size() > bytes_max) return invalid("is longer than " + std::to_string(bytes_max) + " bytes", field);
+  if (name.empty()) return invalid_field(field, "must not be empty");
+  if (name.size() > bytes_max) return invalid_field(field, "is longer than " + std::to_string(bytes_max) + " bytes");
   return std::nullopt;
 }
 
@@ -23,12 +20,12 @@ template <class List, class KeyOf, class CheckEntry>
 std::optional<error> check_sorted(const List& list, std::uint32_t count_max, const field_path& field, KeyOf key_of,
                                   CheckEntry check_entry) {
   if (static_cast<std::uint64_t>(list.size()) > count_max) {
-    return invalid("has more than " + std::to_string(count_max) + " entries", field);
+    return invalid_field(field, "has more than " + std::to_string(count_max) + " entries");
   }
   for (int i = 0; i < list.size(); ++i) {
     const std::string at = field + "[" + std::to_string(i) + "]";
     if (auto failure = check_entry(list[i], at)) return failure;
-    if (i > 0 && !(key_of(list[i - 1]) < key_of(list[i]))) return invalid("is not sorted or occurs twice", at);
+    if (i > 0 && !(key_of(list[i - 1]) < key_of(list[i]))) return invalid_field(at, "is not sorted or occurs twice");
   }
   return std::nullopt;
 }
@@ -40,7 +37,8 @@ std::optional<error> check_labels(const google::protobuf::RepeatedPtrField<v1::L
       [&](const v1::Label& label, const std::string& at) -> std::optional<error> {
         if (auto failure = check_name(label.key(), limits.name_bytes_max, at + ".key")) return failure;
         if (label.value().size() > limits.label_value_bytes_max) {
-          return invalid("is longer than " + std::to_string(limits.label_value_bytes_max) + " bytes", at + ".value");
+          return invalid_field(at + ".value",
+                               "is longer than " + std::to_string(limits.label_value_bytes_max) + " bytes");
         }
         return std::nullopt;
       });
@@ -50,24 +48,24 @@ std::optional<error> check_retry(const v1::RetryPolicy& retry, const core_limits
   constexpr std::uint32_t permille = 1000;
   constexpr std::uint32_t multiplier_permille_max = 100'000;
   if (retry.max_attempts() > limits.attempts_max) {
-    return invalid("is more than " + std::to_string(limits.attempts_max), path + "max_attempts");
+    return invalid_field(path + "max_attempts", "is more than " + std::to_string(limits.attempts_max));
   }
-  if (retry.backoff_initial_ms() < 0) return invalid("is negative", path + "backoff_initial_ms");
-  if (retry.backoff_max_ms() < 0) return invalid("is negative", path + "backoff_max_ms");
+  if (retry.backoff_initial_ms() < 0) return invalid_field(path + "backoff_initial_ms", "is negative");
+  if (retry.backoff_max_ms() < 0) return invalid_field(path + "backoff_max_ms", "is negative");
   const std::uint32_t multiplier = retry.backoff_multiplier_permille();
   if (multiplier != 0 && (multiplier < permille || multiplier > multiplier_permille_max)) {
-    return invalid("must be 1000 to 100000", path + "backoff_multiplier_permille");
+    return invalid_field(path + "backoff_multiplier_permille", "must be 1000 to 100000");
   }
-  if (retry.jitter_permille() > permille) return invalid("is more than 1000", path + "jitter_permille");
+  if (retry.jitter_permille() > permille) return invalid_field(path + "jitter_permille", "is more than 1000");
   return std::nullopt;
 }
 
 std::optional<error> check_times(const v1::TaskSpec& spec, const field_path& path) {
-  if (spec.delay_ms() < 0) return invalid("is negative", path + "delay_ms");
-  if (spec.not_before_unix_ms() < 0) return invalid("is negative", path + "not_before_unix_ms");
-  if (spec.timeouts().queue_ms() < 0) return invalid("is negative", path + "timeouts.queue_ms");
-  if (spec.timeouts().run_ms() < 0) return invalid("is negative", path + "timeouts.run_ms");
-  if (spec.timeouts().total_ms() < 0) return invalid("is negative", path + "timeouts.total_ms");
+  if (spec.delay_ms() < 0) return invalid_field(path + "delay_ms", "is negative");
+  if (spec.not_before_unix_ms() < 0) return invalid_field(path + "not_before_unix_ms", "is negative");
+  if (spec.timeouts().queue_ms() < 0) return invalid_field(path + "timeouts.queue_ms", "is negative");
+  if (spec.timeouts().run_ms() < 0) return invalid_field(path + "timeouts.run_ms", "is negative");
+  if (spec.timeouts().total_ms() < 0) return invalid_field(path + "timeouts.total_ms", "is negative");
   return std::nullopt;
 }
 
@@ -77,16 +75,17 @@ std::optional<error> check_spec(const core_limits& limits, const v1::TaskSpec& s
   const auto too_long = [](std::size_t size, std::uint64_t bytes_max) { return size > bytes_max; };
   if (auto failure = check_name(spec.type(), limits.name_bytes_max, path + "type")) return failure;
   if (too_long(spec.title().size(), limits.title_bytes_max)) {
-    return invalid("is longer than " + std::to_string(limits.title_bytes_max) + " bytes", path + "title");
+    return invalid_field(path + "title", "is longer than " + std::to_string(limits.title_bytes_max) + " bytes");
   }
   if (too_long(spec.payload().size(), limits.payload_bytes_max)) {
-    return invalid("is longer than " + std::to_string(limits.payload_bytes_max) + " bytes", path + "payload");
+    return invalid_field(path + "payload", "is longer than " + std::to_string(limits.payload_bytes_max) + " bytes");
   }
   if (too_long(spec.content_type().size(), limits.name_bytes_max)) {
-    return invalid("is longer than " + std::to_string(limits.name_bytes_max) + " bytes", path + "content_type");
+    return invalid_field(path + "content_type", "is longer than " + std::to_string(limits.name_bytes_max) + " bytes");
   }
   if (too_long(spec.idempotency_key().size(), limits.name_bytes_max)) {
-    return invalid("is longer than " + std::to_string(limits.name_bytes_max) + " bytes", path + "idempotency_key");
+    return invalid_field(path + "idempotency_key",
+                         "is longer than " + std::to_string(limits.name_bytes_max) + " bytes");
   }
   if (auto failure = check_sorted(
           spec.required_capabilities(), limits.capabilities_max, path + "required_capabilities",
@@ -107,7 +106,7 @@ std::optional<error> check_items(const context& on, const v1::TaskSpec& spec, co
   const std::uint64_t bytes_max = on.state.limits.payload_bytes_max;
   if (auto failure = check_fan_out(spec.fan_out(), bytes_max, path + "fan_out.")) return failure;
   if (spec.timeouts().queue_ms() == 0) return std::nullopt;
-  return invalid("items wait as long as they must", path + "timeouts.queue_ms");
+  return invalid_field(path + "timeouts.queue_ms", "items wait as long as they must");
 }
 
 std::optional<error> check_signature(const context& on, const v1::TaskSpec& spec) {

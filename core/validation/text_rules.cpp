@@ -11,9 +11,13 @@ constexpr std::size_t quoted_bytes_max = 128;
 
 }  // namespace
 
+error invalid_field(std::string path, std::string message) {
+  return {errc::invalid_argument, std::move(message), std::move(path)};
+}
+
 error invalid(const std::string& path, const std::string& message) {
   const std::string field = path.substr(path.rfind('.') + 1);
-  return error{errc::invalid_argument, field + ": " + message, path};
+  return invalid_field(path, field + ": " + message);
 }
 
 error without_own_name(error why) {

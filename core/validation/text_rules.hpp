@@ -13,6 +13,9 @@ namespace hive::core {
 constexpr std::int64_t duration_ms_max = 10LL * 365 * 24 * 3600 * 1000;
 constexpr std::int64_t time_unix_ms_max = 253'402'300'799'999;
 
+/// invalid_argument for the field at `path`, with the message as given.
+error invalid_field(std::string path, std::string message);
+
 /// invalid_argument for the field at `path`; the message starts with the field's own name.
 error invalid(const std::string& path, const std::string& message);
 

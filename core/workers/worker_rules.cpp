@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "core/machine/rules.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -9,19 +10,15 @@ constexpr std::uint32_t role_bytes_max = 64;
 constexpr std::uint32_t labels_max = 64;
 constexpr int types_max = 1000;
 
-error invalid(std::string message, std::string field) {
-  return {errc::invalid_argument, std::move(message), std::move(field)};
-}
-
 std::optional<error> check_names(const google::protobuf::RepeatedPtrField<std::string>& names,
                                  const core_limits& limits, std::uint32_t count_max, const std::string& field) {
   if (static_cast<std::uint32_t>(names.size()) > count_max) {
-    return invalid("has more than " + std::to_string(count_max) + " entries", field);
+    return invalid_field(field, "has more than " + std::to_string(count_max) + " entries");
   }
   for (int i = 0; i < names.size(); ++i) {
     if (!names[i].empty() && names[i].size() <= limits.name_bytes_max) continue;
-    return invalid("must be 1 to " + std::to_string(limits.name_bytes_max) + " bytes",
-                   field + "[" + std::to_string(i) + "]");
+    return invalid_field(field + "[" + std::to_string(i) + "]",
+                         "must be 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
   }
   return std::nullopt;
 }
@@ -29,25 +26,25 @@ std::optional<error> check_names(const google::protobuf::RepeatedPtrField<std::s
 std::optional<error> check_worker(const v1::RegisterWorker& command, const core_limits& limits) {
   const v1::WorkerSpec& spec = command.spec();
   if (spec.name().empty() || spec.name().size() > limits.name_bytes_max) {
-    return invalid("must be 1 to " + std::to_string(limits.name_bytes_max) + " bytes", "spec.name");
+    return invalid_field("spec.name", "must be 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
   }
   if (spec.role().size() > role_bytes_max) {
-    return invalid("is longer than " + std::to_string(role_bytes_max) + " bytes", "spec.role");
+    return invalid_field("spec.role", "is longer than " + std::to_string(role_bytes_max) + " bytes");
   }
   if (spec.slots() > limits.slots_max) {
-    return invalid("is more than " + std::to_string(limits.slots_max), "spec.slots");
+    return invalid_field("spec.slots", "is more than " + std::to_string(limits.slots_max));
   }
   if (static_cast<std::uint32_t>(command.running_size()) > limits.slots_max) {
-    return invalid("has more than " + std::to_string(limits.slots_max) + " entries", "running");
+    return invalid_field("running", "has more than " + std::to_string(limits.slots_max) + " entries");
   }
   if (static_cast<std::uint32_t>(spec.labels_size()) > labels_max) {
-    return invalid("has more than " + std::to_string(labels_max) + " entries", "spec.labels");
+    return invalid_field("spec.labels", "has more than " + std::to_string(labels_max) + " entries");
   }
   for (int i = 0; i < spec.labels_size(); ++i) {
     const v1::Label& label = spec.labels(i);
     const bool is_good = !label.key().empty() && label.key().size() <= limits.name_bytes_max &&
                          label.value().size() <= limits.label_value_bytes_max;
-    if (!is_good) return invalid("is empty or too long", "spec.labels[" + std::to_string(i) + "]");
+    if (!is_good) return invalid_field("spec.labels[" + std::to_string(i) + "]", "is empty or too long");
   }
   if (auto failure = check_names(spec.capabilities(), limits, limits.worker_capabilities_max, "spec.capabilities")) {
     return failure;
