@@ -12,6 +12,7 @@
 #include <caf/make_message.hpp>
 
 #include "client/network/link.hpp"
+#include "wire/messages/any_message.hpp"
 #include "wire/schema/operations.hpp"
 
 namespace hive {
@@ -77,7 +78,8 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
              std::chrono::milliseconds timeout = {}) {
     call one;
     one.to = to;
-    one.content = caf::make_message(std::move(request));
+    // Through the base class: caf::make_message would instantiate a family of templates for each type of request.
+    one.content = pack_message(std::unique_ptr<google::protobuf::Message>(new Request(std::move(request))));
     one.may_repeat = may_repeat;
     one.needs_barrier = is_linearizable_ && is_read<Request>();
     one.deadline = timeout.count() > 0 ? std::chrono::steady_clock::now() + timeout : total_deadline();

@@ -1,52 +1,33 @@
 #include "wire/messages/any_message.hpp"
 
-#include <map>
 #include <stdexcept>
 
-#include <caf/make_message.hpp>
+#include <caf/detail/dynamic_message_data.hpp>
+#include <caf/make_counted.hpp>
 
 #include "wire/messages/message_types.hpp"
+#include "wire/messages/protobuf_value.hpp"
 
 namespace hive {
-namespace {
 
-using google::protobuf::Descriptor;
 using google::protobuf::Message;
-using packer = caf::message (*)(const Message&);
 
-template <class Type>
-caf::message pack_as(const Message& message) {
-  return caf::make_message(static_cast<const Type&>(message));
+caf::message pack_message(const Message& message) { return pack_message(copy_of(message)); }
+
+caf::message pack_message(std::unique_ptr<Message> message) {
+  auto value = std::make_unique<protobuf_value>(std::move(message));
+  if (!wire_types().contains(*value->type().second))
+    throw std::invalid_argument(value->stringify() + " is no wire type");
+  auto elements = caf::make_counted<caf::detail::dynamic_message_data>();
+  elements->append(std::move(value));
+  return caf::message{caf::message::data_ptr{std::move(elements)}};
 }
 
-template <class... Types>
-std::map<const Descriptor*, packer> make_packers(wire_type_list<Types...>) {
-  return {{Types::descriptor(), &pack_as<Types>}...};
+std::unique_ptr<Message> unpack_message(const caf::message& content) {
+  if (content.size() != 1 || content.type(0).second == nullptr) return nullptr;
+  if (!wire_types().contains(*content.type(0).second)) return nullptr;
+  // Generated types have a single chain of base classes, so the object begins with its Message.
+  return copy_of(*static_cast<const Message*>(content.at(0)));
 }
-
-template <class Type>
-bool unpack_as(const caf::message& content, std::unique_ptr<Message>& into) {
-  if (!content.match_elements<Type>()) return false;
-  into = std::make_unique<Type>(content.get_as<Type>(0));
-  return true;
-}
-
-template <class... Types>
-std::unique_ptr<Message> unpack_any(const caf::message& content, wire_type_list<Types...>) {
-  std::unique_ptr<Message> message;
-  static_cast<void>((unpack_as<Types>(content, message) || ...));
-  return message;
-}
-
-}  // namespace
-
-caf::message pack_message(const Message& message) {
-  static const auto packers = make_packers(wire_types{});
-  const auto found = packers.find(message.GetDescriptor());
-  if (found == packers.end()) throw std::invalid_argument(message.GetTypeName() + " is no wire type");
-  return found->second(message);
-}
-
-std::unique_ptr<Message> unpack_message(const caf::message& content) { return unpack_any(content, wire_types{}); }
 
 }  // namespace hive

@@ -11,6 +11,8 @@ namespace hive {
 
 /// As CAF sends it. Must be of a wire type (wire/messages/message_types.hpp).
 caf::message pack_message(const google::protobuf::Message& message);
+/// The same without a copy.
+caf::message pack_message(std::unique_ptr<google::protobuf::Message> message);
 
 /// nullptr if `content` is not exactly one message of a wire type.
 std::unique_ptr<google::protobuf::Message> unpack_message(const caf::message& content);

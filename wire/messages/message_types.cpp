@@ -1,19 +1,37 @@
 #include "wire/messages/message_types.hpp"
 
+#include <vector>
+
 #include <caf/actor_system_config.hpp>
 #include <caf/error.hpp>
 #include <caf/exit_reason.hpp>
 #include <caf/make_message.hpp>
 #include <caf/sec.hpp>
 
+#include "wire/messages/protobuf_value.hpp"
+#include "wire/schema/operations.hpp"
+
 namespace hive {
 namespace {
 
 constexpr caf::atom_value error_category = caf::atom("hive");
 
-template <class... Types>
-void add_all(caf::actor_system_config& config, wire_type_list<Types...>) {
-  (config.add_message_type<Types>(Types{}.GetTypeName()), ...);
+std::unordered_map<std::type_index, const google::protobuf::Message*> read_wire_types() {
+  // Pushed to workers, subscribers and peers without a request, so no service names them.
+  std::vector descriptors{v1::AssignTasks::descriptor(), v1::CancelAssignments::descriptor(),
+                          v1::DrainNotice::descriptor(), v1::SessionEnded::descriptor(),
+                          v1::EventBatch::descriptor(),  v1::SubscriptionEnded::descriptor(),
+                          v1::PeerMessage::descriptor()};
+  for (const auto& operation : schema::operations()) {
+    descriptors.push_back(operation.request);
+    if (operation.response != nullptr) descriptors.push_back(operation.response);
+  }
+  std::unordered_map<std::type_index, const google::protobuf::Message*> types;
+  for (const auto* descriptor : descriptors) {
+    const auto* prototype = google::protobuf::MessageFactory::generated_factory()->GetPrototype(descriptor);
+    types.emplace(typeid(*prototype), prototype);
+  }
+  return types;
 }
 
 errc map_system_error(caf::sec code) {
@@ -67,8 +85,19 @@ std::string described(const std::string& name, const caf::message& context) {
 
 }  // namespace
 
+const std::unordered_map<std::type_index, const google::protobuf::Message*>& wire_types() {
+  // Never destroyed: threads of an actor system may still send while the process exits.
+  static const auto* const types = new auto(read_wire_types());
+  return *types;
+}
+
 void add_message_types(caf::actor_system_config& config) {
-  add_all(config, wire_types{});
+  for (const auto& [type, prototype] : wire_types()) {
+    const auto make = [like = prototype] { return protobuf_value::empty_like(*like); };
+    config.type_names_by_rtti.emplace(type, prototype->GetTypeName());
+    config.value_factories_by_name.emplace(prototype->GetTypeName(), make);
+    config.value_factories_by_rtti.emplace(type, make);
+  }
   config.add_message_type<node_directory>("hive.v1.node_directory");
   config.add_error_category(error_category, [](std::uint8_t code, caf::atom_value, const caf::message& context) {
     return described(to_string(static_cast<errc>(code)), context);

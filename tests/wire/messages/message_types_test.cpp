@@ -10,6 +10,7 @@
 #include <caf/sec.hpp>
 #include <catch2/catch.hpp>
 
+#include "wire/messages/any_message.hpp"
 #include "wire/messages/system_config.hpp"
 
 namespace hive {
@@ -42,20 +43,11 @@ caf::message through_bytes(caf::actor_system& system, caf::message& original) {
   return copy;
 }
 
-template <class Type>
-void check_round_trip(caf::actor_system& system) {
-  Type filled;
-  fill(filled);
-  INFO(filled.GetTypeName());
-  auto original = caf::make_message(filled);
-  auto copy = through_bytes(system, original);
-  REQUIRE(copy.template match_elements<Type>());
-  CHECK(google::protobuf::util::MessageDifferencer::Equals(copy.template get_as<Type>(0), filled));
-}
-
-template <class... Types>
-void check_all(caf::actor_system& system, wire_type_list<Types...>) {
-  (check_round_trip<Types>(system), ...);
+std::vector<char> bytes_of(caf::actor_system& system, caf::message message) {
+  std::vector<char> bytes;
+  caf::binary_serializer sink{system, bytes};
+  REQUIRE_FALSE(sink(message));
+  return bytes;
 }
 
 /// The messages of api.proto that are parts of others and never travel alone.
@@ -68,9 +60,9 @@ bool is_part(const std::string& name) {
   return false;
 }
 
-template <class... Types>
-bool is_listed(const std::string& name, wire_type_list<Types...>) {
-  return ((Types::descriptor()->name() == name) || ...);
+bool is_listed(const std::string& name) {
+  return std::ranges::any_of(wire_types(),
+                             [&](const auto& one) { return one.second->GetDescriptor()->name() == name; });
 }
 
 struct system_fixture {
@@ -80,7 +72,42 @@ struct system_fixture {
 
 }  // namespace
 
-TEST_CASE_METHOD(system_fixture, "every wire type survives the wire") { check_all(system, wire_types{}); }
+TEST_CASE_METHOD(system_fixture, "every wire type survives the wire") {
+  for (const auto& [type, prototype] : wire_types()) {
+    const std::unique_ptr<Message> filled(prototype->New());
+    fill(*filled);
+    INFO(filled->GetTypeName());
+    auto original = pack_message(*filled);
+    const auto copy = unpack_message(through_bytes(system, original));
+    REQUIRE(copy);
+    CHECK(google::protobuf::util::MessageDifferencer::Equals(*copy, *filled));
+  }
+}
+
+TEST_CASE_METHOD(system_fixture, "a typed and a packed message are the same to handlers and on the wire") {
+  v1::PingRequest ping;
+  ping.set_nonce(7);
+  auto typed = caf::make_message(ping);
+  const auto packed = pack_message(ping);
+  const auto bytes = bytes_of(system, typed);
+  CHECK(bytes == bytes_of(system, packed));
+  CHECK_THAT(std::string(bytes.begin(), bytes.end()), Catch::Contains("hive.v1.PingRequest"));
+  CHECK(packed.type_token() == typed.type_token());
+  for (const auto& message : {packed, through_bytes(system, typed)}) {
+    REQUIRE(message.match_elements<v1::PingRequest>());
+    CHECK_FALSE(message.match_elements<v1::PingResponse>());
+    CHECK(message.get_as<v1::PingRequest>(0).nonce() == 7);
+  }
+  CHECK(unpack_message(typed)->SerializeAsString() == ping.SerializeAsString());
+}
+
+TEST_CASE("only one message of a wire type is packed or unpacked") {
+  CHECK_THROWS_AS(pack_message(v1::TaskSpec{}), std::invalid_argument);
+  CHECK_FALSE(unpack_message(caf::make_message()));
+  CHECK_FALSE(unpack_message(caf::make_message(1)));
+  CHECK_FALSE(unpack_message(caf::make_message(node_directory{})));
+  CHECK_FALSE(unpack_message(caf::make_message(v1::PingRequest{}, v1::PingRequest{})));
+}
 
 TEST_CASE("every message of api.proto, plan_api.proto and cluster.proto is a wire type") {
   for (const auto* file : {v1::HelloRequest::descriptor()->file(), v1::CreatePlanRequest::descriptor()->file(),
@@ -88,7 +115,7 @@ TEST_CASE("every message of api.proto, plan_api.proto and cluster.proto is a wir
     for (int i = 0; i < file->message_type_count(); ++i) {
       const std::string& name = file->message_type(i)->name();
       INFO(name);
-      CHECK(is_listed(name, wire_types{}) != is_part(name));
+      CHECK(is_listed(name) != is_part(name));
     }
   }
 }

@@ -1,0 +1,36 @@
+#include "wire/messages/protobuf_value.hpp"
+
+#include <typeinfo>
+
+#include <caf/deserializer.hpp>
+#include <caf/serializer.hpp>
+
+#include "wire/messages/protobuf_inspect.hpp"
+
+namespace hive {
+
+caf::type_erased_value_ptr protobuf_value::empty_like(const google::protobuf::Message& prototype) {
+  return std::make_unique<protobuf_value>(std::unique_ptr<google::protobuf::Message>(prototype.New()));
+}
+
+std::unique_ptr<google::protobuf::Message> copy_of(const google::protobuf::Message& message) {
+  std::unique_ptr<google::protobuf::Message> copy(message.New());
+  copy->CopyFrom(message);
+  return copy;
+}
+
+// CAF casts these pointers to the generated type, so they must point to the most derived object.
+void* protobuf_value::get_mutable() { return dynamic_cast<void*>(message_.get()); }
+const void* protobuf_value::get() const { return dynamic_cast<const void*>(message_.get()); }
+
+caf::rtti_pair protobuf_value::type() const {
+  const google::protobuf::Message& message = *message_;
+  return {0, &typeid(message)};
+}
+
+caf::error protobuf_value::load(caf::deserializer& source) { return v1::inspect(source, *message_); }
+caf::error protobuf_value::save(caf::serializer& sink) const { return v1::inspect(sink, *message_); }
+std::string protobuf_value::stringify() const { return message_->GetTypeName(); }
+caf::type_erased_value_ptr protobuf_value::copy() const { return std::make_unique<protobuf_value>(copy_of(*message_)); }
+
+}  // namespace hive
