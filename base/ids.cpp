@@ -6,7 +6,7 @@
 namespace hive {
 namespace {
 
-constexpr std::string_view digits = "0123456789abcdefghjkmnpqrstvwxyz";
+constexpr std::string_view id_digits = "0123456789abcdefghjkmnpqrstvwxyz";
 constexpr std::size_t digit_count = 13;
 constexpr unsigned bits_a_digit = 5;
 
@@ -14,7 +14,7 @@ std::string encode(std::string_view prefix, std::uint64_t id) {
   std::string text{prefix};
   for (std::size_t i = 0; i < digit_count; ++i) {
     const auto shift = static_cast<unsigned>((digit_count - 1 - i) * bits_a_digit);
-    text += digits[(id >> shift) & 31U];
+    text += id_digits[(id >> shift) & 31U];
   }
   return text;
 }
@@ -25,7 +25,7 @@ int digit_value(char character) {
   if (lower >= 'A' && lower <= 'Z') lower = static_cast<char>(lower - 'A' + 'a');
   if (lower == 'i' || lower == 'l') return 1;
   if (lower == 'o') return 0;
-  const auto position = digits.find(lower);
+  const auto position = id_digits.find(lower);
   return position == std::string_view::npos ? -1 : static_cast<int>(position);
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t host_bytes_max = 253;  // of a DNS name
 
-error refuse(const std::string& text, const std::string& field, const std::string& why) {
+error refuse_endpoint(const std::string& text, const std::string& field, const std::string& why) {
   return {errc::invalid_argument, field + " must be HOST:PORT, found \"" + text + "\": " + why, field};
 }
 
@@ -40,27 +40,28 @@ bool is_ipv4(const std::string& host) {
 
 result<endpoint> parse_endpoint(const std::string& text, const std::string& field) {
   const std::size_t colon = text.rfind(':');
-  if (colon == std::string::npos) return refuse(text, field, "the port is missing");
+  if (colon == std::string::npos) return refuse_endpoint(text, field, "the port is missing");
   const std::string port_text = text.substr(colon + 1);
   endpoint parsed{.host = text.substr(0, colon), .port = 0};
 
   if (parsed.host.size() >= 2 && parsed.host.front() == '[' && parsed.host.back() == ']') {
     parsed.host = parsed.host.substr(1, parsed.host.size() - 2);
-    if (!is_ipv6(parsed.host)) return refuse(text, field, "between the brackets must stand an IPv6 address");
+    if (!is_ipv6(parsed.host)) return refuse_endpoint(text, field, "between the brackets must stand an IPv6 address");
   } else {
-    if (parsed.host.empty()) return refuse(text, field, "the host is missing");
+    if (parsed.host.empty()) return refuse_endpoint(text, field, "the host is missing");
     if (parsed.host.find(':') != std::string::npos)
-      return refuse(text, field, "an IPv6 address needs brackets, [::1]:7117");
+      return refuse_endpoint(text, field, "an IPv6 address needs brackets, [::1]:7117");
     const bool is_name = std::all_of(parsed.host.begin(), parsed.host.end(), is_host_character);
     if (!is_name || parsed.host.size() > host_bytes_max)
-      return refuse(text, field, "the host is not a name or an address");
+      return refuse_endpoint(text, field, "the host is not a name or an address");
     if (is_digits_and_dots(parsed.host) && !is_ipv4(parsed.host))
-      return refuse(text, field, "the host is not an IPv4 address");
+      return refuse_endpoint(text, field, "the host is not an IPv4 address");
   }
 
   const char* const end = port_text.data() + port_text.size();
   const auto [stop, failure] = std::from_chars(port_text.data(), end, parsed.port);
-  if (failure != std::errc{} || stop != end) return refuse(text, field, "the port must be a number from 0 to 65535");
+  if (failure != std::errc{} || stop != end)
+    return refuse_endpoint(text, field, "the port must be a number from 0 to 65535");
   return parsed;
 }
 

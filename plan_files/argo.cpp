@@ -7,6 +7,7 @@
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/flattener.hpp"
+#include "plan_files/default_limits.hpp"
 #include "plan_files/file_text.hpp"
 #include "plan_files/steps/rule_fields.hpp"
 
@@ -15,7 +16,6 @@
 namespace hive::plan_files {
 namespace {
 
-const core::core_limits limits;
 const argo_keys spec_keys = {"activeDeadlineSeconds", "arguments",        "entrypoint",  "hooks",
                              "nodeSelector",          "onExit",           "parallelism", "priority",
                              "retryStrategy",         "templateDefaults", "templates"};

@@ -8,6 +8,7 @@
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/text_rules.hpp"
+#include "plan_files/default_limits.hpp"
 #include "plan_files/file_text.hpp"
 #include "plan_files/plan_checks.hpp"
 #include "plan_files/plan_files.hpp"
@@ -16,8 +17,6 @@
 
 namespace hive::plan_files {
 namespace {
-
-const core::core_limits limits;
 
 v1::FailurePolicy read_failure_policy(const field& where) {
   const std::string text = read_text(where);

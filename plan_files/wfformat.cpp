@@ -10,6 +10,7 @@
 
 #include "base/utf8.hpp"
 #include "core/validation/limits.hpp"
+#include "plan_files/default_limits.hpp"
 #include "plan_files/file_text.hpp"
 #include "plan_files/plan_checks.hpp"
 #include "plan_files/plan_files.hpp"
@@ -22,7 +23,6 @@ namespace {
 
 using nlohmann::json;
 
-const core::core_limits limits;
 constexpr double time_scale_max = 1000;
 constexpr double sleep_seconds_max = 365.0 * 86'400;
 

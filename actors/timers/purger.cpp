@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 
 /// So many stay, however old.
 constexpr std::uint64_t events_min = 1'000;
-constexpr std::uint32_t tick_limit = 1'000;
+constexpr std::uint32_t purge_tick_limit = 1'000;
 constexpr milliseconds look_interval{1'000};
 /// While events and large plans are erased by timers.
 constexpr milliseconds erasure_pause{20};
@@ -92,7 +92,7 @@ void purger_state::purge_next(std::uint64_t used_bytes) {
   auto request = std::make_shared<ledger_request>();
   for (const std::uint64_t id : found.ids) request->commands.emplace_back().mutable_purge_task()->set_task_id(id);
   if (is_nothing_left) {
-    request->commands.emplace_back().mutable_tick()->set_limit(tick_limit);  // with it goes the limit of events
+    request->commands.emplace_back().mutable_tick()->set_limit(purge_tick_limit);  // with it goes the limit of events
   } else {
     const auto last = std::exchange(purged_at, steady::now());
     if (!last || *purged_at - *last > told_again_after)

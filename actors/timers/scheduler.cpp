@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t firings_max = 1'000;
 constexpr std::size_t plan_weight = 50;
 constexpr std::size_t reviewed_max = 1'000;
-constexpr std::chrono::milliseconds sleep_max{10'000};
+constexpr std::chrono::milliseconds scheduler_sleep_max{10'000};
 /// After a request of which nothing came (full disk): not at once again.
 constexpr std::chrono::milliseconds failure_pause{1'000};
 
@@ -74,7 +74,7 @@ void scheduler_state::on_wake() {
 void scheduler_state::arrange() {
   if (due_unix_ms < 0 || is_proposing) return;
   const auto now = self->clock().now();
-  caf::timespan wait = sleep_max;
+  caf::timespan wait = scheduler_sleep_max;
   if (pauses_to && now < *pauses_to) {
     wait = *pauses_to - now;
   } else {
@@ -82,7 +82,7 @@ void scheduler_state::arrange() {
     const std::int64_t ahead = due_unix_ms - log_now_unix_ms(*context);
     if (ahead <= 0) return fire_due();
     if (reviewed) return review();
-    if (ahead < sleep_max.count()) wait = std::chrono::milliseconds(ahead);
+    if (ahead < scheduler_sleep_max.count()) wait = std::chrono::milliseconds(ahead);
   }
   if (wakes_at && *wakes_at <= now + wait) return;  // an earlier message will look again
   wakes_at = now + wait;

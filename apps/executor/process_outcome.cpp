@@ -12,7 +12,7 @@
 namespace hive::executor {
 namespace {
 
-using json = nlohmann::ordered_json;
+using ordered_json = nlohmann::ordered_json;
 
 constexpr std::size_t last_line_bytes_max = 500;
 constexpr const char* base64_letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -47,11 +47,11 @@ std::string from_base64(const std::string& text) {
 }
 
 /// As text if that is valid and not longer than base64 would be, which keeps a result within its cap.
-void put_output(json& root, const std::string& key, const std::string& text) {
+void put_output(ordered_json& root, const std::string& key, const std::string& text) {
   bool is_text = true;
   try {
-    is_text = json(text).dump().size() <= text.size() / 3 * 4 + 1024;
-  } catch (const json::exception&) {
+    is_text = ordered_json(text).dump().size() <= text.size() / 3 * 4 + 1024;
+  } catch (const ordered_json::exception&) {
     is_text = false;
   }
   if (is_text) {
@@ -75,9 +75,9 @@ std::string last_line(const std::string& text) {
 }  // namespace
 
 std::string to_json(const process_outcome& outcome) {
-  json root;
-  root["exit_code"] = outcome.exit_code >= 0 ? json(outcome.exit_code) : json(nullptr);
-  root["signal"] = outcome.signal > 0 ? json(outcome.signal) : json(nullptr);
+  ordered_json root;
+  root["exit_code"] = outcome.exit_code >= 0 ? ordered_json(outcome.exit_code) : ordered_json(nullptr);
+  root["signal"] = outcome.signal > 0 ? ordered_json(outcome.signal) : ordered_json(nullptr);
   put_output(root, "stdout", outcome.stdout_text);
   put_output(root, "stderr", outcome.stderr_text);
   root["truncated"] = outcome.is_stdout_truncated || outcome.is_stderr_truncated;
@@ -131,7 +131,7 @@ std::string describe_failure(const process_outcome& outcome, const process_paylo
 
 step_input make_input(const std::string& step_name, const std::string& bytes, const std::string& content_type) {
   if (content_type != process_result_type) return {step_name, bytes, false};
-  const json root = json::parse(bytes, nullptr, false);
+  const ordered_json root = ordered_json::parse(bytes, nullptr, false);
   if (!root.is_object()) return {step_name, bytes, false};
   const bool is_truncated = root.value("stdout_truncated", false);
   const auto text = root.find("stdout");

@@ -152,7 +152,7 @@ int main(int argument_count, char** arguments) {
     return 2;
   }
   try {
-    if (worker->parsed()) return run_workers(told);
+    if (worker->parsed()) return run_worker_process(told);
     if (subscriber->parsed()) return run_subscribers(told);
     watch_signals();
     for (const auto& one : commands) {

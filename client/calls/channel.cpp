@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "client/calls/call_batchers.hpp"
+#include "client/types.hpp"
 
 namespace hive {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 /// Calls beyond the window; more are refused.

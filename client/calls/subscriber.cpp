@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
+#include "client/types.hpp"
+
 namespace hive {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 constexpr std::uint32_t window_default = 1'000;

@@ -7,8 +7,8 @@
 namespace hive::core {
 namespace {
 
-constexpr std::uint64_t us_a_ms = 1'000;
-constexpr std::uint64_t advance_us = 1'000'000;
+constexpr std::uint64_t fair_us_per_ms = 1'000;
+constexpr std::uint64_t fair_advance_us = 1'000'000;
 
 using fair_queue = limit_table::fair_queue;
 
@@ -22,7 +22,7 @@ void store_use(context& on, const limited_key& key) {
 
 /// An attempt that was held for so long has ended.
 void spend(context& on, limited_key& key, std::int64_t held_ms, std::uint32_t weight) {
-  const std::uint64_t held_us = static_cast<std::uint64_t>(std::max<std::int64_t>(1, held_ms)) * us_a_ms;
+  const std::uint64_t held_us = static_cast<std::uint64_t>(std::max<std::int64_t>(1, held_ms)) * fair_us_per_ms;
   fair_queue& queue = on.state.signatures.limits().fair_queue_of(key.row);
   queue.active.erase({key.use, key.row});
   key.use += held_us / std::max<std::uint32_t>(1, weight);
@@ -60,7 +60,7 @@ void note_activity(context& on, limited_key& key) {
 }
 
 std::uint64_t advance_of(const signature_table::entry& signature) {
-  return advance_us / std::max<std::uint32_t>(1, signature.record.fairness().weight());
+  return fair_advance_us / std::max<std::uint32_t>(1, signature.record.fairness().weight());
 }
 
 void charge_in_advance(context& on, const signature_table::entry& signature) {

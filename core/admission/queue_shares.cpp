@@ -7,9 +7,9 @@
 namespace hive::core {
 namespace {
 
-constexpr std::uint64_t us_a_ms = 1'000;
+constexpr std::uint64_t share_us_per_ms = 1'000;
 /// What a task under way is taken for until it ends.
-constexpr std::uint64_t advance_us = 1'000'000;
+constexpr std::uint64_t share_advance_us = 1'000'000;
 
 /// Of table::fair_key: the clock has that of a queue without a name, which there is none of.
 const std::string clock_row(1, '\0');
@@ -31,7 +31,7 @@ void forget_past(context& on, limit_table& limits) {
 }
 
 std::uint64_t own_turn(const limited_key& queue, std::uint64_t held) {
-  return queue.use + held * advance_us / queue.bounds.weight;
+  return queue.use + held * share_advance_us / queue.bounds.weight;
 }
 
 }  // namespace
@@ -58,7 +58,7 @@ void begin_turn(context& on, limited_key& queue) {
 void end_turn(context& on, limited_key& queue, std::int64_t held_ms) {
   limit_table& limits = on.state.signatures.limits();
   if (!limits.has_weights()) return;
-  queue.use += static_cast<std::uint64_t>(std::max<std::int64_t>(1, held_ms)) * us_a_ms / queue.bounds.weight;
+  queue.use += static_cast<std::uint64_t>(std::max<std::int64_t>(1, held_ms)) * share_us_per_ms / queue.bounds.weight;
   store(on, queue.row, queue.use);
   if (queue.used != 0) return;
   limits.shares().rested.emplace(queue.use, queue.row);

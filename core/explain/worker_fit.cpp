@@ -9,7 +9,7 @@
 namespace hive::core::views {
 namespace {
 
-constexpr std::size_t names_max = 5;
+constexpr std::size_t worker_names_max = 5;
 
 std::string type_part(const std::string& type) { return "a handler for the type '" + type + "'"; }
 std::string capability_part(const std::string& capability) { return "capability '" + capability + "'"; }
@@ -55,7 +55,7 @@ void count_fitting(worker_fit& fit, const v1::Worker& worker, const worker_liven
       ++fit.gone;
       break;
   }
-  if (!why.empty() && fit.unavailable_names.size() < names_max) {
+  if (!why.empty() && fit.unavailable_names.size() < worker_names_max) {
     fit.unavailable_names.push_back("'" + worker.spec().name() + "' (" + why + ")");
   }
 }

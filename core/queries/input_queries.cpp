@@ -1,3 +1,4 @@
+#include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/item_records.hpp"
@@ -10,8 +11,6 @@ namespace {
 
 constexpr std::uint32_t page_inputs = 1'000;
 constexpr std::uint32_t page_inputs_max = 10'000;
-// A page stays well below what one message may carry; one result alone may be larger than the rest of it.
-constexpr std::size_t page_bytes_max = 512 << 10;
 
 /// Why this attempt of the step may not read its inputs at this node.
 std::optional<error> check_attempt(task_id id, const v1::TaskStatus& status, std::uint32_t attempt) {

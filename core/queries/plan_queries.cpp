@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "core/listing/list_filter.hpp"
+#include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
@@ -22,7 +23,6 @@ constexpr std::uint32_t critical_path_names_max = 1000;
 constexpr int needs_shown_max = 10'000;
 constexpr int unmet_shown_max = 1000;
 constexpr std::uint64_t plans_looked_at_max = 100'000;
-constexpr std::size_t page_bytes_max = 512 << 10;
 
 // The tasks that workers hold, in order.
 std::vector<std::uint64_t> held_tasks(const table_reader& tables) {

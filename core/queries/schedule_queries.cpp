@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
@@ -11,7 +12,6 @@ using namespace views;
 namespace {
 
 constexpr std::uint32_t runs_counted_max = 10'000;
-constexpr std::size_t page_bytes_max = 512 << 10;
 
 void complete(const table_reader& tables, v1::Schedule& schedule) {
   std::uint32_t runs = 0;

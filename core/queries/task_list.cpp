@@ -7,6 +7,7 @@
 #include "core/listing/page_token.hpp"
 #include "core/listing/task_filter.hpp"
 #include "core/listing/task_sources.hpp"
+#include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
@@ -21,8 +22,6 @@ namespace {
 constexpr std::uint64_t entries_looked_at_max = 100'000;
 // An array with many items counts as an entry for each so many bytes that are read of them.
 constexpr std::size_t entry_bytes = 1024;
-// A page of tasks stays well below what one message may carry; one task alone may be larger than the rest of it.
-constexpr std::size_t page_bytes_max = 512 << 10;
 
 struct id_span {
   std::uint64_t first = 0;

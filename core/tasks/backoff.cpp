@@ -6,7 +6,7 @@
 namespace hive::core {
 namespace {
 
-constexpr std::int64_t permille = 1000;
+constexpr std::int64_t permille_whole = 1000;
 
 // splitmix64 (Steele, Lea, Flood 2014): spreads the bits of small numbers.
 std::uint64_t mix(std::uint64_t value) {
@@ -18,9 +18,9 @@ std::uint64_t mix(std::uint64_t value) {
 
 // value * factor / 1000, capped; value >= 0, factor > 0.
 std::int64_t scale(std::int64_t value, std::int64_t factor, std::int64_t cap) {
-  if (value / permille > cap / factor) return cap;
-  const std::int64_t whole = value / permille * factor;
-  const std::int64_t rest = value % permille * factor / permille;
+  if (value / permille_whole > cap / factor) return cap;
+  const std::int64_t whole = value / permille_whole * factor;
+  const std::int64_t rest = value % permille_whole * factor / permille_whole;
   return rest > cap - whole ? cap : whole + rest;
 }
 
@@ -36,14 +36,14 @@ std::int64_t backoff_ms(const v1::RetryPolicy& policy, const core_limits& limits
   const std::int64_t cap = or_default(policy.backoff_max_ms(), limits.backoff_max_ms);
   const std::int64_t multiplier = or_default(policy.backoff_multiplier_permille(), limits.backoff_multiplier_permille);
   std::int64_t delay = std::min(cap, or_default(policy.backoff_initial_ms(), limits.backoff_initial_ms));
-  if (multiplier > permille) {
+  if (multiplier > permille_whole) {
     for (std::uint32_t i = 1; i < failures && delay < cap; ++i) {
       const std::int64_t next = scale(delay, multiplier, cap);
       if (next == delay) break;  // too small to grow in whole milliseconds
       delay = next;
     }
   }
-  const auto jitter = std::min<std::int64_t>(policy.jitter_permille(), permille);
+  const auto jitter = std::min<std::int64_t>(policy.jitter_permille(), permille_whole);
   if (jitter == 0) return delay;
   const std::int64_t span = scale(delay, jitter, std::numeric_limits<std::int64_t>::max() - 1);
   const std::uint64_t hash = mix(id.value ^ mix(attempt_number));

@@ -10,7 +10,7 @@
 namespace hive::core {
 namespace {
 
-std::optional<error> check_name(std::string_view name, std::uint32_t bytes_max, const field_path& field) {
+std::optional<error> check_name_length(std::string_view name, std::uint32_t bytes_max, const field_path& field) {
   if (name.empty()) return invalid_field(field, "must not be empty");
   if (name.size() > bytes_max) return invalid_field(field, "is longer than " + std::to_string(bytes_max) + " bytes");
   return std::nullopt;
@@ -35,7 +35,7 @@ std::optional<error> check_labels(const google::protobuf::RepeatedPtrField<v1::L
   return check_sorted(
       labels, limits.labels_max, field, [](const v1::Label& label) -> const std::string& { return label.key(); },
       [&](const v1::Label& label, const std::string& at) -> std::optional<error> {
-        if (auto failure = check_name(label.key(), limits.name_bytes_max, at + ".key")) return failure;
+        if (auto failure = check_name_length(label.key(), limits.name_bytes_max, at + ".key")) return failure;
         if (label.value().size() > limits.label_value_bytes_max) {
           return invalid_field(at + ".value",
                                "is longer than " + std::to_string(limits.label_value_bytes_max) + " bytes");
@@ -73,7 +73,7 @@ std::optional<error> check_times(const v1::TaskSpec& spec, const field_path& pat
 
 std::optional<error> check_spec(const core_limits& limits, const v1::TaskSpec& spec, const field_path& path) {
   const auto too_long = [](std::size_t size, std::uint64_t bytes_max) { return size > bytes_max; };
-  if (auto failure = check_name(spec.type(), limits.name_bytes_max, path + "type")) return failure;
+  if (auto failure = check_name_length(spec.type(), limits.name_bytes_max, path + "type")) return failure;
   if (too_long(spec.title().size(), limits.title_bytes_max)) {
     return invalid_field(path + "title", "is longer than " + std::to_string(limits.title_bytes_max) + " bytes");
   }
@@ -91,7 +91,7 @@ std::optional<error> check_spec(const core_limits& limits, const v1::TaskSpec& s
           spec.required_capabilities(), limits.capabilities_max, path + "required_capabilities",
           [](const std::string& name) -> const std::string& { return name; },
           [&](const std::string& name, const std::string& at) {
-            return check_name(name, limits.name_bytes_max, at);
+            return check_name_length(name, limits.name_bytes_max, at);
           })) {
     return failure;
   }

@@ -27,7 +27,7 @@ constexpr std::size_t page_header_bytes = 16;
 constexpr std::size_t node_header_bytes = 8;
 constexpr std::size_t tree_record_bytes = 48;
 constexpr std::uint64_t no_page = ~0ULL;
-constexpr std::uint64_t meta_pages = 2;
+constexpr std::uint64_t meta_page_count = 2;
 constexpr std::uint32_t depth_max = 32;
 constexpr std::uint16_t branch_flag = 0x01;
 constexpr std::uint16_t leaf_flag = 0x02;
@@ -105,7 +105,7 @@ class file_walker {
   result<void> check_overflow(const std::string& name, const node& entry) const;
   result<void> count_free(const node& entry);
   [[nodiscard]] bool is_page(std::uint64_t number) const {
-    return number >= meta_pages && number <= newest_.last_page && number < file_pages_;
+    return number >= meta_page_count && number <= newest_.last_page && number < file_pages_;
   }
 
   const std::filesystem::path& file_;
@@ -305,7 +305,8 @@ result<void> file_walker::count_free(const node& entry) {
   const auto count = read_at<std::uint64_t>(list.data());
   for (std::uint64_t i = 1; i <= count; ++i) {
     const auto number = read_at<std::uint64_t>(list.data() + 8 * i);
-    if (number < meta_pages || number > newest_.last_page) return damage("the free list names a page beyond the file");
+    if (number < meta_page_count || number > newest_.last_page)
+      return damage("the free list names a page beyond the file");
     if (number >= file_pages_) ++free_beyond_end_;
   }
   return {};

@@ -7,14 +7,13 @@
 #include "base/nearest_name.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/flattener.hpp"
+#include "plan_files/default_limits.hpp"
 
 namespace hive::plan_files {
 namespace {
 
 using step_kind = argo_step::kind;
 using outcome = argo_depends::outcome;
-
-const core::core_limits limits;
 
 /// The condition for a result of a task as `depends` names it.
 std::string condition_of(const argo_step& step, const std::string& result) {

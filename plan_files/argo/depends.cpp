@@ -10,7 +10,7 @@
 namespace hive::plan_files {
 namespace {
 
-constexpr int depth_max = 50;
+constexpr int depends_depth_max = 50;
 
 constexpr std::array<std::string_view, 8> results{"Succeeded", "Failed",   "Errored",      "Skipped",
                                                   "Omitted",   "Daemoned", "AnySucceeded", "AllFailed"};
@@ -46,7 +46,7 @@ class argo_depends::parser {
   }
 
   node read_any(int depth) {
-    if (depth > depth_max) throw argo_unsupported{"is nested too deep"};
+    if (depth > depends_depth_max) throw argo_unsupported{"is nested too deep"};
     node made{node::kind::any, {}, {}, {read_all(depth)}};
     while (take("||")) made.parts.push_back(read_all(depth));
     return made.parts.size() == 1 ? node{made.parts[0]} : made;
@@ -59,7 +59,7 @@ class argo_depends::parser {
   }
 
   node read_one(int depth) {
-    if (depth > depth_max) throw argo_unsupported{"is nested too deep"};
+    if (depth > depends_depth_max) throw argo_unsupported{"is nested too deep"};
     if (take("!")) return {node::kind::none, {}, {}, {read_one(depth + 1)}};
     if (take("(")) {
       node made = read_any(depth + 1);

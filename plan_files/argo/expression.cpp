@@ -30,9 +30,9 @@ constexpr std::array functions{other_word{"asInt", "int"},
                                other_word{"join", "join"},
                                other_word{"sprig.lower", "lowerAscii"},
                                other_word{"sprig.upper", "upperAscii"}};
-constexpr std::array words{other_word{"and", "&&"},  other_word{"or", "||"},     other_word{"not", "!"},
-                           other_word{"in", "in"},   other_word{"true", "true"}, other_word{"false", "false"},
-                           other_word{"nil", "null"}};
+constexpr std::array other_words{other_word{"and", "&&"},  other_word{"or", "||"},     other_word{"not", "!"},
+                                 other_word{"in", "in"},   other_word{"true", "true"}, other_word{"false", "false"},
+                                 other_word{"nil", "null"}};
 constexpr std::array<std::string_view, 21> symbols{"==", "!=", "<=", ">=", "&&", "||", "<", ">", "!", "+", "-",
                                                    "*",  "/",  "%",  "(",  ")",  "[",  "]", ",", "?", ":"};
 constexpr std::array<std::string_view, 4> foreign_symbols{"??", "?.", "**", "=>"};
@@ -140,7 +140,7 @@ class expression_translator {
       made_ += function;
       return;
     }
-    if (const std::string_view word = ours_for(words, name); !word.empty()) {
+    if (const std::string_view word = ours_for(other_words, name); !word.empty()) {
       made_ += word;
       return;
     }

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "core/validation/limits.hpp"
+#include "plan_files/default_limits.hpp"
 
 namespace hive::plan_files {
 namespace {
@@ -11,8 +12,7 @@ namespace {
 using step_kind = argo_step::kind;
 using loop_kind = argo_loop::kind;
 
-const core::core_limits limits;
-constexpr std::size_t steps_max = 100'000;
+constexpr std::size_t flat_steps_max = 100'000;
 constexpr std::size_t written_items_max = 1'000;
 constexpr std::size_t depth_max = 30;
 const argo_keys call_keys = {"template",     "inline", "arguments",  "when",   "withItems", "withParam",
@@ -180,8 +180,8 @@ argo_step argo_flattener::add_template(const argo_map& used, const argo_scope& s
     findings_.leave_out(used.where(), "the template uses itself; a plan can only repeat one step, by 'repeat'");
     return add_placeholder(used.where(), name, begin);
   }
-  if (open_templates_.size() == depth_max || steps_.size() >= steps_max) {
-    refuse(used.where(), "the templates make more than " + std::to_string(steps_max) +
+  if (open_templates_.size() == depth_max || steps_.size() >= flat_steps_max) {
+    refuse(used.where(), "the templates make more than " + std::to_string(flat_steps_max) +
                              " steps, or are nested deeper than " + std::to_string(depth_max));
   }
   check_template(used);

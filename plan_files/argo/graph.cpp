@@ -2,13 +2,12 @@
 
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/flattener.hpp"
+#include "plan_files/default_limits.hpp"
 
 namespace hive::plan_files {
 
-using step_kind = argo_step::kind;
+using node_kind = argo_step::kind;
 namespace {
-
-const core::core_limits limits;
 
 /// The steps that have ended when all of these have, each once.
 std::vector<std::string> ends_of(const std::vector<argo_step>& steps) {
@@ -40,7 +39,7 @@ void argo_flattener::limit_parallel(std::uint32_t steps_max) {
 
 /// What fails in a nested template cannot be tolerated, but whatever takes care of it must still run.
 void argo_flattener::continue_after_failure(const argo_step& step) {
-  if (step.type == step_kind::group) head_.set_failure_policy(v1::FAILURE_POLICY_CONTINUE);
+  if (step.type == node_kind::group) head_.set_failure_policy(v1::FAILURE_POLICY_CONTINUE);
 }
 
 argo_step argo_flattener::add_group(const argo_map& used, const argo_scope& scope, const std::string& name,
@@ -86,7 +85,7 @@ void argo_flattener::read_parallelism(const argo_map& used, bool is_whole_plan) 
 argo_step argo_flattener::close_group(const field& origin, const std::string& name, const std::vector<argo_step>& last,
                                       const place& at, bool is_needed) {
   argo_step made;
-  made.type = step_kind::group;
+  made.type = node_kind::group;
   made.start_step = at.start_step;
   made.ends = ends_of(last);
   made.is_optional = has_optional(last) || !at.start_step.empty();

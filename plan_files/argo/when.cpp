@@ -25,7 +25,7 @@ struct operand {
   bool is_quoted = false;
 };
 
-constexpr int depth_max = 50;
+constexpr int when_depth_max = 50;
 
 class when_lexer {
  public:
@@ -154,7 +154,7 @@ class when_parser {
   }
 
   std::string read_any(int depth) {
-    if (depth > depth_max) throw argo_unsupported{"the condition is nested too deep"};
+    if (depth > when_depth_max) throw argo_unsupported{"the condition is nested too deep"};
     std::string condition = read_all(depth);
     while (take("||")) condition = one_holds(condition, read_all(depth));
     return condition;
@@ -190,7 +190,7 @@ class when_parser {
 
   operand read_operand(int depth) {
     if (take("!")) {
-      if (depth > depth_max) throw argo_unsupported{"the condition is nested too deep"};
+      if (depth > when_depth_max) throw argo_unsupported{"the condition is nested too deep"};
       operand denied = read_operand(depth + 1);
       if (denied.condition.empty()) {
         if (is_constant(denied.word)) refuse_here();

@@ -6,12 +6,12 @@
 #include <cmath>
 
 #include "core/validation/limits.hpp"
+#include "plan_files/default_limits.hpp"
 #include "plan_files/steps/step_reader.hpp"
 
 namespace hive::plan_files {
 namespace {
 
-const core::core_limits limits;
 const argo_keys command_keys = {"command", "args", "env", "workingDir", "source"};
 
 std::vector<std::string> read_words(const std::optional<field>& list, const argo_scope& scope,

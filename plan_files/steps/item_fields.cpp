@@ -2,17 +2,17 @@
 
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/limits.hpp"
+#include "plan_files/default_limits.hpp"
 #include "plan_files/yaml/yaml_json.hpp"
 
 namespace hive::plan_files {
 namespace {
 
-const core::core_limits limits;
-constexpr std::string_view opening = "${{";
+constexpr std::string_view template_opening = "${{";
 
 /// A list, or one expression that gives it.
 std::string read_values(const field& where) {
-  const bool is_expression = where.node.is_text() && where.node.text().starts_with(opening);
+  const bool is_expression = where.node.is_text() && where.node.text().starts_with(template_opening);
   if (where.node.is_list() || is_expression) return to_json(where).dump();
   refuse(where, "must be a list, or one expression such as ${{ steps.scan.json }}, is " + kind_of(where.node));
 }

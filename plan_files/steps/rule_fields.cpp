@@ -6,12 +6,12 @@
 #include "base/time_text.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"
+#include "plan_files/default_limits.hpp"
 #include "plan_files/yaml/yaml_json.hpp"
 
 namespace hive::plan_files {
 namespace {
 
-const core::core_limits limits;
 constexpr std::size_t expression_bytes_max = 4096;
 constexpr std::int64_t rounds_max = 10'000;
 constexpr std::size_t approvers_max = 100;

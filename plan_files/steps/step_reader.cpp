@@ -5,6 +5,7 @@
 
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/limits.hpp"
+#include "plan_files/default_limits.hpp"
 #include "plan_files/steps/item_fields.hpp"
 #include "plan_files/steps/process_fields.hpp"
 #include "plan_files/steps/rule_fields.hpp"
@@ -12,7 +13,6 @@
 namespace hive::plan_files {
 namespace {
 
-const core::core_limits limits;
 constexpr double permille = 1000.0;
 constexpr std::int64_t units_max = 1'000'000;
 constexpr std::int64_t weight_max = 1'000;
@@ -34,7 +34,7 @@ bool read_template(const field& where, std::string& kept) {
 }
 
 /// A node takes 0 for its default.
-std::int64_t read_pause_ms(const field& where) {
+std::int64_t read_backoff_ms(const field& where) {
   const std::int64_t pause_ms = read_duration_ms(where);
   if (pause_ms == 0) refuse(where, "must be at least 1ms");
   return pause_ms;
@@ -50,8 +50,8 @@ void read_retry(const field& where, v1::PlanStepSpec& step) {
   if (const auto attempts = map.find("max_attempts")) {
     retry.set_max_attempts(static_cast<std::uint32_t>(read_integer(*attempts, 1, limits.attempts_max)));
   }
-  if (const auto backoff = map.find("backoff")) retry.set_backoff_initial_ms(read_pause_ms(*backoff));
-  if (const auto longest = map.find("backoff_max")) retry.set_backoff_max_ms(read_pause_ms(*longest));
+  if (const auto backoff = map.find("backoff")) retry.set_backoff_initial_ms(read_backoff_ms(*backoff));
+  if (const auto longest = map.find("backoff_max")) retry.set_backoff_max_ms(read_backoff_ms(*longest));
   if (const auto multiplier = map.find("multiplier")) {
     retry.set_backoff_multiplier_permille(
         static_cast<std::uint32_t>(std::lround(read_number(*multiplier, 1, 100) * permille)));

@@ -6,7 +6,7 @@
 namespace hive::plan_files {
 namespace {
 
-constexpr int depth_max = 64;
+constexpr int json_depth_max = 64;
 constexpr int nodes_max = 100'000;
 
 bool looks_like_number(const std::string& text) {
@@ -43,7 +43,7 @@ json plain_scalar(const field& where) {
 }
 
 json convert(const field& where, int depth, int& nodes) {
-  if (depth > depth_max) refuse(where, "is nested deeper than " + std::to_string(depth_max) + " levels");
+  if (depth > json_depth_max) refuse(where, "is nested deeper than " + std::to_string(json_depth_max) + " levels");
   if (++nodes > nodes_max)
     refuse(where, "has more than " + std::to_string(nodes_max) + " values (with aliases written out)");
   if (where.node.is_list()) {

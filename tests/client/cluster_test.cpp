@@ -47,7 +47,7 @@ struct fake_cluster {
   std::vector<std::string> members;
 };
 
-std::shared_ptr<client> connected(const config::client_config& settings) {
+std::shared_ptr<client> connected_client(const config::client_config& settings) {
   auto made = connect(settings);
   REQUIRE(made);
   REQUIRE((*made)->wait_connected(10s));
@@ -68,7 +68,7 @@ TEST_CASE("endpoints are tried in turn until one answers") {
   fake_node node;
   auto settings = node.client_settings();
   settings.endpoint = closed_endpoint() + ", " + closed_endpoint() + "," + settings.endpoint;
-  auto hive = connected(settings);
+  auto hive = connected_client(settings);
   CHECK(hive->create_task(make_task("t")));
 }
 
@@ -84,7 +84,7 @@ TEST_CASE("an endpoint of the list that cannot be parsed is refused with the set
 TEST_CASE("a client that reaches another node goes to the leader, also one that it was not told of") {
   fake_cluster cluster(3);
   cluster.elect(2);
-  auto hive = connected(cluster.settings(cluster.members[1]));
+  auto hive = connected_client(cluster.settings(cluster.members[1]));
   REQUIRE(hive->create_task(make_task("t")));
   CHECK(created_at(cluster[2]) == 1);
   CHECK(cluster[1].script().refusals == 0);
@@ -92,7 +92,7 @@ TEST_CASE("a client that reaches another node goes to the leader, also one that 
 
 TEST_CASE("a change that is refused with not_leader is repeated at the leader, also one that is sent once only") {
   fake_cluster cluster(2);
-  auto hive = connected(cluster.settings());
+  auto hive = connected_client(cluster.settings());
   cluster.elect(1);
   SECTION("a create") {
     const auto created = hive->create_task(make_task("t"));
@@ -112,7 +112,7 @@ TEST_CASE("a change that is refused with not_leader is repeated at the leader, a
 
 TEST_CASE("a link that has nothing to do moves when its node says that it no longer leads") {
   fake_cluster cluster(2);
-  auto hive = connected(cluster.settings());
+  auto hive = connected_client(cluster.settings());
   cluster.elect(1);
   REQUIRE(cluster[1].script().wait_for([&] { return cluster[1].script().hellos == 1; }));
   REQUIRE(hive->create_task(make_task("t")));
@@ -121,7 +121,7 @@ TEST_CASE("a link that has nothing to do moves when its node says that it no lon
 
 TEST_CASE("when the leader dies its calls end at the next one") {
   fake_cluster cluster(3);
-  auto hive = connected(cluster.settings(cluster.members[0]));
+  auto hive = connected_client(cluster.settings(cluster.members[0]));
   cluster[0].script().creates_to_swallow = 1;
   auto call = hive->async().create_task(make_task("t"));
   REQUIRE(cluster[0].script().wait_for([&] { return cluster[0].script().create_batches.size() == 1; }));
@@ -173,7 +173,7 @@ TEST_CASE("a node that says it leads and refuses changes all the same is not ask
   fake_cluster cluster(1);
   auto settings = cluster.settings();
   settings.total_timeout_ms = 1'000;
-  auto hive = connected(settings);
+  auto hive = connected_client(settings);
   auto& script = cluster[0].script();
   script.says_not_leader = true;
   const auto created = hive->create_task(make_task("t"));
@@ -187,7 +187,7 @@ TEST_CASE("a client that prefers any node stays, reads there, and is told who ta
   fake_cluster cluster(2);
   auto settings = cluster.settings(cluster.members[1]);
   settings.prefer = "any";
-  auto hive = connected(settings);
+  auto hive = connected_client(settings);
   CHECK(hive->get_task(task_id{1}));
   CHECK(cluster[1].script().reads == 1);
   const auto refused = hive->create_task(make_task("t"));
@@ -209,7 +209,7 @@ TEST_CASE("a linearizable read follows a barrier at the same node") {
   auto& script = cluster[0].script();
   SECTION("every read, if the client is told so") {
     settings.reads = "linearizable";
-    auto hive = connected(settings);
+    auto hive = connected_client(settings);
     CHECK(hive->get_task(task_id{1}));
     CHECK(hive->get_task(task_id{2}));
     CHECK(script.answered == std::vector<std::string>{"barrier", "get", "barrier", "get"});
@@ -217,7 +217,7 @@ TEST_CASE("a linearizable read follows a barrier at the same node") {
     CHECK(script.answered.size() == 4);
   }
   SECTION("one read") {
-    auto hive = connected(settings);
+    auto hive = connected_client(settings);
     CHECK(hive->get_task(task_id{1}));
     REQUIRE(hive->read_barrier());
     CHECK(hive->get_task(task_id{1}));
@@ -229,7 +229,7 @@ TEST_CASE("a linearizable read whose barrier was passed at a node that is gone s
   fake_cluster cluster(2);
   auto settings = cluster.settings();
   settings.reads = "linearizable";
-  auto hive = connected(settings);
+  auto hive = connected_client(settings);
   cluster[0].script().barriers_to_swallow = 1;
   auto read = hive->async().get_task(task_id{1});
   auto& first = cluster[0].script();
@@ -246,7 +246,7 @@ TEST_CASE("a subscription goes on at another node from its cursor, once that nod
   for (std::uint64_t i = 1; i <= 30; ++i) cluster[0].append_event(i);
   for (std::uint64_t i = 1; i <= 10; ++i) cluster[1].append_event(i);
   cluster[1].script().is_lagging = true;
-  auto hive = connected(cluster.settings());
+  auto hive = connected_client(cluster.settings());
   subscribe_options options;
   options.after = event_seq{0};
   auto events = hive->subscribe(std::move(options));
@@ -277,7 +277,7 @@ TEST_CASE("a subscription that no node can give yet fails with the node's reason
   cluster[0].script().is_lagging = true;
   auto settings = cluster.settings();
   settings.total_timeout_ms = 300;
-  auto hive = connected(settings);
+  auto hive = connected_client(settings);
   subscribe_options options;
   options.after = event_seq{7};
   const auto events = hive->subscribe(std::move(options));

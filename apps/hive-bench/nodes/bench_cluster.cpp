@@ -15,7 +15,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto start_patience = 60s;
+constexpr auto cluster_start_patience = 60s;
 constexpr auto catch_up_patience = 60s;
 constexpr auto connect_patience = 10s;
 constexpr int start_tries_max = 5;
@@ -147,7 +147,7 @@ void bench_cluster::start_process_worker(unsigned slots) {
             const auto found = connection->get_worker(name);
             return found && found->state() == v1::WORKER_STATE_ACTIVE;
           },
-          start_patience))
+          cluster_start_patience))
     throw std::runtime_error("the worker did not start: " + text_of(log));
 }
 
@@ -170,7 +170,7 @@ void bench_cluster::start_workers(unsigned count, unsigned slots, unsigned proce
                                  worker_files_.back().string()},
         log.string()));
   }
-  if (!poll_until([&] { return active_count() >= others + count; }, start_patience))
+  if (!poll_until([&] { return active_count() >= others + count; }, cluster_start_patience))
     throw std::runtime_error("the workers did not start: " + text_of(log));
 }
 
@@ -208,7 +208,7 @@ void bench_cluster::start_subscribers(unsigned count, unsigned processes, const 
                                  std::to_string(index)},
         log.string()));
   }
-  if (!poll_until([&] { return subscriber_count() >= others + count; }, start_patience))
+  if (!poll_until([&] { return subscriber_count() >= others + count; }, cluster_start_patience))
     throw std::runtime_error("the subscribers did not start: " + text_of(log));
 }
 

@@ -85,7 +85,7 @@ config::client_config bench_client_config(const std::string& endpoint) {
   return *settings;
 }
 
-int run_workers(const load_process& told) {
+int run_worker_process(const load_process& told) {
   const auto signals = block_signals();
   shared_histogram latencies;
   std::vector<std::unique_ptr<worker>> workers;

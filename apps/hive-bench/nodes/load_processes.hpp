@@ -20,7 +20,7 @@ struct load_process {
 
 /// Workers until SIGTERM. Type "noop" answers nothing; "stamp" answers how many nanoseconds have passed since the time
 /// (monotonic_ns) at the start of its payload; "record" keeps that for the latency file, unless the time is 0.
-int run_workers(const load_process& told);
+int run_worker_process(const load_process& told);
 
 /// Subscribers until SIGTERM: counts events, and takes the time since the one (monotonic_ns) in their data.
 int run_subscribers(const load_process& told);

@@ -9,7 +9,7 @@
 namespace hive::hivectl {
 namespace {
 
-constexpr std::uint32_t steps_page = 1000;
+constexpr std::uint32_t explained_steps_page = 1000;
 constexpr std::size_t steps_explained_max = 20;
 
 struct explain_options {
@@ -34,7 +34,7 @@ result<chosen_steps> choose_steps(client& connection, plan_id plan, const std::s
   chosen_steps chosen;
   std::uint32_t offset = 0;
   do {
-    const auto page = connection.get_execution_plan_status(plan, true, offset, steps_page);
+    const auto page = connection.get_execution_plan_status(plan, true, offset, explained_steps_page);
     if (!page) return page.failure();
     for (const v1::StepView& step : page->steps()) {
       if (!is_in_front(step)) continue;

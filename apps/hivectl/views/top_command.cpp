@@ -19,7 +19,7 @@
 namespace hive::hivectl {
 namespace {
 
-constexpr std::uint32_t periods = 25;
+constexpr std::uint32_t periods_asked = 25;
 constexpr std::uint32_t rows_max = 100;
 constexpr std::int64_t hour_ms = 3'600'000;
 constexpr std::int64_t interval_ms_min = 100;
@@ -73,7 +73,7 @@ class whole_screen {
 
 result<top_facts> read_facts(client& connection) {
   top_facts facts;
-  auto status = connection.status(periods);
+  auto status = connection.status(periods_asked);
   if (!status) return status.failure();
   facts.status = std::move(*status);
   if (auto cluster = connection.cluster_status()) facts.cluster = std::move(*cluster);

@@ -12,8 +12,6 @@
 namespace hive::expr {
 namespace {
 
-error refuse(std::string what) { return {errc::invalid_argument, std::move(what), {}}; }
-
 result<value> evaluate_size(const function_call& call) {
   const value& what = call[0];
   if (what.is_list()) return value{static_cast<std::int64_t>(what.as_list().size())};

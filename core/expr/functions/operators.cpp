@@ -12,8 +12,6 @@
 namespace hive::expr {
 namespace {
 
-error refuse(std::string what) { return {errc::invalid_argument, std::move(what), {}}; }
-
 error refuse_types(binary_operator which, const value& left, const value& right) {
   const std::array both{left, right};
   std::string message = "'" + std::string{symbol_of(which)} + "' does not take " + type_names(both);

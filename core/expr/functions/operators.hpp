@@ -43,4 +43,7 @@ result<bool> is_equal(const value& left, const value& right, budget& cost);
 /// "a list, a string and null".
 std::string type_names(std::span<const value> values);
 
+/// The failure of an operator or function.
+inline error refuse(std::string what) { return {errc::invalid_argument, std::move(what), {}}; }
+
 }  // namespace hive::expr

@@ -7,7 +7,7 @@
 namespace hive::expr {
 namespace {
 
-constexpr std::string_view names = "abfnrtv\\?\"'`";
+constexpr std::string_view escape_names = "abfnrtv\\?\"'`";
 constexpr std::string_view meanings = "\a\b\f\n\r\t\v\\?\"'`";
 
 /// How many digits follow the letter of an escape for a code point; 0: it is none.
@@ -47,7 +47,7 @@ result<std::string> unescape(std::string_view text) {
     if (plain == std::string_view::npos) break;
     text.remove_prefix(plain + 1);  // the lexer has seen that something follows
     const char name = text.front();
-    if (const std::size_t index = names.find(name); index != std::string_view::npos) {
+    if (const std::size_t index = escape_names.find(name); index != std::string_view::npos) {
       out += meanings[index];
       text.remove_prefix(1);
       continue;
@@ -77,7 +77,7 @@ std::string string_literal(std::string_view text) {
     const std::size_t index = meanings.find(letter);
     const bool has_name = index != std::string_view::npos && (byte < 0x20 || letter == '\'' || letter == '\\');
     if (has_name) {
-      (out += '\\') += names[index];
+      (out += '\\') += escape_names[index];
     } else if (byte < 0x20) {
       ((out += "\\x") += digits[byte >> 4U]) += digits[byte & 15U];
     } else {

@@ -1,15 +1,10 @@
 // What timers do, in the model of tasks.
 #include <algorithm>
 
+#include "tests/core/model/model_answers.hpp"
 #include "tests/core/model/task_model.hpp"
 
 namespace hive::test {
-namespace {
-
-bool is_final(v1::TaskState state) { return state >= v1::TASK_STATE_COMPLETED; }
-bool is_held(v1::TaskState state) { return state == v1::TASK_STATE_LEASED || state == v1::TASK_STATE_RUNNING; }
-
-}  // namespace
 
 void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
   using core::timer_kind;

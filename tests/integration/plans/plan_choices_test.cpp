@@ -27,7 +27,7 @@ std::string submitted(const node& server, const std::string& text, std::vector<s
   return ask(server, std::move(options)).at("plan_id").get<std::string>();
 }
 
-std::string end_of(const node& server, const std::string& plan) {
+std::string ending_of(const node& server, const std::string& plan) {
   const auto waited = server.ctl({"task", "wait", plan, "--for", "60s"});
   CHECK((waited.status == 0 || waited.status == status_not_completed));
   return ask(server, {"task", "get", plan}).at("status").at("state").get<std::string>();
@@ -51,7 +51,7 @@ TEST_CASE("of a plan only the targets run, with what they need") {
       "steps:\n- {name: a, run: 'true'}\n- {name: b, needs: a, run: 'true'}\n- {name: c, needs: a, run: 'false'}\n"
       "finally:\n- {name: z, run: 'true'}\n";
   const std::string plan = submitted(server, text, {"--target", "b"});
-  CHECK(end_of(server, plan) == "completed");
+  CHECK(ending_of(server, plan) == "completed");
   CHECK(step_of(server, plan, "b").at("state") == "completed");
   CHECK(step_of(server, plan, "c").at("reason") == "not_targeted");
   CHECK(step_of(server, plan, "z").at("state") == "completed");
@@ -87,7 +87,7 @@ TEST_CASE("a secret is looked up by the worker, and shown nowhere") {
   };
   for (const auto& [reference, length] : {std::pair{"env:PUSH_TOKEN", "16"}, std::pair{"file:key", "17"}}) {
     const std::string plan = run(reference);
-    CHECK(end_of(server, plan) == "completed");
+    CHECK(ending_of(server, plan) == "completed");
     const std::string text = shown(plan);
     CHECK(text.find(std::string{"is *** "} + length) != std::string::npos);
     CHECK(text.find("secret-value") == std::string::npos);
@@ -96,7 +96,7 @@ TEST_CASE("a secret is looked up by the worker, and shown nowhere") {
        {std::pair{"env:NO_SUCH_TOKEN", "env:NO_SUCH_TOKEN is not in the environment of this worker"},
         std::pair{"file:nothing", "file:nothing cannot be read on this worker"}, std::pair{"file:open", "chmod 600"}}) {
     const std::string plan = run(reference);
-    CHECK(end_of(server, plan) == "failed");
+    CHECK(ending_of(server, plan) == "failed");
     const json push = step_of(server, plan, "push");
     CHECK(push.at("reason_text").get<std::string>().find(why) != std::string::npos);
     CHECK(push.at("attempt") == 1);
@@ -116,7 +116,7 @@ TEST_CASE("what a step prints never names a secret") {
 - {name: each, needs: scan, foreach: '${{ steps.scan.json }}', env: {X: '${{ item }}'}, run: 'echo "$X"'}
 - {name: all, needs: each, argv: [echo, '${{ steps.each.results[0].output }}']}
 )");
-  REQUIRE(end_of(server, plan) == "completed");
+  REQUIRE(ending_of(server, plan) == "completed");
   for (const char* step : {"one", "all"}) {
     const std::string task = step_of(server, plan, step).at("task_id");
     CHECK(server.ctl({"task", "result", task, "--stdout"}).output == "{\"secret\":\"env:PUSH_TOKEN\"}\n");
@@ -127,7 +127,7 @@ TEST_CASE("an item with a zero byte fails, and is not cut there") {
   const node server;
   const auto worker = server.start_process_worker("hive-worker", 2);
   const std::string plan = submitted(server, R"(steps: [{name: each, foreach: ["a\0b"], run: 'echo "$HIVE_ITEM"'}])");
-  CHECK(end_of(server, plan) == "failed");
+  CHECK(ending_of(server, plan) == "failed");
   const std::string array = step_of(server, plan, "each").at("task_id");
   CHECK_THAT(server.ctl({"-o", "json", "task", "list", "--array", array}).output, Catch::Contains("zero byte"));
 }
@@ -137,7 +137,7 @@ TEST_CASE("an array that its plan's deadline ends says so, and what became of it
   const auto worker = server.start_process_worker("hive-worker", 2);
   const std::string plan =
       submitted(server, "deadline: 3s\nsteps: [{name: each, array: 1-100, max_parallel: 2, run: sleep 60}]");
-  CHECK(end_of(server, plan) == "failed");
+  CHECK(ending_of(server, plan) == "failed");
   CHECK_THAT(server.ctl({"plan", "status", "--steps", plan}).output,
              Catch::Contains("plan_deadline: 100 items: 2 canceled, 98 not started"));
 }
@@ -151,7 +151,7 @@ steps:
 - {name: once, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code == 75}}
 - {name: twice, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code > 1}}
 )");
-  CHECK(end_of(server, plan) == "failed");
+  CHECK(ending_of(server, plan) == "failed");
   CHECK(step_of(server, plan, "once").at("attempt") == 1);
   CHECK(step_of(server, plan, "twice").at("attempt") == 2);
 }
@@ -173,7 +173,7 @@ TEST_CASE("only those who are named may approve") {
     const std::string other =
         submitted(server, "steps: [{name: ship, wait: {approval: {prompt: ship, by: [release, '" + allowed + "']}}}]");
     CHECK(eventually([&] { return server.ctl({"plan", "approve", other}).status == 0; }, 10s));
-    CHECK(end_of(server, other) == "completed");
+    CHECK(ending_of(server, other) == "completed");
   }
 }
 
@@ -184,7 +184,7 @@ TEST_CASE("a plan fails with a step under finally that says so") {
       submitted(server,
                 "steps: [{name: a, run: 'true'}]\nfinally:\n- {name: report, run: exit 4, fails_plan: true, "
                 "retry: {max_attempts: 1}}\n");
-  CHECK(end_of(server, plan) == "failed");
+  CHECK(ending_of(server, plan) == "failed");
   CHECK(ask(server, {"plan", "status", plan})
             .at("status")
             .at("reason_text")
@@ -218,7 +218,7 @@ TEST_CASE("a plan tells what it waits for, and what its expressions give") {
   const json answer = ask(server, {"plan", "explain", plan, "tell"});
   CHECK(answer.at("expressions")[0].at("value") == "true");
   CHECK(server.ctl({"plan", "approve", plan}).status == 0);
-  CHECK(end_of(server, plan) == "completed");
+  CHECK(ending_of(server, plan) == "completed");
   CHECK(server.ctl({"plan", "explain", plan}).output.find("waits for none of its steps") != std::string::npos);
 }
 
@@ -274,7 +274,7 @@ TEST_CASE("a plan goes on after failures that are allowed, and a retry runs only
 - {name: early, needs: each, array: 1-5, run: "exit 5", on_exit: {5: complete}}
 - {name: last, needs: early, argv: [test, -e, ")" +
                                                  flag + "\"]}\n");
-  CHECK(end_of(server, plan) == "failed");
+  CHECK(ending_of(server, plan) == "failed");
   const json each = step_of(server, plan, "each");
   INFO(each.dump());
   const auto items = [&] { return ask(server, {"task", "list", "--array", each.at("task_id")}).at("tasks"); };
@@ -287,6 +287,6 @@ TEST_CASE("a plan goes on after failures that are allowed, and a retry runs only
   CHECK(step_of(server, plan, "last").at("state") == "failed");
   std::ofstream{flag} << "there";
   CHECK(server.ctl({"plan", "retry", plan}).status == 0);
-  CHECK(end_of(server, plan) == "completed");
+  CHECK(ending_of(server, plan) == "completed");
   CHECK(items() == first);
 }

@@ -24,7 +24,7 @@ finished ctl(const node& server, const std::vector<std::string>& arguments, int 
   return ended;
 }
 
-json ask(const node& server, std::vector<std::string> arguments) {
+json ask_json(const node& server, std::vector<std::string> arguments) {
   arguments.insert(arguments.end(), {"-o", "json"});
   return json::parse(ctl(server, arguments).output);
 }
@@ -77,7 +77,7 @@ TEST_CASE("what task create was told stands in the task") {
   const auto again = ctl(server, line);
   CHECK(first_word(again) == id);
   CHECK(has(again.output, "nothing new"));
-  const auto spec = ask(server, {"task", "get", id}).at("spec");
+  const auto spec = ask_json(server, {"task", "get", id}).at("spec");
   CHECK(spec.at("title") == "a title");
   CHECK(spec.at("payload").at("a") == 1);
   CHECK(spec.at("content_type") == "application/json");
@@ -91,7 +91,7 @@ TEST_CASE("what task create was told stands in the task") {
   CHECK(spec.at("timeouts").at("run_ms") == 600'000);
   CHECK(spec.at("timeouts").at("total_ms") == 86'400'000);
   const auto later = first_word(ctl(server, {"task", "create", "--type", "noop", "--delay", "1h"}));
-  CHECK(ask(server, {"task", "get", later}).at("status").at("state") == "scheduled");
+  CHECK(ask_json(server, {"task", "get", later}).at("status").at("state") == "scheduled");
   // 0: no limit
   ctl(server, {"task", "create", "--type", "noop", "--delay", "0", "--run-timeout", "0", "--total-timeout", "0"});
 }
@@ -104,7 +104,7 @@ TEST_CASE("task list shows what its options ask for") {
   const auto ids = [&](std::vector<std::string> options) {
     options.insert(options.begin(), {"task", "list"});
     std::vector<std::string> found;
-    const auto answer = ask(server, options);
+    const auto answer = ask_json(server, options);
     for (const auto& task : answer.at("tasks")) found.push_back(task.at("id"));
     return found;
   };
@@ -120,9 +120,9 @@ TEST_CASE("task list shows what its options ask for") {
 
   const auto worker = server.start_worker("w1", 1);
   const auto held = first_word(ctl(server, {"task", "create", "--type", "hang"}));
-  REQUIRE(eventually([&] { return ask(server, {"task", "get", held}).at("status").at("state") == "running"; }));
+  REQUIRE(eventually([&] { return ask_json(server, {"task", "get", held}).at("status").at("state") == "running"; }));
   CHECK(ids({"--worker", "w1"}) == list{held});
-  CHECK(ask(server, {"worker", "list", "--active", "--limit", "1"}).at("workers").size() == 1);
+  CHECK(ask_json(server, {"worker", "list", "--active", "--limit", "1"}).at("workers").size() == 1);
   ctl(server, {"task", "cancel", held, "--message", "enough", "--grace", "10s"});
   CHECK(has(ctl(server, {"task", "wait", held, "--watch"}, 3).output, "canceled"));
 }
@@ -136,7 +136,7 @@ TEST_CASE("lists are narrowed down by text and time, and tasks are counted") {
   const auto other = first_word(ctl(server, {"plan", "submit", file_of(server, "other.yaml", one_step)}));
   const auto ids = [&](const std::vector<std::string>& line) {
     std::vector<std::string> found;
-    const auto answer = ask(server, line);
+    const auto answer = ask_json(server, line);
     for (const auto& one : answer.at(line[0] + "s")) found.push_back(one.at("id"));
     return found;
   };
@@ -150,7 +150,7 @@ TEST_CASE("lists are narrowed down by text and time, and tasks are counted") {
   CHECK(ids({"plan", "list", "--created-before", "1h"}).empty());
   CHECK(ids({"plan", "list", "--finished-after", "1h"}).empty());
   CHECK(ids({"plan", "list", "--finished-before", "1h"}).empty());
-  CHECK(ask(server, {"task", "list", "--type", "a", "--count"}).at("by_state").at("canceled") == 1);
+  CHECK(ask_json(server, {"task", "list", "--type", "a", "--count"}).at("by_state").at("canceled") == 1);
   const auto counted = ctl(server, {"task", "list", "--title-contains", "daily", "--count"}).output;
   CHECK(has(counted, "queued"));
   CHECK_FALSE(has(counted, "canceled"));
@@ -165,7 +165,7 @@ TEST_CASE("a change with --if-revision is made only if nobody else has made one"
   const auto plan = first_word(ctl(server, {"plan", "submit", file_of(server, "plan.yaml", one_step)}));
   ctl(server, {"worker", "register", "by-hand"});
   const auto revision = [&](const std::string& what, const std::string& id) {
-    return ask(server, {what, what == "plan" ? "status" : "get", id}).at("revision").get<std::string>();
+    return ask_json(server, {what, what == "plan" ? "status" : "get", id}).at("revision").get<std::string>();
   };
   // The line lacks the revision at its end.
   const auto change = [&](std::vector<std::string> line) {
@@ -193,11 +193,11 @@ TEST_CASE("a worker that is driven by hand registers, beats and takes nothing ne
   const node server;
   ctl(server,
       {"worker", "register", "by-hand", "--role", "executor", "--capability", "bash", "--capability", "python"});
-  const auto shown = ask(server, {"worker", "get", "by-hand"});
+  const auto shown = ask_json(server, {"worker", "get", "by-hand"});
   CHECK(shown.at("spec").at("role") == "executor");
   CHECK(shown.at("spec").at("capabilities").size() == 2);
-  CHECK(ask(server, {"worker", "heartbeat", "by-hand", "--draining"}).at("state") == "draining");
-  CHECK(ask(server, {"worker", "heartbeat", "by-hand"}).at("state") == "active");
+  CHECK(ask_json(server, {"worker", "heartbeat", "by-hand", "--draining"}).at("state") == "draining");
+  CHECK(ask_json(server, {"worker", "heartbeat", "by-hand"}).at("state") == "active");
 }
 
 TEST_CASE("what waits says how it went") {
@@ -208,11 +208,12 @@ TEST_CASE("what waits says how it went") {
   const auto file = file_of(server, "plan.yaml", "name: one\nsteps:\n- {name: only, run: 'echo out; echo err >&2'}\n");
   const auto ended = ctl(server, {"plan", "submit", "--wait", "--title", "a title", "--key", "k", file});
   CHECK(has(ended.output, "completed"));
-  const auto plan = ask(server, {"plan", "list", "--state", "completed", "--limit", "1"}).at("plans").at(0).at("id");
+  const auto plan =
+      ask_json(server, {"plan", "list", "--state", "completed", "--limit", "1"}).at("plans").at(0).at("id");
   const std::string id = plan.get<std::string>();
-  CHECK(ask(server, {"task", "get", id}).at("spec").at("title") == "a title");
+  CHECK(ask_json(server, {"task", "get", id}).at("spec").at("title") == "a title");
   CHECK(has(ctl(server, {"plan", "submit", "--key", "k", "--title", "a title", file}).output, "nothing new"));
-  const auto step = ask(server, {"task", "list", "--plan", id}).at("tasks").at(0).at("id").get<std::string>();
+  const auto step = ask_json(server, {"task", "list", "--plan", id}).at("tasks").at(0).at("id").get<std::string>();
   CHECK(ctl(server, {"task", "logs", "--follow", "--only-stdout", step}).output == "out\n");
   CHECK(ctl(server, {"task", "logs", "--follow", "--only-stderr", step}).output == "err\n");
 }

@@ -16,7 +16,7 @@ namespace {
 constexpr int status_not_completed = 3;
 
 /// Runs hivectl with -o json; fails the test unless it ends with `status` and prints one JSON value.
-json ask(const node& server, std::vector<std::string> arguments, int status = 0) {
+json ask_expecting(const node& server, std::vector<std::string> arguments, int status = 0) {
   arguments.insert(arguments.begin(), {"-o", "json"});
   const auto done = server.ctl(arguments);
   INFO(arguments[2] << " " << arguments[3 % arguments.size()] << ": " << done.output);
@@ -28,11 +28,11 @@ json ask(const node& server, std::vector<std::string> arguments, int status = 0)
 
 std::string created(const node& server, std::vector<std::string> arguments) {
   arguments.insert(arguments.begin(), {"task", "create"});
-  return ask(server, std::move(arguments)).at("task_id").get<std::string>();
+  return ask_expecting(server, std::move(arguments)).at("task_id").get<std::string>();
 }
 
 std::string task_state(const node& server, const std::string& id) {
-  return ask(server, {"task", "get", id}).at("status").at("state").get<std::string>();
+  return ask_expecting(server, {"task", "get", id}).at("status").at("state").get<std::string>();
 }
 
 std::string plan_file(const node& server, const std::string& text) {
@@ -43,7 +43,7 @@ std::string plan_file(const node& server, const std::string& text) {
 
 std::string plan_state(const node& server, const std::string& id) {
   // The parts of the plan stand in the answer or one level below it.
-  const auto answer = ask(server, {"plan", "status", id});
+  const auto answer = ask_expecting(server, {"plan", "status", id});
   const auto& plan = answer.contains("plan") ? answer.at("plan") : answer;
   return plan.at("status").at("state").get<std::string>();
 }
@@ -58,17 +58,17 @@ TEST_CASE("hivectl creates a process task, waits for it and shows its result and
   const auto waited = server.ctl({"task", "wait", id, "--for", "30s"});
   INFO(waited.output);
   REQUIRE(waited.status == 0);
-  const auto task = ask(server, {"task", "get", id});
+  const auto task = ask_expecting(server, {"task", "get", id});
   CHECK(task.at("id") == id);
   CHECK(task.at("spec").at("title") == "greeting");
   CHECK(task.at("spec").at("labels").at("team") == "web");
   CHECK(task.at("status").at("state") == "completed");
   CHECK(task.at("status").at("attempt") == 1);
 
-  const auto list = ask(server, {"task", "list", "--state", "completed", "--label", "team=web"});
+  const auto list = ask_expecting(server, {"task", "list", "--state", "completed", "--label", "team=web"});
   REQUIRE(list.at("tasks").size() == 1);
   CHECK(list.at("tasks")[0].at("id") == id);
-  CHECK(ask(server, {"task", "list", "--state", "failed"}).value("tasks", json::array()).empty());
+  CHECK(ask_expecting(server, {"task", "list", "--state", "failed"}).value("tasks", json::array()).empty());
 
   CHECK(server.ctl({"task", "result", id, "--stdout"}).output == "hello\n");
   CHECK(json::parse(server.ctl({"task", "result", id}).output).is_object());
@@ -78,19 +78,19 @@ TEST_CASE("hivectl creates a process task, waits for it and shows its result and
   const auto failing = created(server, {"--max-attempts", "1", "--", "sh", "-c", "exit 7"});
   CHECK(server.ctl({"task", "wait", failing, "--for", "30s"}).status == status_not_completed);
   CHECK(task_state(server, failing) == "failed");
-  CHECK(ask(server, {"task", "retry", failing}).at("state") == "queued");
+  CHECK(ask_expecting(server, {"task", "retry", failing}).at("state") == "queued");
 }
 
 TEST_CASE("hivectl explains a task that waits, cancels it and purges it") {
   const node server;
   const auto id = created(server, {"--type", "render", "--require", "gpu", "--payload", R"({"frame": 7})"});
-  const auto why = ask(server, {"task", "explain", id});
+  const auto why = ask_expecting(server, {"task", "explain", id});
   CHECK(why.at("state") == "queued");
   CHECK(why.at("summary") == "No worker is registered.");
   CHECK(server.ctl({"task", "explain", id}).output.find("No worker is registered.") != std::string::npos);
-  CHECK(ask(server, {"task", "get", id}).at("spec").at("payload").at("frame") == 7);
-  CHECK(ask(server, {"task", "cancel", id, "--message", "not needed"}).at("state") == "canceled");
-  const auto canceled = ask(server, {"task", "get", id});
+  CHECK(ask_expecting(server, {"task", "get", id}).at("spec").at("payload").at("frame") == 7);
+  CHECK(ask_expecting(server, {"task", "cancel", id, "--message", "not needed"}).at("state") == "canceled");
+  const auto canceled = ask_expecting(server, {"task", "get", id});
   CHECK(canceled.at("status").at("reason_text") == "not needed");
   CHECK(server.ctl({"task", "wait", id}).status == status_not_completed);
   CHECK(server.ctl({"task", "purge", id}).status == 0);
@@ -115,9 +115,9 @@ steps:
   CHECK(watched.output.find("completed") != std::string::npos);
   CHECK(watched.output.find("\x1b[") == std::string::npos);  // nothing for a terminal
 
-  const auto id = ask(server, {"plan", "list"}).at("plans").at(0).at("id").get<std::string>();
+  const auto id = ask_expecting(server, {"plan", "list"}).at("plans").at(0).at("id").get<std::string>();
   CHECK(plan_state(server, id) == "completed");
-  const auto steps = ask(server, {"plan", "status", "--steps", id}).dump();
+  const auto steps = ask_expecting(server, {"plan", "status", "--steps", id}).dump();
   CHECK(steps.find("\"first\"") != std::string::npos);
   CHECK(steps.find("\"second\"") != std::string::npos);
   const auto dot = server.ctl({"plan", "graph", id});
@@ -159,7 +159,7 @@ steps:
     std::size_t told = 0;
     for (auto at = output.find("waits for"); at != std::string::npos; at = output.find("waits for", at + 1)) ++told;
     CHECK(told == 2);
-    const std::string plan = ask(server, {"plan", "list"}).at("plans").at(0).at("id");
+    const std::string plan = ask_expecting(server, {"plan", "list"}).at("plans").at(0).at("id");
     CHECK(server.ctl({"plan", "status", plan}).output.find("waits for") == std::string::npos);
   }
 }
@@ -168,21 +168,21 @@ TEST_CASE("a step that waits for another attempt when its plan fails has failed,
   const node server;
   const auto worker = server.start_process_worker("runner", 2);
   const auto mark = (server.folder() / "mark").string();
-  const auto plan = ask(server, {"plan", "submit",
-                                 plan_file(server,
-                                           "steps:\n"
-                                           "- name: flaky\n"
-                                           "  run: echo broken >&2; exit 7\n"
-                                           "  retry: {max_attempts: 5, backoff: 10m, backoff_max: 10m}\n"
-                                           "- name: last\n"
-                                           "  run: until [ -e " +
-                                               mark +
-                                               " ]; do sleep 0.05; done; exit 1\n"
-                                               "  retry: {max_attempts: 1}\n"
-                                               "- {name: never, run: 'true', needs: [flaky]}\n")})
+  const auto plan = ask_expecting(server, {"plan", "submit",
+                                           plan_file(server,
+                                                     "steps:\n"
+                                                     "- name: flaky\n"
+                                                     "  run: echo broken >&2; exit 7\n"
+                                                     "  retry: {max_attempts: 5, backoff: 10m, backoff_max: 10m}\n"
+                                                     "- name: last\n"
+                                                     "  run: until [ -e " +
+                                                         mark +
+                                                         " ]; do sleep 0.05; done; exit 1\n"
+                                                         "  retry: {max_attempts: 1}\n"
+                                                         "- {name: never, run: 'true', needs: [flaky]}\n")})
                         .at("plan_id")
                         .get<std::string>();
-  const auto steps_now = [&] { return ask(server, {"plan", "status", "--steps", plan}).at("steps"); };
+  const auto steps_now = [&] { return ask_expecting(server, {"plan", "status", "--steps", plan}).at("steps"); };
   REQUIRE(eventually([&] { return steps_now()[0].at("state") == "scheduled"; }));
   std::ofstream{mark};
   REQUIRE(eventually([&] { return plan_state(server, plan) == "failed"; }));
@@ -198,14 +198,14 @@ TEST_CASE("a step that waits for another attempt when its plan fails has failed,
 TEST_CASE("the steps of a plan whose deadline passes say so") {
   const node server;
   const auto worker = server.start_process_worker("runner", 1);
-  const auto plan = ask(server, {"plan", "submit",
-                                 plan_file(server,
-                                           "deadline: 500ms\nsteps:\n- {name: held, run: exec sleep 600}\n"
-                                           "- {name: waits, run: 'true', needs: [held]}\n")})
+  const auto plan = ask_expecting(server, {"plan", "submit",
+                                           plan_file(server,
+                                                     "deadline: 500ms\nsteps:\n- {name: held, run: exec sleep 600}\n"
+                                                     "- {name: waits, run: 'true', needs: [held]}\n")})
                         .at("plan_id")
                         .get<std::string>();
   REQUIRE(eventually([&] { return plan_state(server, plan) == "failed"; }));
-  const auto steps = ask(server, {"plan", "status", "--steps", plan}).at("steps");
+  const auto steps = ask_expecting(server, {"plan", "status", "--steps", plan}).at("steps");
   REQUIRE(steps.size() == 2);
   for (const auto& step : steps) {
     CHECK(step.at("state") == "canceled");
@@ -246,9 +246,9 @@ TEST_CASE("hivectl marks what it leaves out of a long critical path, and keeps c
 TEST_CASE("hivectl pauses, resumes, cancels and retries a plan") {
   const node server;
   const auto file = plan_file(server, "name: waits\nsteps:\n  - name: only\n    argv: [echo, one]\n");
-  const auto id = ask(server, {"plan", "submit", file}).at("plan_id").get<std::string>();
+  const auto id = ask_expecting(server, {"plan", "submit", file}).at("plan_id").get<std::string>();
   const auto change = [&](const std::string& action) {
-    return ask(server, {"plan", action, id}).at("status").at("state").get<std::string>();
+    return ask_expecting(server, {"plan", action, id}).at("status").at("state").get<std::string>();
   };
   CHECK(change("pause") == "paused");
   CHECK(plan_state(server, id) == "paused");
@@ -272,22 +272,23 @@ TEST_CASE("hivectl lists workers and drains them") {
     return json{};
   };
   REQUIRE(eventually([&] { return server.ctl({"worker", "get", "w1"}).status == 0; }));
-  const auto listed = named(ask(server, {"worker", "list"}));
+  const auto listed = named(ask_expecting(server, {"worker", "list"}));
   REQUIRE(listed.is_object());
   CHECK(listed.at("state") == "active");
   CHECK(listed.at("spec").at("slots") == 3);
-  CHECK(ask(server, {"worker", "drain", "w1"}).at("state") == "draining");
-  CHECK(ask(server, {"worker", "get", "w1"}).at("state") == "draining");
+  CHECK(ask_expecting(server, {"worker", "drain", "w1"}).at("state") == "draining");
+  CHECK(ask_expecting(server, {"worker", "get", "w1"}).at("state") == "draining");
   const auto id = created(server, {"--type", "noop"});
-  CHECK(ask(server, {"task", "explain", id}).at("summary").get<std::string>().find("draining") != std::string::npos);
-  CHECK(ask(server, {"worker", "drain", "--undo", "w1"}).at("state") == "active");
+  CHECK(ask_expecting(server, {"task", "explain", id}).at("summary").get<std::string>().find("draining") !=
+        std::string::npos);
+  CHECK(ask_expecting(server, {"worker", "drain", "--undo", "w1"}).at("state") == "active");
   CHECK(server.ctl({"task", "wait", id, "--for", "30s"}).status == 0);
 }
 
 TEST_CASE("hivectl publishes an event and tails the log up to a limit") {
   const node server;
   const auto id = created(server, {"--type", "noop"});
-  const auto published = ask(server, {"events", "publish", "mail.sent", "--task", id, "--message", "sent"});
+  const auto published = ask_expecting(server, {"events", "publish", "mail.sent", "--task", id, "--message", "sent"});
   CHECK(published.at("seq").get<std::uint64_t>() > 0);
   const auto tailed = server.ctl({"-o", "json", "events", "tail", "--from-start", "--limit", "3", "--task", id});
   INFO(tailed.output);
@@ -303,11 +304,11 @@ TEST_CASE("hivectl publishes an event and tails the log up to a limit") {
 TEST_CASE("hivectl shows the node's status and proves its tables") {
   const node server;
   for (int i = 0; i < 3; ++i) created(server, {"--type", "noop"});
-  const auto status = ask(server, {"status"});
+  const auto status = ask_expecting(server, {"status"});
   CHECK(status.at("role") == "standalone");
   CHECK(status.dump().find("\"queued\":3") != std::string::npos);
   CHECK(server.ctl({"status"}).output.find("noop") != std::string::npos);
-  const auto checked = ask(server, {"debug", "check"});
+  const auto checked = ask_expecting(server, {"debug", "check"});
   CHECK(checked.at("tasks") == 3);
   CHECK(checked.value("violations", json::array()).empty());
 }

@@ -35,7 +35,7 @@ std::string file_of(const node& server, const std::string& name, const std::stri
   return path.string();
 }
 
-std::string state_of(const node& server, const std::string& id) {
+std::string state_text_of(const node& server, const std::string& id) {
   const auto told = server.ctl({"task", "get", id, "-o", "json"});
   REQUIRE(told.status == 0);
   return nlohmann::json::parse(told.output).at("status").at("state").get<std::string>();
@@ -58,7 +58,7 @@ TEST_CASE("one bad id among good ones is told before anything is done or waited 
   for (const char* const command : {"cancel", "retry", "purge"}) {
     INFO(command);
     CHECK(server.ctl({"task", command, id, "nonsense"}).status == exit_status(errc::invalid_argument));
-    CHECK(state_of(server, id) == "queued");
+    CHECK(state_text_of(server, id) == "queued");
   }
 }
 

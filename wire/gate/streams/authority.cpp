@@ -17,6 +17,7 @@
 #include <openssl/x509v3.h>
 
 #include "wire/gate/access/identity.hpp"
+#include "wire/gate/streams/ip_address.hpp"
 
 namespace hive::gate {
 namespace {
@@ -67,11 +68,6 @@ result<key_pair> to_pem(X509* certificate, EVP_PKEY* key) {
       PEM_write_bio_PKCS8PrivateKey(key_text.get(), key, nullptr, nullptr, 0, nullptr, nullptr) != 1)
     return openssl_failure("writing a certificate");
   return key_pair{text_of(certificate_text.get()), text_of(key_text.get())};
-}
-
-bool is_address(const std::string& host) {
-  std::array<unsigned char, sizeof(in6_addr)> bytes{};
-  return inet_pton(AF_INET, host.c_str(), bytes.data()) == 1 || inet_pton(AF_INET6, host.c_str(), bytes.data()) == 1;
 }
 
 /// Letters, digits, '-', '.', and '*' alone as the first label: the extension's text has commas and colons of its own.

@@ -13,15 +13,11 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "wire/gate/streams/ip_address.hpp"
 #include "wire/gate/streams/socket_bio.hpp"
 
 namespace hive::gate {
 namespace {
-
-bool is_address(const std::string& host) {
-  unsigned char bytes[sizeof(in6_addr)];
-  return inet_pton(AF_INET, host.c_str(), bytes) == 1 || inet_pton(AF_INET6, host.c_str(), bytes) == 1;
-}
 
 refusal reason_of_verify(long verdict) {
   switch (verdict) {
