@@ -1,6 +1,9 @@
-# libraft (cowsql) ships only a pkg-config file. Defines Raft::raft; the version must be 0.22.1 (2201) or newer: 0.15, which
-# Debian 12 has by itself, can elect two leaders in one term.
-set(raft_version_min 2201)
+# libraft (cowsql) ships only a pkg-config file. Defines Raft::raft.
+#
+# Only the versions listed here are accepted. The driver works around bugs of exactly these, and the 0.15 of Debian 12 can
+# elect two leaders in one term. To add a version, list it and run replication_tests with HIVE_SIMULATION_SEEDS=1000000.
+# scripts/bootstrap reads this line.
+set(hive_raft_versions 0.22.1)
 find_path(RAFT_INCLUDE_DIR raft.h)
 # The static library, where there is one: then the programs run on a Debian 12 that has no libraft, or the old one.
 find_library(RAFT_ARCHIVE NAMES libraft.a raft)
@@ -13,13 +16,11 @@ if(RAFT_INCLUDE_DIR)
   # The 0.15 of Debian has no version in its header at all.
   if(NOT "${raft_MAJOR}" STREQUAL "")
     set(RAFT_VERSION ${raft_MAJOR}.${raft_MINOR}.${raft_RELEASE})
-    math(EXPR raft_version_number "${raft_MAJOR} * 10000 + ${raft_MINOR} * 100 + ${raft_RELEASE}")
   else()
     set(RAFT_VERSION "before 0.18")
-    set(raft_version_number 0)
   endif()
-  if(raft_version_number LESS raft_version_min)
-    message(FATAL_ERROR "hive needs libraft 0.22.1 or newer (package libraft-dev; scripts/bootstrap gets it); "
+  if(NOT RAFT_VERSION IN_LIST hive_raft_versions)
+    message(FATAL_ERROR "hive needs libraft ${hive_raft_versions} (package libraft-dev; scripts/bootstrap gets it); "
                         "found ${RAFT_VERSION} in ${RAFT_INCLUDE_DIR}")
   endif()
 endif()
