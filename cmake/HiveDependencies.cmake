@@ -19,8 +19,19 @@ find_package(nlohmann_json REQUIRED)
 find_package(libyaml REQUIRED)
 # Time zones, with the zone data of the system.
 find_package(date REQUIRED)
-find_package(Catch2 2 REQUIRED)
-include(Catch)
+
+# Only the tests need Catch2. Debian 12 has version 2, Debian 13 version 3.
+find_package(Catch2 QUIET)
+if(Catch2_FOUND)
+  include(Catch)
+  add_library(hive_catch INTERFACE)
+  target_link_libraries(hive_catch INTERFACE Catch2::Catch2)
+  if(Catch2_VERSION_MAJOR GREATER 2)
+    target_include_directories(hive_catch INTERFACE ${PROJECT_SOURCE_DIR}/tests/catch2_v3)
+  endif()
+else()
+  message(STATUS "Catch2 is missing, so the tests are not built; scripts/bootstrap --tests installs it")
+endif()
 
 # The sanitizers bring an allocator of their own.
 if(HIVE_JEMALLOC AND NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)

@@ -1,12 +1,11 @@
 # Headers that are read once for many sources. A third of the time of a build goes into reading CAF, protobuf and the
 # standard library again and again.
 #
-#   hive_precompiled(TARGET base|rules|commands|actors)   the headers for a library
-#   hive_precompiled(TARGET programs)   for an executable
+#   hive_precompiled(TARGET base|rules|commands|actors)   the headers for a library or program
 #   hive_precompiled(TARGET tests|actor_tests|property_tests)   the same with Catch2
 #
-# A compiler accepts such a file only where the flags of code generation are the same, so libraries (-fPIC) and executables
-# (-fPIE) have their own. Only headers of others belong in here: one of ours would compile everything anew with each change.
+# A compiler accepts such a file only where the flags of code generation are the same, so executables are compiled with
+# -fPIC too. Only headers of others belong in here: one of ours would compile everything anew with each change.
 # A source still includes what it uses: clang-tidy reads it without these.
 option(HIVE_PRECOMPILE "Precompile the headers of CAF, protobuf, Catch2 and the standard library" ON)
 
@@ -30,7 +29,9 @@ set(hive_test_headers <catch2/catch.hpp>)
 
 # Their definitions must be the same for the header and for whoever uses it.
 set(hive_actors_links spdlog::spdlog)
-set(hive_actor_tests_links spdlog::spdlog)
+set(hive_tests_links hive_catch)
+set(hive_property_tests_links hive_catch)
+set(hive_actor_tests_links hive_catch spdlog::spdlog)
 
 # To optimise a test takes as long as to read it, and saves nothing: what it tests is optimised. Property tests have
 # models of their own that run millions of times.
@@ -43,16 +44,12 @@ if(HIVE_QUICK)
 endif()
 
 # Gives it to sources of other targets, which must be built with the same flags.
-function(hive_precompile_once name is_program)
+function(hive_precompile_once name)
   set(target hive_precompiled_${name})
-  file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp CONTENT "int main() {}\n")
-  if(is_program)
-    add_executable(${target} EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp)
-  else()
-    add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp)
-  endif()
+  file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp CONTENT "")
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp)
   target_precompile_headers(${target} PRIVATE ${ARGN})
-  target_link_libraries(${target} PRIVATE hive::proto CAF::io CLI11::CLI11 nlohmann_json::nlohmann_json ${hive_${name}_links})
+  target_link_libraries(${target} PRIVATE hive_proto_headers CAF::io CLI11::CLI11 nlohmann_json::nlohmann_json ${hive_${name}_links})
   target_compile_options(${target} PRIVATE ${hive_precompile_options} ${hive_${name}_options})
   hive_warnings(${target})
 endfunction()
@@ -65,19 +62,23 @@ else()
 endif()
 
 if(HIVE_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "GNU|Clang")
-  hive_precompile_once(base FALSE ${hive_base_headers})
-  hive_precompile_once(rules FALSE ${hive_base_headers})
-  hive_precompile_once(commands FALSE ${hive_base_headers} ${hive_command_headers})
-  hive_precompile_once(actors FALSE ${hive_base_headers} ${hive_actor_headers})
-  hive_precompile_once(programs TRUE ${hive_base_headers})
-  hive_precompile_once(tests TRUE ${hive_base_headers} ${hive_test_headers})
-  hive_precompile_once(property_tests TRUE ${hive_base_headers} ${hive_test_headers})
-  hive_precompile_once(actor_tests TRUE ${hive_base_headers} ${hive_actor_headers} ${hive_test_headers})
+  hive_precompile_once(base ${hive_base_headers})
+  hive_precompile_once(rules ${hive_base_headers})
+  hive_precompile_once(commands ${hive_base_headers} ${hive_command_headers})
+  hive_precompile_once(actors ${hive_base_headers} ${hive_actor_headers})
+endif()
+if(TARGET hive_precompiled_base AND TARGET hive_catch)
+  hive_precompile_once(tests ${hive_base_headers} ${hive_test_headers})
+  hive_precompile_once(property_tests ${hive_base_headers} ${hive_test_headers})
+  hive_precompile_once(actor_tests ${hive_base_headers} ${hive_actor_headers} ${hive_test_headers})
 endif()
 
 function(hive_precompiled target name)
   if(TARGET hive_precompiled_${name})
     target_precompile_headers(${target} REUSE_FROM hive_precompiled_${name})
+    # CMake would give an executable -fPIE.
+    set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+    target_compile_options(${target} PRIVATE -fPIC)
     target_link_libraries(${target} PRIVATE ${hive_${name}_links})
     target_compile_options(${target} PRIVATE ${hive_precompile_options} ${hive_${name}_options})
   endif()

@@ -1,6 +1,9 @@
 # hive_library(NAME SOURCES ... LINKS ... [PRECOMPILED base|rules|commands|actors]): a static library hive_NAME (alias hive::NAME) of one folder.
 # hive_program(NAME SOURCES ... LINKS ...): an executable in build/bin.
-# hive_test(NAME SOURCES ... LINKS ... [PRECOMPILED tests|actor_tests|property_tests]): a Catch2 executable; each test case is a ctest.
+# hive_test(NAME SOURCES ... LINKS ... [PRECOMPILED tests|actor_tests|property_tests]): the Catch2 program of one folder. Each
+#   test case is a ctest, except those with the tag [slow], which the folder adds with hive_discover_tests.
+# hive_test_library(NAME SOURCES ... LINKS ... [PRECOMPILED ...]): code that tests share.
+# hive_test_program(NAME SOURCES ... LINKS ...): a program that tests start, in build/tests.
 
 function(hive_warnings target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
@@ -19,7 +22,8 @@ endfunction()
 
 function(hive_library name)
   cmake_parse_arguments(ARG "" "PRECOMPILED" "SOURCES;LINKS;PRIVATE_LINKS" ${ARGN})
-  add_library(hive_${name} STATIC ${ARG_SOURCES})
+  add_library(hive_${name} STATIC)
+  hive_sources(hive_${name} ${ARG_SOURCES})
   add_library(hive::${name} ALIAS hive_${name})
   set_target_properties(hive_${name} PROPERTIES EXPORT_NAME ${name})
   target_include_directories(hive_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>
@@ -35,28 +39,53 @@ endfunction()
 
 function(hive_program name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
+  add_executable(${name})
+  hive_sources(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LINKS} $<TARGET_NAME_IF_EXISTS:hive_allocator>)
   hive_warnings(${name})
-  hive_precompiled(${name} programs)
+  hive_precompiled(${name} base)
 endfunction()
 
-function(hive_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;COST;PRECOMPILED" "SOURCES;LINKS;LABELS" ${ARGN})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
+function(hive_test_library name)
+  cmake_parse_arguments(ARG "" "PRECOMPILED" "SOURCES;LINKS" ${ARGN})
+  add_library(${name} STATIC)
+  hive_sources(${name} ${ARG_SOURCES})
+  target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR})
+  target_link_libraries(${name} PUBLIC ${ARG_LINKS})
+  hive_warnings(${name})
+  if(NOT ARG_PRECOMPILED)
+    set(ARG_PRECOMPILED base)
   endif()
-  if(NOT ARG_COST)
-    set(ARG_COST 0)
-  endif()
-  add_executable(${name} ${ARG_SOURCES})
-  target_link_libraries(${name} PRIVATE hive_test_main ${ARG_LINKS})
+  hive_precompiled(${name} ${ARG_PRECOMPILED})
+endfunction()
+
+function(hive_test_program name)
+  cmake_parse_arguments(ARG "" "PRECOMPILED" "SOURCES;LINKS" ${ARGN})
+  add_executable(${name})
+  hive_sources(${name} ${ARG_SOURCES})
+  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(${name} PRIVATE ${ARG_LINKS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   hive_warnings(${name})
   if(NOT ARG_PRECOMPILED)
-    set(ARG_PRECOMPILED tests)
+    set(ARG_PRECOMPILED base)
   endif()
   hive_precompiled(${name} ${ARG_PRECOMPILED})
-  catch_discover_tests(${name} TEST_PREFIX "${name}: " PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_COST}
-                                                           LABELS "${ARG_LABELS}")
+endfunction()
+
+function(hive_test name)
+  cmake_parse_arguments(ARG "" "TIMEOUT;PRECOMPILED" "SOURCES;LINKS;LABELS" ${ARGN})
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT 300)
+  endif()
+  if(NOT ARG_PRECOMPILED)
+    set(ARG_PRECOMPILED tests)
+  endif()
+  hive_test_program(${name} PRECOMPILED ${ARG_PRECOMPILED} SOURCES ${ARG_SOURCES} LINKS hive_test_main ${ARG_LINKS})
+  hive_discover_tests(${name} "~[slow]~[.]" TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
+endfunction()
+
+# hive_discover_tests(PROGRAM SPEC PROPERTY VALUE...): a ctest for each test case that the Catch2 test spec selects.
+function(hive_discover_tests name spec)
+  catch_discover_tests(${name} TEST_SPEC ${spec} TEST_PREFIX "${name}: " PROPERTIES ${ARGN})
 endfunction()

@@ -1,35 +1,31 @@
-# One program a test file: core_<file>. `core_machine_tests` builds the machine's own ones.
-file(GLOB test_files CONFIGURE_DEPENDS */*_test.cpp)
-list(FILTER test_files EXCLUDE REGEX "/core/(expr|cron)/[^/]+$")
-add_custom_target(core_machine_tests)
-foreach(test_file IN LISTS test_files)
-  get_filename_component(name ${test_file} NAME_WE)
-  if(name MATCHES "random|property|array|cost|fairness|limits|level")
-    set(headers property_tests)  # models that run very many times
-  else()
-    set(headers tests)
-  endif()
-  hive_test(core_${name} PRECOMPILED ${headers} SOURCES ${test_file} LINKS hive::core)
-  target_compile_definitions(core_${name} PRIVATE HIVE_TEST_DATA_DEFAULT="${PROJECT_SOURCE_DIR}/../shared/data")
-  if(name MATCHES "^machine_")
-    add_dependencies(core_machine_tests core_${name})
-  endif()
-endforeach()
-add_library(hive_test_model STATIC model/task_model.cpp model/worker_model.cpp model/timer_model.cpp model/limit_model.cpp
-            model/plan_model.cpp model/command_generator.cpp model/plan_commands.cpp)
-target_link_libraries(hive_test_model PUBLIC hive::core)
-hive_warnings(hive_test_model)
-hive_precompiled(hive_test_model rules)
-foreach(program core_model_property_test core_rules_level_test core_broken_rule_test)
-  target_link_libraries(${program} PRIVATE hive_test_model)
-endforeach()
-target_sources(core_step_rules_random_test PRIVATE plans/random_plan.cpp plans/rules_model.cpp plans/plan_life.cpp)
-target_sources(core_scenario_test PRIVATE scenarios/scenario.cpp)
-target_compile_definitions(core_scenario_test PRIVATE HIVE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
-if(HIVE_QUICK)
-  target_compile_definitions(core_model_property_test PRIVATE HIVE_PROPERTY_SEQUENCES_DEFAULT=10000)
-endif()
+file(GLOB model_sources CONFIGURE_DEPENDS model/*.cpp)
+list(FILTER model_sources EXCLUDE REGEX "_test\\.cpp$")
+hive_test_library(hive_test_model PRECOMPILED rules SOURCES ${model_sources} LINKS hive::core)
+
+file(GLOB example_tests CONFIGURE_DEPENDS */*_test.cpp)
+list(FILTER example_tests EXCLUDE REGEX "/core/(expr|cron)/[^/]+$")
+# Tests with models that run very many times are optimised; the others compile faster without.
+set(property_pattern "(random|property|array|cost|fairness|limits|level)[^/]*$")
+set(property_tests ${example_tests})
+list(FILTER property_tests INCLUDE REGEX ${property_pattern})
+list(FILTER example_tests EXCLUDE REGEX ${property_pattern})
+
+add_library(core_example_tests OBJECT)
+hive_sources(core_example_tests ${example_tests} scenarios/scenario.cpp)
+target_link_libraries(core_example_tests PRIVATE hive_test_model hive_catch)
+target_compile_definitions(core_example_tests PRIVATE HIVE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios"
+                                                      HIVE_TEST_DATA_DEFAULT="${PROJECT_SOURCE_DIR}/../shared/data")
+hive_warnings(core_example_tests)
+hive_precompiled(core_example_tests tests)
+
+# The optimised objects are linked first, so that their copies of inline functions are the ones that run.
+hive_test(core_tests PRECOMPILED property_tests
+          SOURCES ${property_tests} plans/random_plan.cpp plans/rules_model.cpp plans/plan_life.cpp
+          LINKS core_example_tests hive_test_model)
+target_compile_definitions(core_tests PRIVATE HIVE_TEST_DATA_DEFAULT="${PROJECT_SOURCE_DIR}/../shared/data")
 if(HIVE_SANITIZE)
   # 25,000 sequences a part take longer than a test may when instrumented; HIVE_PROPERTY_SEQUENCES asks for more.
-  target_compile_definitions(core_model_property_test PRIVATE HIVE_PROPERTY_SEQUENCES_DEFAULT=2500)
+  target_compile_definitions(core_tests PRIVATE HIVE_PROPERTY_SEQUENCES_DEFAULT=2500)
+elseif(HIVE_QUICK)
+  target_compile_definitions(core_tests PRIVATE HIVE_PROPERTY_SEQUENCES_DEFAULT=10000)
 endif()

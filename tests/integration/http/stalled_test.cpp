@@ -154,7 +154,7 @@ std::size_t count_sockets(pid_t pid) {
 
 }  // namespace
 
-TEST_CASE("each part of a request to the HTTP API has its time, and so has an answer's way to the client") {
+TEST_CASE("each part of a request to the HTTP API has its time, and so has an answer's way to the client", "[slow]") {
   constexpr std::size_t log_bytes = 8'000'000;  // more than the kernel keeps on the way
   node server({"--set", "tasks.log_bytes_max=8388608"});
   const std::string tasks = "/api/v1/tasks";
@@ -192,7 +192,7 @@ TEST_CASE("each part of a request to the HTTP API has its time, and so has an an
   CHECK(not_reading.rest().size() < log_bytes);
 }
 
-TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connections") {
+TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connections", "[slow]") {
   if (!raise_descriptor_limit(2 * http_stalled_count + 1'000)) {
     WARN("skipped: too few file descriptors are allowed here");
     return;
@@ -217,7 +217,7 @@ TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connec
   });
 }
 
-TEST_CASE("2,000 stalled connections take less than 2 % of a processor and keep no honest client out") {
+TEST_CASE("2,000 stalled connections take less than 2 % of a processor and keep no honest client out", "[slow]") {
   if (!raise_descriptor_limit(stalled_count + 200)) {
     WARN("skipped: too few file descriptors are allowed here");
     return;
