@@ -84,6 +84,7 @@ bool is_labels(const FieldDescriptor& field) {
 }
 
 bool is_hidden(const FieldDescriptor& field) {
+  if (field.message_type() == v1::Wording::descriptor()) return true;
   if (field.name() == "array_id" && field.containing_type()->name() == "TaskStatus") return true;
   if (field.name() == "id" && field.containing_type()->name() == "Schedule") return true;  // it is known by its name
   return std::find(hidden.begin(), hidden.end(), field.name()) != hidden.end();
