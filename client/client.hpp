@@ -250,7 +250,7 @@ class client {
   /// Blocks until the plan is final; deadline_exceeded after `timeout`.
   result<v1::Plan> wait_plan(plan_id id, milliseconds timeout);
 
-  // ---- limits and queues: what holds up tasks besides workers (docs/limits.md) ------------------
+  // ---- limits and queues: what holds up tasks besides workers (docs/use/concurrency-and-rate-limits.md) ----
 
   /// Makes it, or replaces all its settings. What runs goes on, also beyond a lower limit.
   result<v1::Limit> set_limit(v1::Limit limit);
@@ -297,8 +297,8 @@ class client {
   result<subscription> subscribe(subscribe_options options, event_callback on_event,
                                  subscription_end_callback on_end = {});
   result<v1::ReadEventsResponse> read_events(v1::ReadEventsRequest request);
-  /// Events that the cluster posts to an address (docs/webhooks.md). Makes it, or replaces url, filter and secret; the
-  /// answer has its secret. permission_denied without the role operator, as for the next three.
+  /// Events that the cluster posts to an address (docs/use/events-and-webhooks.md). Makes it, or replaces url, filter
+  /// and secret; the answer has its secret. permission_denied without the role operator, as for the next three.
   result<v1::Webhook> set_webhook(v1::Webhook webhook);
   result<v1::Webhook> pause_webhook(std::string name, std::string message = {});
   /// `after`: begins again behind this event of the past.
@@ -327,7 +327,7 @@ class client {
   /// not_found if there is none of this name (any more).
   result<v1::RevokeTokenResponse> revoke_token(std::string name);
 
-  // ---- schedules (docs/schedules.md) -----------------------------------------------------------
+  // ---- schedules (docs/use/schedules.md) -------------------------------------------------------
 
   /// Makes it, or replaces the spec of the one with this name; the answer says when it fires next. already_exists with
   /// is_new: there is another one; failed_precondition with expected_revision: it has changed, or there are

@@ -1,4 +1,4 @@
-// The worker of the README: greets whoever the payload names.
+// The worker of docs/clients/cpp.md: greets whoever the payload names.
 //
 //   HIVE_ENDPOINT=127.0.0.1:7117 ./greeter &
 //   hivectl task create --type greet --content-type text/plain --payload you --watch

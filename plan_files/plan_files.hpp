@@ -14,9 +14,9 @@ namespace hive::plan_files {
 /// A plan file larger than this is refused (resource_exhausted).
 constexpr std::uint64_t plan_file_bytes_max = 256ULL << 20;
 
-/// Reads a plan in YAML or JSON; the format is that of docs/plan_files.md. Errors are invalid_argument, begin with
-/// "file:line: path: " and carry the path as field too. Step names, needs and cycles are checked here already, so that
-/// an error names its line; the node checks everything again. Takes several times the text's size in memory.
+/// Reads a plan in YAML or JSON; the format is that of docs/reference/plan-file.md. Errors are invalid_argument, begin
+/// with "file:line: path: " and carry the path as field too. Step names, needs and cycles are checked here already, so
+/// that an error names its line; the node checks everything again. Takes several times the text's size in memory.
 result<packed_plan> read_plan(std::string_view text, const std::string& file_name);
 
 /// The same from a file; "-" is the standard input. not_found if it cannot be opened. A plan without a name takes the

@@ -21,9 +21,9 @@ using reference_check = std::function<std::string(const std::vector<std::string>
 /// Any value of the type that a path has where it is not null; null if that is not known before.
 using type_lookup = std::function<value(const std::vector<std::string>&)>;
 
-/// An expression of plans, filters and templates (docs/expressions.md): the core of CEL without clock and random
-/// source, so that the same input gives the same bytes on every machine. Immutable; copies share the tree, and threads
-/// may evaluate it at the same time, each with a scope and a budget of its own.
+/// An expression of plans, filters and templates (docs/reference/expressions.md): the core of CEL without clock and
+/// random source, so that the same input gives the same bytes on every machine. Immutable; copies share the tree, and
+/// threads may evaluate it at the same time, each with a scope and a budget of its own.
 class expression {
  public:
   /// The source has at most 4 KiB and a depth of at most 64. Errors are invalid_argument and say the column and, where

@@ -9,7 +9,7 @@
 
 namespace hive::core {
 
-// What the expressions of a plan can name besides its parameters; docs/expressions.md says what each is.
+// What the expressions of a plan can name besides its parameters; docs/reference/expressions.md says what each is.
 
 inline constexpr std::array<std::string_view, 3> expression_roots = {"params", "steps", "plan"};
 inline constexpr std::array<std::string_view, 6> step_fields = {"state",  "reason", "attempt",

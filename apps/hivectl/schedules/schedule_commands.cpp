@@ -5,7 +5,7 @@ namespace {
 
 constexpr const char* times_help =
     "A cron line has 5 fields: minute, hour, day of the month, month, day of the week; or it is @hourly, @daily,\n"
-    "@weekly, @monthly or @yearly. docs/schedules.md says what happens when the clocks change.";
+    "@weekly, @monthly or @yearly. docs/use/schedules.md says what happens when the clocks change.";
 
 void add_time_options(CLI::App& to, schedule_time_options& options) {
   to.add_option("--cron", options.cron, "When, such as '30 2 * * MON-FRI'; may be repeated: whichever comes next")

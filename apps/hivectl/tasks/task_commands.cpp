@@ -3,7 +3,7 @@
 namespace hive::hivectl {
 namespace {
 
-/// What holds it up besides workers: docs/limits.md.
+/// What holds it up besides workers: docs/use/concurrency-and-rate-limits.md.
 void add_limit_options(CLI::App& to, create_task_options& options) {
   to.add_option("--queue", options.queue, "The line that it waits in (default: default)");
   to.add_option("--limit", options.limits,

@@ -58,7 +58,7 @@ _RULE_KEYS = (
     "failure_condition",
     "retry_time_ms",
 )
-"""What docs/plan_files.md calls ``if``, ``when`` and so on, as the API has it."""
+"""What docs/use/plans.md calls ``if``, ``when`` and so on, as the API has it."""
 
 _NO_WORK_KEYS = ("wait", "ends_plan")
 

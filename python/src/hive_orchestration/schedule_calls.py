@@ -50,7 +50,7 @@ class ScheduleCalls(Calls):
 
         ``overlap``: skip (default), queue_one, queue_all, cancel_other or allow, while what it made before still runs.
         ``catch_up``: none, last (default) or all of the times that were missed, at most ``catch_up_max`` (100) and none
-        older than ``catch_up_window`` seconds (an hour). docs/schedules.md tells the rest.
+        older than ``catch_up_window`` seconds (an hour). docs/use/schedules.md tells the rest.
 
         With ``is_new`` another one of this name is an AlreadyExistsError; with ``expected_revision`` a change since is
         a FailedPreconditionError.
