@@ -52,6 +52,13 @@ function(hive_precompile_once name)
   target_link_libraries(${target} PRIVATE hive_proto_headers CAF::io CLI11::CLI11 nlohmann_json::nlohmann_json ${hive_${name}_links})
   target_compile_options(${target} PRIVATE ${hive_precompile_options} ${hive_${name}_options})
   hive_warnings(${target})
+  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    # Clang's precompiled header holds absolute paths, so each build folder makes its own (the seed only tells them apart).
+    # For its users, ccache hashes this constant file in its place; their dependency files list every header in it.
+    string(MD5 folder_hash ${PROJECT_BINARY_DIR})
+    target_compile_options(${target} PRIVATE -frandom-seed=${folder_hash})
+    file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx.pch.sum CONTENT "${name}\n")
+  endif()
 endfunction()
 
 # So that ccache can reuse what was built in another folder.
@@ -59,6 +66,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(hive_precompile_options -fpch-preprocess)
 else()
   set(hive_precompile_options "SHELL:-Xclang -fno-pch-timestamp")
+  # CMake adds a redundant -include whose absolute path ccache does not make relative.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 
 if(HIVE_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "GNU|Clang")
