@@ -1,8 +1,8 @@
 apiVersion: v2
 name: hive
-description: A cluster of three or five hive nodes, with TLS. docs/packages.md leads through it.
+description: A cluster of three or five hive nodes, with TLS. docs/operate/deploy.md leads through it.
 type: application
-version: 0.1.0
-appVersion: "0.1.0"
+version: 1.1.0
+appVersion: "1.1.0"
 # A pod learns its number from a label that this version gives it.
 kubeVersion: ">=1.28.0-0"

@@ -71,6 +71,7 @@ from .models import (
 from .plan_builder import PlanBuilder, StepRef
 from .records import Id, Items, Record
 from .tasks import TaskFunction, task
+from .version import __version__ as __version__  # noqa: PLC0414
 from .worker import Worker
 
 __all__ = [
