@@ -38,6 +38,8 @@ struct log_config {
   std::vector<std::string> components;  // "ledger=debug"
   std::string format = "text";          // text or json
   std::string file;                     // empty: stderr
+
+  bool operator==(const log_config&) const = default;
 };
 
 /// Everything hived can be told, checked. One table in settings_table.cpp gives names, ranges, defaults,
@@ -70,6 +72,10 @@ struct node_config {
     std::string certificate;
     std::string key;
     std::string authority;
+    /// Copies of the same fields of `node`, which load_node_config fills for code written against release 0.1.0.
+    std::uint32_t connections_max = 1'024;
+    std::int64_t handshake_ms = 5'000;
+    std::int64_t idle_ms = 10'000;
 
     [[nodiscard]] bool is_on() const { return !certificate.empty(); }
   } tls;
@@ -150,6 +156,8 @@ struct client_config {
   std::string tls_authority;
   std::string tls_server_name;  // that the node's certificate must be for; empty: the host of the endpoint
   log_config log{.level = "warn", .components = {}, .format = "text", .file = {}};
+
+  bool operator==(const client_config&) const = default;
 };
 
 /// A setting given on the command line: {"node.data_dir", "/tmp/x"}.
