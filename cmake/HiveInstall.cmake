@@ -2,7 +2,7 @@
 #   component sdk:      libraries and headers of the client side, and the package for find_package(hive)
 #   component programs: hived, hivectl, hive-worker, the sample configuration
 # Headers lie under include/hive, and only those that users are to include (cmake/HivePublicHeaders.cmake). Inside of them
-# "client/types.hpp" becomes <hive/client/types.hpp>: the include path of a consumer has no folders but hive/.
+# "client/types.hpp" becomes <hive/client/types.hpp>, so that a consumer's own headers cannot shadow them.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -15,6 +15,8 @@ foreach(name IN ITEMS proto operations base config gate messages client)
     list(APPEND sdk_targets hive_${name})
   endif()
 endforeach()
+# Programs written against release 0.1.0 include "client/client.hpp".
+target_include_directories(hive_base INTERFACE $<INSTALL_INTERFACE:${hive_header_folder}>)
 install(TARGETS ${sdk_targets} EXPORT hive ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
 install(EXPORT hive NAMESPACE hive:: FILE hiveTargets.cmake DESTINATION ${hive_package_folder} COMPONENT sdk)
 
@@ -29,7 +31,7 @@ install(SCRIPT ${CMAKE_CURRENT_LIST_DIR}/InstallHeaders.cmake COMPONENT sdk)
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/hiveConfig.cmake.in ${PROJECT_BINARY_DIR}/hiveConfig.cmake
                               INSTALL_DESTINATION ${hive_package_folder})
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/hiveConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/hiveConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/hiveConfig.cmake ${PROJECT_BINARY_DIR}/hiveConfigVersion.cmake cmake/FindCAF.cmake
         DESTINATION ${hive_package_folder} COMPONENT sdk)
 
