@@ -5,6 +5,7 @@ import subprocess
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import pairwise
 from pathlib import Path
 
 from markdown_it import MarkdownIt
@@ -103,8 +104,7 @@ def anchors(text: str) -> set[str]:
     """The anchors that GitHub gives to the headings, and those written in HTML."""
     found = set(re.findall(r'<a (?:id|name)="([^"]+)"', text))
     seen: Counter[str] = Counter()
-    parsed = tokens(text)
-    for opening, inline in zip(parsed, parsed[1:], strict=False):
+    for opening, inline in pairwise(tokens(text)):
         if opening.type == "heading_open":
             title = "".join(part.content for part in inline.children or [] if part.type in ("text", "code_inline"))
             anchor = re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")

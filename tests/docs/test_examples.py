@@ -11,7 +11,7 @@ SKIPPED = 77  # SKIP_RETURN_CODE in CMakeLists.txt
 @pytest.fixture(scope="module", autouse=True)
 def _namespaces():
     if refusal := sandbox.refusal():
-        pytest.exit(f"SKIPPED: the examples need user namespaces ({refusal})", returncode=SKIPPED)
+        pytest.exit(f"\nSkipped: the examples need user namespaces ({refusal})\n", returncode=SKIPPED)
 
 
 @pytest.mark.parametrize("page", manual(), ids=lambda page: str(page.relative_to(REPOSITORY)))

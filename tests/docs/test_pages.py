@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from pages import REPOSITORY, anchors, broken_links, hand_written_words, links, manual, markdown_files
+from pages import REPOSITORY, anchors, broken_links, hand_written_words, links, manual, markdown_files, read_blocks
 from transcripts import match
 
 WORDS_MAX = 40_000
@@ -49,6 +49,14 @@ def test_grep_finds_the_usual_terms(page):
     text = (DOCS / page).read_text()
     missing = [term for term in TERMS[page] if not re.search(rf"\b{term}", text, 0 if term.isupper() else re.I)]
     assert not missing
+
+
+def test_the_cpp_snippets_come_from_the_example_programs():
+    compiled = {line.strip() for path in REPOSITORY.glob("examples/*.cpp") for line in path.read_text().splitlines()}
+    blocks, _ = read_blocks((DOCS / "clients/cpp.md").read_text())
+    shown = {line.strip() for block in blocks if block.language == "cpp" for line in block.text.splitlines()}
+    assert shown
+    assert not shown - compiled
 
 
 def test_the_hand_written_pages_stay_short():

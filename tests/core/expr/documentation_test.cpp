@@ -1,4 +1,4 @@
-// Every example in docs/expressions.md holds.
+// Every example in docs/reference/expressions.md holds.
 #include <fstream>
 #include <regex>
 #include <string>
@@ -35,8 +35,8 @@ std::string outcome(const std::string& source, const std::string& names) {
 
 }  // namespace
 
-TEST_CASE("every example in docs/expressions.md holds") {
-  const std::string page = text_of(HIVE_SOURCE_DIR "/docs/expressions.md");
+TEST_CASE("every example in docs/reference/expressions.md holds") {
+  const std::string page = text_of(HIVE_SOURCE_DIR "/docs/reference/expressions.md");
   const std::string names = block_of(page, "```json\n");
   // `expression` → `what comes out`
   const std::regex example{"`([^`\n]+)` → `([^`\n]+)`"};

@@ -361,24 +361,3 @@ TEST_CASE("the API can be turned off, and has the port after that of the pages w
                            "127.0.0.1:0", "--http-listen", "0.0.0.0:0"});
   CHECK(beyond.status == exit_status(errc::invalid_argument));
 }
-
-TEST_CASE("the commands of docs/http.md do what it says") {
-  const node server;
-  const auto worker = server.start_process_worker("runner", 2);
-  std::ifstream file(std::string(HIVE_SOURCE_FOLDER) + "/docs/http.md");
-  REQUIRE(file.is_open());
-  std::string script = "set -euo pipefail\n";
-  bool is_shell = false;
-  for (std::string line; std::getline(file, line);) {
-    if (line.starts_with("```"))
-      is_shell = line == "```sh";
-    else if (is_shell)
-      script += line + "\n";
-  }
-  const auto done = run({"bash", "-c", script}, {"HIVE=http://127.0.0.1:" + std::to_string(server.http_port()) + base});
-  INFO(done.output);
-  CHECK(done.status == 0);
-  for (const char* word : {"hello", "\"state\":\"completed\"", "event: task.completed", "\"code\":\"invalid_argument\"",
-                           "\"counts\":", "\n304\n"})
-    CHECK(done.output.find(word) != std::string::npos);
-}

@@ -180,28 +180,3 @@ TEST_CASE("without TLS the HTTP API does not leave this machine, and hived says 
   CHECK(has(beyond.output, "http.listen"));
   CHECK(has(beyond.output, "hivectl tls init"));
 }
-
-TEST_CASE("the commands of docs/http.md for other machines do what it says") {
-  const certificates issued;
-  issued.tls({"issue", "node", "n1", "--host", "n1.example.org"});
-  issued.tls({"issue", "operator", "me"});
-  const node server(issued.node_settings("n1"));
-  std::ofstream(server.folder() / ".curlrc") << "connect-to = \"::127.0.0.1:\"\n";
-  std::string script = "set -euo pipefail\n";
-  bool is_ours = false;
-  std::ifstream file(std::string(HIVE_SOURCE_FOLDER) + "/docs/http.md");
-  for (std::string line; std::getline(file, line);) {
-    if (line.starts_with("```"))
-      is_ours = line == "```sh https";
-    else if (is_ours)
-      script += line + "\n";
-  }
-  const auto done =
-      run({"bash", "-c", script}, {"HIVE=https://n1.example.org:" + std::to_string(server.http_port()) + "/api/v1",
-                                   "HIVE_TLS=" + std::filesystem::path(issued.files("me").key).parent_path().string(),
-                                   "CURL_HOME=" + server.folder().string()});
-  INFO(done.output);
-  CHECK(done.status == 0);
-  CHECK(has(done.output, "\"role\":\"standalone\""));
-  CHECK(has(done.output, "\"task_id\":"));
-}

@@ -3,7 +3,6 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <utility>
 
 #include "tests/integration/support/tls_fixture.hpp"
@@ -14,7 +13,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// What the worker of the README makes of the payload "you".
+/// What the example worker makes of the payload "you".
 void check_greeting(const finished& ended) {
   INFO(ended.output);
   CHECK(ended.status == 0);
@@ -24,20 +23,13 @@ void check_greeting(const finished& ended) {
 const std::vector<std::string> greet_you{"task",       "create",    "--type", "greet", "--content-type",
                                          "text/plain", "--payload", "you",    "--wait"};
 
-std::string text_of(const std::string& path) {
-  std::ifstream file(std::string{HIVE_SOURCE_FOLDER} + "/" + path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
-}
-
 bool says(const process& worker, const std::string& text) {
   return eventually([&] { return worker.output().find(text) != std::string::npos; }, 60s);
 }
 
 }  // namespace
 
-TEST_CASE("the worker of the README finds the node as hivectl does") {
+TEST_CASE("the example worker finds the node as hivectl does") {
   const node server;
   std::vector<std::string> environment;
   std::vector<std::string> command{program("greeter")};
@@ -59,7 +51,7 @@ TEST_CASE("the worker of the README finds the node as hivectl does") {
   CHECK(worker.wait(60s) == 0);
 }
 
-TEST_CASE("the worker of the README uses the certificate that the settings name") {
+TEST_CASE("the example worker uses the certificate that the settings name") {
   const secure_node node;
   process worker{{program("greeter")},
                  node.server.folder() / "greeter.log",
@@ -102,43 +94,4 @@ TEST_CASE("a worker of the SDK that is refused for want of a certificate says so
   const secure_node node;
   process worker{{program("greeter")}, node.server.folder() / "greeter.log", node.server.environment()};
   CHECK(says(worker, "speaks TLS"));
-}
-
-TEST_CASE("the plan of the README counts what its first step fetched") {
-  const node server;
-  const auto worker = server.start_process_worker("first", 2);
-  const std::string readme = text_of("README.md");
-  const auto begin = readme.find("```yaml\n");
-  REQUIRE(begin != std::string::npos);
-  const auto end = readme.find("```", begin + 3);
-  const auto file = server.folder() / "report.yaml";
-  std::ofstream(file) << readme.substr(begin + 8, end - begin - 8);
-  const auto submitted = server.ctl({"plan", "submit", "--wait", file.string()});
-  INFO(submitted.output);
-  REQUIRE(submitted.status == 0);
-  const auto id = submitted.output.substr(submitted.output.find("task-"), 18);
-  const auto listed = server.ctl({"task", "list", "--plan", id, "--newest", "--limit", "1"});
-  const auto at = listed.output.find("task-");
-  REQUIRE(at != std::string::npos);
-  const auto result = server.ctl({"task", "result", "--stdout", listed.output.substr(at, 18)});
-  INFO(result.output);
-  CHECK(result.output.find("1 a") != std::string::npos);
-  CHECK(result.output.find("2 b") != std::string::npos);
-}
-
-TEST_CASE("the README shows the worker that is tested here") {
-  const std::string readme = text_of("README.md");
-  const std::string program_text = text_of("examples/greeter.cpp");
-  const auto begin = readme.find("```cpp\n");
-  REQUIRE(begin != std::string::npos);
-  const auto end = readme.find("```", begin + 3);
-  REQUIRE(end != std::string::npos);
-  std::istringstream lines(readme.substr(begin + 7, end - begin - 7));
-  int count = 0;
-  for (std::string line; std::getline(lines, line); ++count) {
-    if (line.empty() || line.starts_with('#')) continue;  // an include, with words about it
-    INFO(line);
-    CHECK(program_text.find("  " + line + "\n") != std::string::npos);
-  }
-  CHECK(count >= 4);
 }

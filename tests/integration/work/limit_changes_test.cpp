@@ -1,4 +1,5 @@
-// What docs/limits.md says of limits that change, of bursts, holds, weights and unique keys, with real processes.
+// What docs/use/concurrency-and-rate-limits.md says of limits that change, of bursts, holds, weights and unique keys,
+// with real processes.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <chrono>

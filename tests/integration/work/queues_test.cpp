@@ -1,4 +1,5 @@
-// What docs/limits.md says of queues, of paused types and of tasks that are moved, with real processes.
+// What docs/use/concurrency-and-rate-limits.md says of queues, of paused types and of tasks that are moved, with real
+// processes.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <chrono>

@@ -1,7 +1,6 @@
 // Schedules with real programs: nodes that are killed or away, clocks that leap, processes that run too long.
 #include <algorithm>
 #include <catch2/catch.hpp>
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
@@ -212,30 +211,4 @@ TEST_CASE("a cluster whose leader is killed at the time of a schedule fires it o
   REQUIRE(eventually([&] { return times_told(*connection, "schedule.fired").size() >= before + 2; }));
   check_once(times_told(*connection, "schedule.fired"), 1000);
   CHECK(times_told(*connection, "schedule.skipped").empty());
-}
-
-TEST_CASE("the commands of docs/schedules.md do what they show") {
-  const node server;
-  const auto worker = server.start_process_worker("w", 4);
-  std::ifstream document(std::string{HIVE_SOURCE_FOLDER} + "/docs/schedules.md");
-  REQUIRE(document);
-  std::ofstream(server.folder() / "report.yaml")
-      << "name: report\nparams: {month: this}\nsteps:\n- {name: write, argv: [echo, '${{ params.month }}']}\n";
-  std::string script = "set -e\ncd " + server.folder().string() + "\n";
-  bool is_shell = false;
-  int blocks = 0;
-  for (std::string line; std::getline(document, line);) {
-    if (line.starts_with("```")) {
-      is_shell = line == "```sh";
-      blocks += is_shell ? 1 : 0;
-    } else if (is_shell) {
-      script += line + "\n";
-    }
-  }
-  CHECK(blocks >= 3);
-  auto environment = server.environment();
-  environment.push_back("PATH=" HIVE_BINARY_FOLDER ":/usr/bin:/bin");
-  const auto ended = run({"bash", "-c", script}, environment);
-  INFO(ended.output);
-  CHECK(ended.status == 0);
 }
