@@ -87,5 +87,5 @@ endfunction()
 
 # hive_discover_tests(PROGRAM SPEC PROPERTY VALUE...): a ctest for each test case that the Catch2 test spec selects.
 function(hive_discover_tests name spec)
-  catch_discover_tests(${name} TEST_SPEC ${spec} TEST_PREFIX "${name}: " PROPERTIES ${ARGN})
+  catch_discover_tests(${name} TEST_SPEC ${spec} TEST_PREFIX "${name}: " PROPERTIES SKIP_RETURN_CODE 4 ${ARGN})
 endfunction()

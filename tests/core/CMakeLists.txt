@@ -13,8 +13,7 @@ list(FILTER example_tests EXCLUDE REGEX ${property_pattern})
 add_library(core_example_tests OBJECT)
 hive_sources(core_example_tests ${example_tests} scenarios/scenario.cpp)
 target_link_libraries(core_example_tests PRIVATE hive_test_model hive_catch)
-target_compile_definitions(core_example_tests PRIVATE HIVE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios"
-                                                      HIVE_TEST_DATA_DEFAULT="${PROJECT_SOURCE_DIR}/../shared/data")
+target_compile_definitions(core_example_tests PRIVATE HIVE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 hive_warnings(core_example_tests)
 hive_precompiled(core_example_tests tests)
 
@@ -22,7 +21,6 @@ hive_precompiled(core_example_tests tests)
 hive_test(core_tests PRECOMPILED property_tests
           SOURCES ${property_tests} plans/random_plan.cpp plans/rules_model.cpp plans/plan_life.cpp
           LINKS core_example_tests hive_test_model)
-target_compile_definitions(core_tests PRIVATE HIVE_TEST_DATA_DEFAULT="${PROJECT_SOURCE_DIR}/../shared/data")
 if(HIVE_SANITIZE)
   # 25,000 sequences a part take longer than a test may when instrumented; HIVE_PROPERTY_SEQUENCES asks for more.
   target_compile_definitions(core_tests PRIVATE HIVE_PROPERTY_SEQUENCES_DEFAULT=2500)

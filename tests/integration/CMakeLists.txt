@@ -32,8 +32,7 @@ target_compile_definitions(
   PUBLIC HIVE_BINARY_FOLDER="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}"
          HIVE_TEST_WORKER="${CMAKE_BINARY_DIR}/tests/hive_test_worker"
          HIVE_TEST_CLOCK="$<TARGET_FILE:hive_test_clock>"
-         HIVE_SOURCE_FOLDER="${PROJECT_SOURCE_DIR}"
-         HIVE_WORKFLOW_FOLDER="${PROJECT_SOURCE_DIR}/../shared/data/wfinstances")
+         HIVE_SOURCE_FOLDER="${PROJECT_SOURCE_DIR}")
 add_dependencies(hive_test_node hived hivectl hive-worker hive_test_worker hive_test_clock)
 
 foreach(folder IN ITEMS cluster faults http plans programs work)

@@ -11,6 +11,7 @@
 
 #include "metrics/names.hpp"
 #include "tests/metrics/sample_probe.hpp"
+#include "tests/skip.hpp"
 #include "tests/temporary_folder.hpp"
 
 namespace hive::metrics {
@@ -195,7 +196,7 @@ TEST_CASE("a node that stands alone has no metrics of a cluster") {
 
 TEST_CASE("promtool finds nothing to say about the metrics") {
   if (std::system("command -v promtool >/dev/null 2>&1") != 0) {
-    WARN("skipped: promtool (package prometheus) is not installed");
+    hive::test::report_skipped("promtool (package prometheus) is not installed");
     return;
   }
   node_probe probe{"1.2.3"};

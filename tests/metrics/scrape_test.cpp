@@ -15,6 +15,7 @@
 #include "metrics/page_server.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/metrics/sample_probe.hpp"
+#include "tests/skip.hpp"
 #include "tests/temporary_folder.hpp"
 
 namespace hive::metrics {
@@ -77,7 +78,7 @@ class prometheus_server {
 
 TEST_CASE("a real Prometheus server scrapes the endpoint and answers a query") {
   if (std::system("command -v prometheus >/dev/null 2>&1") != 0) {
-    WARN("skipped: prometheus is not installed");
+    hive::test::report_skipped("prometheus is not installed");
     return;
   }
   node_probe probe{"1.2.3"};

@@ -16,6 +16,7 @@
 #include "core/tables/keys.hpp"
 #include "persistence/store.hpp"
 #include "tests/persistence/small_store.hpp"
+#include "tests/skip.hpp"
 #include "tests/temporary_folder.hpp"
 
 namespace hive::persistence {
@@ -173,7 +174,7 @@ TEST_CASE("a full file system refuses the commit, reads go on, and commits work 
   const auto disk = folder.path() / "disk";
   std::filesystem::create_directory(disk);
   if (::mount("tmpfs", disk.c_str(), "tmpfs", 0, "size=8m,mode=0700") != 0) {
-    WARN("skipped: this user may not mount a small file system");
+    hive::test::report_skipped("this user may not mount a small file system");
     return;
   }
   {
@@ -207,7 +208,7 @@ TEST_CASE("a disk stays full while checkpoints are tried, of which small parts s
   const auto disk = folder.path() / "disk";
   std::filesystem::create_directory(disk);
   if (::mount("tmpfs", disk.c_str(), "tmpfs", 0, "size=8m,mode=0700") != 0) {
-    WARN("skipped: this user may not mount a small file system");
+    hive::test::report_skipped("this user may not mount a small file system");
     return;
   }
   {

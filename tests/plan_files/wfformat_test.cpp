@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "plan_files/plan_files.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using nlohmann::json;
@@ -149,14 +150,10 @@ TEST_CASE("malformed workflow instances are refused by path") {
 }
 
 TEST_CASE("every real workflow instance converts with its step and edge counts") {
-  const char* const given = std::getenv("HIVE_TEST_DATA");
-  const std::filesystem::path folder = std::filesystem::path{given ? given : HIVE_TEST_DATA_FOLDER} / "wfinstances";
-  if (!std::filesystem::is_directory(folder)) {
-    WARN("skipped: no workflow instances at " << folder);
-    return;
-  }
+  const auto folder = hive::test::test_data_or_skip("wfinstances");
+  if (!folder) return;
   int files = 0;
-  for (const auto& entry : std::filesystem::directory_iterator{folder}) {
+  for (const auto& entry : std::filesystem::directory_iterator{*folder}) {
     if (entry.path().extension() != ".json") continue;
     INFO(entry.path());
     std::ifstream file{entry.path()};

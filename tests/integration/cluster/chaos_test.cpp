@@ -8,6 +8,7 @@
 #include <catch2/catch.hpp>
 #include <cstdlib>
 #include <set>
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -56,7 +57,8 @@ void live_through(unsigned long seed, clock_type::time_point end, counts& done) 
   std::mt19937 random{static_cast<std::mt19937::result_type>(seed)};
   chaos world;
   auto possible = world.kinds();
-  if (const auto text = left_out(possible); !text.empty()) WARN("left out, as not permitted here: " << text);
+  if (const auto text = left_out(possible); !text.empty())
+    report_skipped("ran without these faults, which are not permitted here: " + text);
   std::shuffle(possible.begin(), possible.end(), random);
   std::string story;
   for (std::size_t i = 0; i < possible.size() || clock_type::now() < end; ++i) {

@@ -4,6 +4,7 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_load.hpp"
 #include "tests/integration/support/small_disk.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -135,7 +136,7 @@ TEST_CASE("a node whose disk is full does not stop the others, and catches up wh
   });
   will.add("rm -rf --one-file-system " + members.folder().string());
   if (!disk.is_mounted()) {
-    WARN("skipped: mounting a file system is not permitted here");
+    report_skipped("mounting a file system is not permitted here");
     return;
   }
   const std::string wanted = is_leader_full ? "3" : "1";

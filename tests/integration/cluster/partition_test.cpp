@@ -5,6 +5,7 @@
 
 #include "tests/integration/cluster/cluster_load.hpp"
 #include "tests/integration/support/network_spaces.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -20,7 +21,7 @@ TEST_CASE("a cluster goes on while links of its leader fail, wholly or one way, 
   const last_will will;
   const network_spaces spaces(node_count, will);
   if (!spaces.is_usable()) {
-    WARN("skipped: network namespaces are not permitted here");
+    report_skipped("network namespaces are not permitted here");
     return;
   }
   const certificates issued("test");
@@ -84,7 +85,7 @@ TEST_CASE("a follower with a slow link does not slow the cluster down, and catch
   const last_will will;
   const network_spaces spaces(node_count, will);
   if (!spaces.can_be_slow()) {
-    WARN("skipped: network namespaces with slow links are not possible here");
+    report_skipped("network namespaces with slow links are not possible here");
     return;
   }
   const certificates issued("test");

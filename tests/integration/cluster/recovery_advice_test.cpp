@@ -4,6 +4,7 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 #include "tests/integration/support/small_disk.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -185,7 +186,7 @@ TEST_CASE("a node that has no room for the leader's state says so once, as does 
   require_done(members, members.ctl_at(0, {"cluster", "init"}));
   const std::size_t added = members.add_waiting(2);
   if (!disk.is_mounted()) {
-    WARN("skipped: mounting a file system is not permitted here");
+    report_skipped("mounting a file system is not permitted here");
     return;
   }
   disk.fill(0);

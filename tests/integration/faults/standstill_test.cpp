@@ -13,6 +13,7 @@
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/notify_socket.hpp"
 #include "tests/integration/support/small_disk.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -354,12 +355,12 @@ TEST_CASE("a limit of open files that is too low for a node ends it with a messa
   CHECK(run({program("hivectl"), "--endpoint", "127.0.0.1:" + std::to_string(port), "status"}).status == 0);
 }
 
-/// Starts the node anew with an empty data folder on a small disk. False, with a warning: mounting is not permitted.
+/// Starts the node anew with an empty data folder on a small disk. False, and skipped: mounting is not permitted.
 bool restart_on(small_disk& disk, node& server, const last_will& will) {
   REQUIRE(server.stop() == 0);
   std::filesystem::remove_all(server.data_folder());
   if (!disk.mount(server.data_folder(), "64m", will)) {
-    WARN("skipped: mounting a file system is not permitted here");
+    report_skipped("mounting a file system is not permitted here");
     return false;
   }
   will.add("rm -rf --one-file-system " + server.folder().string());

@@ -12,6 +12,7 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/silent_listener.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -116,7 +117,7 @@ TEST_CASE("where nobody says, the HTTP API has the port after that of the pages"
 
 TEST_CASE("plain.users and plain.trust_loopback let other users of this machine use the API") {
   if (::geteuid() != 0) {
-    WARN("not root: other users are not tried");
+    report_skipped("needs root");
     return;
   }
   CHECK(status_for_stranger(node{}) == "401");

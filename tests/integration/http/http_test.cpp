@@ -8,6 +8,7 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -331,7 +332,7 @@ TEST_CASE("the API serves whom the node serves, and no page of a stranger") {
   CHECK(connection.send("GET " + tasks + " HTTP/1.1\r\nHost: evil.example\r\n\r\n"));
   CHECK(connection.receive().status == 403);
   if (::geteuid() != 0) {
-    WARN("not root: other users are not tried");
+    report_skipped("the part about other users needs root");
     return;
   }
   const std::string url = "http://127.0.0.1:" + std::to_string(server.http_port()) + base + "/status";

@@ -5,6 +5,7 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/network_spaces.hpp"
+#include "tests/skip.hpp"
 #include "tests/wire/gate/raw_peer.hpp"
 #include "wire/gate/streams/authority.hpp"
 
@@ -138,7 +139,7 @@ TEST_CASE("from another machine the API wants a certificate or a token") {
   const last_will will;
   const network_spaces spaces(1, will);
   if (!spaces.is_usable()) {
-    WARN("skipped: network namespaces are not permitted here");
+    report_skipped("network namespaces are not permitted here");
     return;
   }
   const std::string here = spaces.host(253);

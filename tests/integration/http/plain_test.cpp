@@ -18,6 +18,7 @@
 
 #include "base/file_limit.hpp"
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/skip.hpp"
 #include "tests/wire/gate/hostile_peer.hpp"
 #include "tests/wire/gate/raw_peer.hpp"
 #include "wire/gate/access/greeting.hpp"
@@ -117,7 +118,7 @@ finished run_as_stranger(const node& server, std::vector<std::string> arguments,
 
 bool is_root() {
   if (::geteuid() == 0) return true;
-  WARN("only root can be somebody else: skipped");
+  report_skipped("needs root");
   return false;
 }
 
@@ -175,7 +176,7 @@ TEST_CASE("2,000 connections that say nothing leave a node with 1,024 descriptor
   own.rlim_cur = own.rlim_max;
   REQUIRE(::setrlimit(RLIMIT_NOFILE, &own) == 0);
   if (file_limit() < 2'200) {
-    WARN("too few descriptors for this test: skipped");
+    report_skipped("too few file descriptors are allowed here");
     return;
   }
   const auto limit = std::to_string(small_limit);

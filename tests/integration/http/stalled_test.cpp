@@ -18,6 +18,7 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/tls_fixture.hpp"
+#include "tests/skip.hpp"
 #include "tests/wire/gate/raw_peer.hpp"
 
 using namespace hive;
@@ -194,7 +195,7 @@ TEST_CASE("each part of a request to the HTTP API has its time, and so has an an
 
 TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connections", "[slow]") {
   if (!raise_descriptor_limit(2 * http_stalled_count + 1'000)) {
-    WARN("skipped: too few file descriptors are allowed here");
+    report_skipped("too few file descriptors are allowed here");
     return;
   }
   const std::string head = " /api/v1/tasks HTTP/1.1\r\nHost: localhost\r\n";
@@ -219,7 +220,7 @@ TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connec
 
 TEST_CASE("2,000 stalled connections take less than 2 % of a processor and keep no honest client out", "[slow]") {
   if (!raise_descriptor_limit(stalled_count + 200)) {
-    WARN("skipped: too few file descriptors are allowed here");
+    report_skipped("too few file descriptors are allowed here");
     return;
   }
   const secure_node node;

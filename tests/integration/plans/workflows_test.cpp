@@ -6,17 +6,13 @@
 #include <set>
 
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
 using namespace std::chrono_literals;
 
 namespace {
-
-std::filesystem::path workflow_folder() {
-  const char* given = std::getenv("HIVE_TEST_DATA");
-  return given != nullptr ? std::filesystem::path{given} / "wfinstances" : std::filesystem::path{HIVE_WORKFLOW_FOLDER};
-}
 
 struct graph {
   std::set<std::string> steps;
@@ -74,15 +70,12 @@ history read_history(client& connection) {
 }  // namespace
 
 TEST_CASE("a recorded workflow runs to completion in the order of its graph") {
-  const auto folder = workflow_folder();
-  if (!std::filesystem::exists(folder)) {
-    WARN("skipped: no workflow graphs at " << folder);
-    return;
-  }
+  const auto folder = test_data_or_skip("wfinstances");
+  if (!folder) return;
   const std::string name =
       GENERATE("1000genome-chameleon-2ch-100k-001", "blast-chameleon-small-001", "helloworld-chain-5-chameleon",
                "helloworld-forkjoin-10-chameleon", "montage-chameleon-2mass-01d-001", "rnaseq-dirt02-001");
-  const auto path = folder / (name + ".json");
+  const auto path = *folder / (name + ".json");
   CAPTURE(name);
   const auto expected = read_graph(path);
 

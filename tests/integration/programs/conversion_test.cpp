@@ -6,6 +6,7 @@
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/small_disk.hpp"
 #include "tests/power_cut/power_cut.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -120,7 +121,7 @@ TEST_CASE("on a full disk a store is neither made nor converted") {
   small_disk disk;
   const auto folder = place.path() / "disk";
   if (!disk.mount(folder, "8m", will)) {
-    WARN("skipped: mounting a file system is not permitted here");
+    report_skipped("mounting a file system is not permitted here");
     return;
   }
   node server;

@@ -130,7 +130,7 @@ std::vector<bad_option> task_options(const std::string& folder) {
 std::vector<bad_option> other_options(const std::string& folder, const std::string& plan) {
   return {
       {"hivectl status", "--endpoint", {""}},
-      {"hivectl status", "--endpoint", {"nowhere", "127.0.0.1:99999", ":", "a:1,b", ","}, invalid, "endpoint"},
+      {"hivectl status", "--endpoint", {"nowhere", "127.0.0.1:99999", ":", "127.0.0.1:1,b", ","}, invalid, "endpoint"},
       {"hivectl status", "--timeout", not_durations},
       {"hivectl status", "--timeout", {"0"}, invalid, "timeout"},
       {"hivectl status", "--output", {"", "xml"}},
@@ -171,7 +171,7 @@ std::vector<bad_option> other_options(const std::string& folder, const std::stri
       {"hivectl tls issue node n --dir " + folder + "/tls", "--days", {"0", "-1"}},
       {"hivectl tls issue node n --dir " + folder + "/tls", "--host", {""}},
       {"hivectl tls rotate --dir " + folder + "/tls", "--days", {"0", "-1"}},
-      {"hivectl cluster add 4 h:1", "--for", {"", "5", "soon"}},
+      {"hivectl cluster add 4 127.0.0.1:1", "--for", {"", "5", "soon"}},
       {"hivectl cluster recover --node-id 1 --endpoint h:1", "--data-dir", {""}},
       {"hivectl cluster recover --data-dir " + folder + " --endpoint h:1",
        "--node-id",
@@ -229,7 +229,7 @@ std::vector<bad_line> arguments_of_commands(const std::string& folder, const std
       // a name that is nearly one
       {{"hivectl", "task", "create", "--max-attempt", "3", "--type", "t"}, usage, "did you mean '--max-attempts'?"},
       {{"hivectl", "task", "list", "--lmit", "3"}, usage, "did you mean '--limit'?"},
-      {{"hivectl", "--endpiont", "a:1", "status"}, usage, "did you mean '--endpoint'?"},
+      {{"hivectl", "--endpiont", "127.0.0.1:1", "status"}, usage, "did you mean '--endpoint'?"},
       {{"hivectl", "status", "--ouput", "json"}, usage, "did you mean '--output'?"},
       {{"hivectl", "task", "get", "--nonsense"}, usage, "there is no option '--nonsense'"},
       {{"hivectl", "task", "logs", "1", "-x"}, usage, "there is no option '-x'"},

@@ -18,6 +18,7 @@
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/process_worker.hpp"
 #include "tests/integration/support/small_disk.hpp"
+#include "tests/skip.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -194,7 +195,7 @@ TEST_CASE("four hundred orphans of a running task are reaped while it runs") {
 TEST_CASE(
     "a leftover process that the worker may not end holds up neither its task, nor others, nor the worker's end") {
   if (::geteuid() != 0) {
-    WARN("skipped: needs root");
+    report_skipped("needs root");
     return;
   }
   const node server({"--set", "plain.users=65534"});
@@ -210,7 +211,7 @@ TEST_CASE(
   const auto probe = client->create_task(shell_task(as_root + "id -u"));
   REQUIRE(probe);
   if (wait_final(*client, probe->id).result().payload().find(R"("stdout":"0\n")") == std::string::npos) {
-    WARN("skipped: programs do not change their user here");
+    report_skipped("programs do not change their user here");
     return;
   }
   const std::string wait_for_root =
@@ -276,7 +277,7 @@ TEST_CASE("a worker whose disk is full fails no task that needs inputs there, re
   const auto handlers = server.start_worker("handlers", 1);
   process_worker worker{server, {"--slots", "2"}};
   if (!disk.mount(worker.temporary(), "1m", will)) {
-    WARN("skipped: mounting a file system is not permitted here");
+    report_skipped("mounting a file system is not permitted here");
     return;
   }
   worker.start();

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/skip.hpp"
 #include "tests/wire/gate/gate_fixture.hpp"
 #include "tests/wire/gate/hostile_peer.hpp"
 #include "tests/wire/gate/raw_peer.hpp"
@@ -130,7 +131,10 @@ TEST_CASE("an end that its process has closed is nobody's, not root's") {
 }
 
 TEST_CASE("the kernel tells another user from us") {
-  if (::geteuid() != 0) return;  // only root can be somebody else
+  if (::geteuid() != 0) {
+    hive::test::report_skipped("needs root");
+    return;
+  }
   const connected_pair pair(AF_INET, AF_INET);
   std::array<int, 2> ends{};
   REQUIRE(::pipe(ends.data()) == 0);

@@ -1,0 +1,83 @@
+"""Tests scripts/dev/summarize-tests. Usage: summarize_tests_test.py CTEST PROGRAM (built from outcomes.cpp)"""
+
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+CTEST, OUTCOMES = sys.argv[1:]
+SUMMARIZE = Path(__file__).resolve().parents[2] / "scripts/dev/summarize-tests"
+PASSED = '<testcase classname="a" name="works"/>'
+
+
+class Summary(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.environment = {name: value for name, value in os.environ.items() if name != "HIVE_TEST_DATA"}
+
+    def summarize(self, *suites):
+        done = subprocess.run([sys.executable, SUMMARIZE, *suites], capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout.splitlines()
+
+    def suite(self, name, status, cases):
+        (self.folder / name).write_text(f"<testsuites><testsuite>{cases}</testsuite></testsuites>")
+        return name, str(status), self.folder / name
+
+    def ctest(self, *names, program=OUTCOMES):
+        tests = (
+            f'add_test({n} "{program}" {n})\nset_tests_properties({n} PROPERTIES SKIP_RETURN_CODE 4)\n' for n in names
+        )
+        (self.folder / "CTestTestfile.cmake").write_text("".join(tests))
+        report = self.folder / "ctest.xml"
+        command = [CTEST, "--test-dir", self.folder, "--output-junit", report]
+        done = subprocess.run(command, env=self.environment, capture_output=True, check=False)
+        return self.summarize("cpp", str(done.returncode), report)
+
+    def test_a_skipped_cpp_test_is_listed_with_its_reason(self):
+        status, lines = self.ctest("passes", "skips")
+        assert (status, lines[-1]) == (0, "1 passed, 0 failed, 1 skipped"), lines
+        assert "  cpp: skips (needs root)" in lines
+
+    def test_a_failure_never_counts_as_a_skip(self):
+        status, lines = self.ctest("fails_then_skips", "fails_four_times")
+        assert (status, lines[-1]) == (1, "0 passed, 2 failed, 0 skipped"), lines
+
+    def test_a_missing_test_program_is_a_failure(self):
+        status, lines = self.ctest("passes", program=self.folder / "missing")
+        assert (status, lines[-1]) == (1, "0 passed, 1 failed, 0 skipped"), lines
+
+    def test_a_test_that_reads_data_is_skipped_without_it(self):
+        assert "  cpp: reads_data (HIVE_TEST_DATA is not set)" in self.ctest("reads_data")[1]
+        self.environment["HIVE_TEST_DATA"] = str(self.folder)
+        assert f"  cpp: reads_data (there is no folder {self.folder}/samples)" in self.ctest("reads_data")[1]
+        (self.folder / "samples").mkdir()
+        assert self.ctest("reads_data")[1][-1] == "1 passed, 0 failed, 0 skipped"
+
+    def test_the_total_adds_up_all_suites(self):
+        skipped = '<testcase classname="a" name="forks"><skipped message="no fork"/></testcase>'
+        failed = '<testcase name="b"><failure/></testcase><testcase name="c"><error/></testcase>'
+        status, lines = self.summarize(
+            *self.suite("python", 0, PASSED + skipped), *self.suite("ui", 1, PASSED + failed)
+        )
+        assert status == 1
+        assert "  python: a: forks (no fork)" in lines
+        assert lines[-3:] == [
+            "  python       1 passed, 0 failed, 1 skipped",
+            "  ui           1 passed, 2 failed, 0 skipped",
+            "2 passed, 2 failed, 1 skipped",
+        ]
+
+    def test_a_runner_that_broke_is_a_failure(self):
+        for suite in (
+            self.suite("crashed", 2, PASSED),
+            self.suite("empty", 0, ""),
+            ("lost", "0", self.folder / "none"),
+        ):
+            status, lines = self.summarize(*suite)
+            assert status == 1, lines
+            assert ", 1 failed, " in lines[-1]
+
+
+unittest.main(argv=sys.argv[:1])
