@@ -64,8 +64,8 @@ class Summary(unittest.TestCase):
         assert status == 1
         assert "  python: a: forks (no fork)" in lines
         assert lines[-3:] == [
-            "  python       1 passed, 0 failed, 1 skipped",
-            "  ui           1 passed, 2 failed, 0 skipped",
+            "  python               1 passed, 0 failed, 1 skipped",
+            "  ui                   1 passed, 2 failed, 0 skipped",
             "2 passed, 2 failed, 1 skipped",
         ]
 
