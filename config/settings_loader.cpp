@@ -159,9 +159,21 @@ std::vector<std::string> full_names(const std::vector<setting>& settings) {
 
 setting* find(std::vector<setting>& settings, const std::string& name) {
   for (setting& entry : settings) {
-    if (full_name(entry) == name) return &entry;
+    if (full_name(entry) == name || (!name.empty() && entry.former_name == name)) return &entry;
   }
   return nullptr;
+}
+
+/// The variables of a setting, weakest first.
+std::vector<std::string> variables_of(const setting& entry) {
+  std::vector<std::string> variables;
+  if (const std::size_t dot = entry.former_name.find('.'); dot != std::string::npos) {
+    variables.push_back(
+        variable_name({entry.former_name.substr(0, dot), entry.former_name.substr(dot + 1), entry.field, {}}));
+  }
+  variables.push_back(variable_name(entry));
+  if (!entry.short_variable.empty()) variables.push_back(entry.short_variable);
+  return variables;
 }
 
 /// The nearest name within the section, else anywhere (a right name in the wrong section).
@@ -188,6 +200,8 @@ result<void> read_section(const std::string& path, const std::string& section, c
       return refuse(origin, "unknown setting " + unknown + suggestion_of(nearest_setting(settings, section, name)),
                     unknown);
     }
+    // A file may have a setting under its current and its former name. The current one wins.
+    if (entry->section != section && entry->origin.starts_with(path + ":")) continue;
     if (auto done = finish(*entry, origin, assign_node(*entry, value)); !done) return done;
   }
   return {};
@@ -237,8 +251,7 @@ class known_variables {
   known_variables(const std::vector<setting>& own, const std::vector<setting>& foreign) {
     for (const auto* settings : {&own, &foreign}) {
       for (const setting& entry : *settings) {
-        all_.push_back(variable_name(entry));
-        if (!entry.short_variable.empty()) all_.push_back(entry.short_variable);
+        std::ranges::copy(variables_of(entry), std::back_inserter(all_));
         sections_.insert(variable_name({entry.section, "", entry.field, {}}));
       }
     }
@@ -297,23 +310,28 @@ result<void> read_file(const std::string& path, std::vector<setting>& settings,
   }
 }
 
-result<void> read_environment(std::vector<setting>& settings, const std::vector<setting>& foreign) {
+result<void> read_environment(std::vector<setting>& settings) {
   for (setting& entry : settings) {
-    for (const std::string& variable : {variable_name(entry), entry.short_variable}) {
-      const char* const value = variable.empty() ? nullptr : std::getenv(variable.c_str());
+    for (const std::string& variable : variables_of(entry)) {
+      const char* const value = std::getenv(variable.c_str());
       if (value == nullptr) continue;
       if (auto done = finish(entry, variable, assign_text(entry, value)); !done) return done;
     }
   }
-  const known_variables known(settings, foreign);
+  return {};
+}
+
+std::vector<unknown_variable> find_unknown_variables(const std::vector<setting>& own,
+                                                     const std::vector<setting>& foreign) {
+  const known_variables known(own, foreign);
+  std::vector<unknown_variable> found;
   for (char** line = environ; *line != nullptr; ++line) {
     const std::string_view text(*line);
     if (!text.starts_with("HIVE_")) continue;
     const std::string variable(text.substr(0, text.find('=')));
-    if (known.is_mistaken(variable))
-      return refuse(variable, "unknown variable" + suggestion_of(known.nearest(variable)), variable);
+    if (known.is_mistaken(variable)) found.push_back({variable, suggestion_of(known.nearest(variable))});
   }
-  return {};
+  return found;
 }
 
 result<void> read_overrides(const std::vector<setting_override>& overrides, std::vector<setting>& settings) {

@@ -108,6 +108,11 @@ std::vector<setting> log_settings(log_config& log, const std::string& section, c
   };
 }
 
+setting formerly(std::string name, setting entry) {
+  entry.former_name = std::move(name);
+  return entry;
+}
+
 std::vector<setting> node_section(node_config& config) {
   auto& node = config.node;
   return {
@@ -124,15 +129,19 @@ std::vector<setting> node_section(node_config& config) {
        "Lets metrics_listen be any address of this machine, such as one of a private network: everybody who reaches it "
        "can read the pages, unencrypted."},
       {"node", "scheduler_threads", &node.scheduler_threads, "Threads that run actors.", 2, 4},
-      {"node", "connections_max", &node.connections_max,
-       "Most connections at once; more are refused. Each takes a descriptor; fewer are taken, and the log says "
-       "so, "
-       "where the limit of descriptors allows fewer.",
-       1, 100'000},
-      {"node", "handshake_ms", &node.handshake_ms,
-       "A connection that has not finished its handshake by then is closed.", 100, 60 * second_ms},
-      {"node", "idle_ms", &node.idle_ms,
-       "A connection from which nothing comes for so long, not even a heartbeat, is closed.", 2 * second_ms, hour_ms},
+      formerly(
+          "tls.connections_max",
+          {"node", "connections_max", &node.connections_max,
+           "Most connections at once; more are refused. Each takes a descriptor; fewer are taken, and the log says "
+           "so, "
+           "where the limit of descriptors allows fewer.",
+           1, 100'000}),
+      formerly("tls.handshake_ms",
+               {"node", "handshake_ms", &node.handshake_ms,
+                "A connection that has not finished its handshake by then is closed.", 100, 60 * second_ms}),
+      formerly("tls.idle_ms", {"node", "idle_ms", &node.idle_ms,
+                               "A connection from which nothing comes for so long, not even a heartbeat, is closed.",
+                               2 * second_ms, hour_ms}),
   };
 }
 

@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 
 #include "config/config.hpp"
+#include "config/settings_loader.hpp"
 #include "config/settings_table.hpp"
 #include "tests/config/scoped_variable.hpp"
 #include "tests/temporary_folder.hpp"
@@ -143,7 +144,21 @@ TEST_CASE("a file that is missing, a folder or too large is told apart") {
   CHECK(load_node_config(folder.write("empty.toml", ""), {}));
 }
 
-TEST_CASE("a mistyped variable is refused and variables of others are left alone") {
+namespace {
+
+/// The unknown variables of the environment, each with its hint.
+std::string unknown_variables() {
+  node_config node;
+  client_config client;
+  std::string text;
+  for (const auto& variable : find_unknown_variables(settings_of(node), settings_of(client)))
+    text += variable.name + variable.hint;
+  return text;
+}
+
+}  // namespace
+
+TEST_CASE("a mistyped variable is reported and variables of others are left alone") {
   {
     const scoped_variable service("HIVE_NODE_PORT", "tcp://10.0.0.1:7117");
     const scoped_variable host("HIVE_NODE_SERVICE_HOST", "10.0.0.1");
@@ -154,31 +169,45 @@ TEST_CASE("a mistyped variable is refused and variables of others are left alone
     const scoped_variable of_clients("HIVE_CLIENT_PREFER", "any");
     const scoped_variable of_nodes("HIVE_TASKS_RETENTION_MS", "1000");
     const scoped_variable short_name("HIVE_ENDPOINT", "127.0.0.1:1");
-    CHECK(load_node_config("", {}));
-    CHECK(load_client_config("", {}));
+    const scoped_variable former("HIVE_TLS_IDLE_MS", "5000");
+    CHECK(unknown_variables().empty());
   }
   const scoped_variable mistyped("HIVE_NODE_DATADIR", "x");
-  const auto loaded = load_node_config("", {});
-  REQUIRE_FALSE(loaded);
-  CHECK(loaded.failure().message == "HIVE_NODE_DATADIR: unknown variable; did you mean HIVE_NODE_DATA_DIR?");
+  CHECK(unknown_variables() == "HIVE_NODE_DATADIR; did you mean HIVE_NODE_DATA_DIR?");
 }
 
-TEST_CASE("a variable of a section that has no such setting is refused, by nodes and clients") {
+TEST_CASE("a variable of a section that has no such setting is reported, and stops neither nodes nor clients") {
   const auto message_of = [](const std::string& variable) {
     const scoped_variable mistaken(variable, "1");
-    const auto node = load_node_config("", {});
-    const auto client = load_client_config("", {});
-    REQUIRE_FALSE(node);
-    REQUIRE_FALSE(client);
-    CHECK(node.failure().code == errc::invalid_argument);
-    CHECK(node.failure().message == client.failure().message);
-    return node.failure().message;
+    CHECK(load_node_config("", {}));
+    CHECK(load_client_config("", {}));
+    return unknown_variables();
   };
-  CHECK(message_of("HIVE_TASKS_RETENTION") ==
-        "HIVE_TASKS_RETENTION: unknown variable; did you mean HIVE_TASKS_RETENTION_MS?");
-  CHECK(message_of("HIVE_TASK_RETENTION_MS") ==
-        "HIVE_TASK_RETENTION_MS: unknown variable; did you mean HIVE_TASKS_RETENTION_MS?");
-  CHECK(message_of("HIVE_CLIENT_TIMEOUT").starts_with("HIVE_CLIENT_TIMEOUT: unknown variable"));
-  CHECK(message_of("HIVE_STORAGE_ENTIRELY_UNHEARD_OF") == "HIVE_STORAGE_ENTIRELY_UNHEARD_OF: unknown variable");
-  CHECK(message_of("HIVE_ENDPOINTS") == "HIVE_ENDPOINTS: unknown variable; did you mean HIVE_ENDPOINT?");
+  CHECK(message_of("HIVE_TASKS_RETENTION") == "HIVE_TASKS_RETENTION; did you mean HIVE_TASKS_RETENTION_MS?");
+  CHECK(message_of("HIVE_TASK_RETENTION_MS") == "HIVE_TASK_RETENTION_MS; did you mean HIVE_TASKS_RETENTION_MS?");
+  CHECK(message_of("HIVE_CLIENT_TIMEOUT").starts_with("HIVE_CLIENT_TIMEOUT"));
+  CHECK(message_of("HIVE_STORAGE_ENTIRELY_UNHEARD_OF") == "HIVE_STORAGE_ENTIRELY_UNHEARD_OF");
+  CHECK(message_of("HIVE_ENDPOINTS") == "HIVE_ENDPOINTS; did you mean HIVE_ENDPOINT?");
+}
+
+TEST_CASE("the connection limits are still read under [tls], where release 0.1.0 had them") {
+  const temporary_folder folder;
+  const auto file = folder.write("hive.toml", "[tls]\nconnections_max = 7\nhandshake_ms = 700\nidle_ms = 7000\n");
+  const auto former = load_node_config(file, {});
+  REQUIRE(former);
+  CHECK(former->node.connections_max == 7);
+  CHECK(former->node.handshake_ms == 700);
+  CHECK(former->node.idle_ms == 7'000);
+  CHECK(former->tls.connections_max == 7);
+
+  const auto both = load_node_config(folder.write("both.toml", "[tls]\nidle_ms = 7000\n[node]\nidle_ms = 8000\n"), {});
+  REQUIRE(both);
+  CHECK(both->node.idle_ms == 8'000);
+
+  const scoped_variable variable("HIVE_TLS_CONNECTIONS_MAX", "9");
+  const auto overridden = load_node_config(file, {{"tls.handshake_ms", "900"}});
+  REQUIRE(overridden);
+  CHECK(overridden->node.connections_max == 9);
+  CHECK(overridden->node.handshake_ms == 900);
+  CHECK_FALSE(load_node_config(file, {{"tls.handshake_ms", "1"}}));
 }
