@@ -33,13 +33,6 @@ bool read_template(const field& where, std::string& kept) {
   return !kept.empty();
 }
 
-/// A node takes 0 for its default.
-std::int64_t read_backoff_ms(const field& where) {
-  const std::int64_t pause_ms = read_duration_ms(where);
-  if (pause_ms == 0) refuse(where, "must be at least 1ms");
-  return pause_ms;
-}
-
 void read_retry(const field& where, v1::PlanStepSpec& step) {
   v1::RetryPolicy& retry = *step.mutable_task()->mutable_retry();
   std::vector<std::string> keys{"max_attempts", "backoff", "backoff_max", "multiplier", "jitter", "max_time"};
@@ -50,8 +43,8 @@ void read_retry(const field& where, v1::PlanStepSpec& step) {
   if (const auto attempts = map.find("max_attempts")) {
     retry.set_max_attempts(static_cast<std::uint32_t>(read_integer(*attempts, 1, limits.attempts_max)));
   }
-  if (const auto backoff = map.find("backoff")) retry.set_backoff_initial_ms(read_backoff_ms(*backoff));
-  if (const auto longest = map.find("backoff_max")) retry.set_backoff_max_ms(read_backoff_ms(*longest));
+  if (const auto backoff = map.find("backoff")) retry.set_backoff_initial_ms(read_duration_ms(*backoff));
+  if (const auto longest = map.find("backoff_max")) retry.set_backoff_max_ms(read_duration_ms(*longest));
   if (const auto multiplier = map.find("multiplier")) {
     retry.set_backoff_multiplier_permille(
         static_cast<std::uint32_t>(std::lround(read_number(*multiplier, 1, 100) * permille)));

@@ -15,6 +15,7 @@ namespace {
 constexpr std::string_view mask = "\xF4\x8F";
 constexpr std::size_t masked_bytes = 4;
 constexpr std::size_t batch_events = 4'096;
+constexpr std::string_view bad_anchor_name = "did not find expected alphabetic or numeric character";
 
 bool is_beyond_ascii(char letter) { return static_cast<std::uint8_t>(letter) >= 0x80; }
 
@@ -54,8 +55,8 @@ constexpr explanation explanations[] = {
     {"did not find expected node content", "while parsing a flow node",
      "a value is missing here, or a '[' or '{' is not closed before this"},
     {"did not find expected node content", "", "a value is missing here"},
-    {"did not find expected alphabetic or numeric character", "",
-     "a name behind '&' or '*' has letters, digits, '-' and '_'; a text that begins so needs quotes"},
+    {bad_anchor_name, "",
+     "a name behind '&' or '*' has letters, digits, '.', '-' and '_'; a text that begins so needs quotes"},
     {"found character that cannot start any token", "", "no value begins with this character: put quotes around it"},
     {"did not find expected comment or line break", "while scanning a block scalar",
      "behind '|' or '>' the text begins in the next line"},
@@ -67,16 +68,34 @@ void refuse_line(std::string_view file_name, int line, const std::string& messag
   throw refusal{{errc::invalid_argument, std::string{file_name} + ":" + std::to_string(line) + ": " + message, {}}};
 }
 
-yaml_events::yaml_events(std::string_view text, std::string_view file_name)
-    : text_(text), file_name_(file_name), unread_(text) {
+yaml_events::yaml_events(std::string_view text, std::string_view file_name) : text_(text), file_name_(file_name) {
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
     refuse_line(file_name, 1, "is UTF-16 text; save it as UTF-8");
   }
+  start_parser(text);
+  parsing_ = std::async(std::launch::deferred, &yaml_events::parse_ahead, this);
+}
+
+void yaml_events::start_parser(std::string_view text) {
   constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
-  if (text.starts_with(byte_order_mark)) unread_.remove_prefix(byte_order_mark.size());
+  unread_ = text.substr(text.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
   if (yaml_parser_initialize(&parser_) == 0) throw std::bad_alloc{};
   yaml_parser_set_input(&parser_, read_some, this);
-  parsing_ = std::async(std::launch::deferred, &yaml_events::parse_ahead, this);
+}
+
+bool yaml_events::parse(yaml_event_t& event) {
+  if (yaml_parser_parse(&parser_, &event) == 0) {
+    if (escapes_ || parser_.problem == nullptr || parser_.problem != bad_anchor_name) return false;
+    yaml_parser_delete(&parser_);
+    start_parser(escapes_.emplace(text_).text());
+    for (std::size_t i = 0; i <= parsed_events_; ++i) {
+      yaml_event_delete(&event);
+      if (yaml_parser_parse(&parser_, &event) == 0) return false;
+    }
+  }
+  if (escapes_) escapes_->restore(event);
+  ++parsed_events_;
+  return true;
 }
 
 yaml_events::~yaml_events() {
@@ -92,7 +111,7 @@ void yaml_events::batch::clear() {
 bool yaml_events::parse_ahead() {
   ahead_.clear();
   while (ahead_.events.size() < batch_events) {
-    if (yaml_parser_parse(&parser_, &ahead_.events.emplace_back()) == 0) {
+    if (!parse(ahead_.events.emplace_back())) {
       ahead_.events.pop_back();
       return false;
     }

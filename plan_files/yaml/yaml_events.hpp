@@ -2,11 +2,14 @@
 
 #include <cstddef>
 #include <future>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <yaml.h>
+
+#include "plan_files/yaml/anchor_escapes.hpp"
 
 // What libyaml makes of a text. Private to plan_files.
 
@@ -44,6 +47,9 @@ class yaml_events {
 
   /// Fills `ahead_`. False: there is nothing behind it, or a mistake.
   bool parse_ahead();
+  void start_parser(std::string_view text);
+  /// Parses one event. If libyaml rejects an anchor's name, parses the text again, once, with escaped names.
+  bool parse(yaml_event_t& event);
   static int read_some(void* self, unsigned char* buffer, std::size_t size, std::size_t* size_read);
   [[noreturn]] void refuse_text() const;
 
@@ -51,8 +57,10 @@ class yaml_events {
   std::string_view file_name_;
   std::string_view unread_;
   yaml_parser_t parser_{};
+  std::size_t parsed_events_ = 0;
+  std::optional<anchor_escapes> escapes_;
   batch ahead_;
-  std::future<bool> parsing_;  // while it is valid, the three above are its own
+  std::future<bool> parsing_;  // while it is valid, the five above are its own
   batch current_;
   std::size_t taken_ = 0;  // of current_
 };

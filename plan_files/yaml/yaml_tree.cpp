@@ -75,7 +75,8 @@ class tree_builder {
   [[nodiscard]] yaml_node named(const yaml_event_t& event) const {
     const int line = line_of(event.start_mark);
     const auto found = anchors_.find(std::string{to_view(event.data.alias.anchor)});
-    if (found == anchors_.end()) refuse_line(file_name_, line, "the referenced anchor is not defined");
+    if (found == anchors_.end())
+      refuse_line(file_name_, line, "the referenced anchor is not defined; text that begins with '*' needs quotes");
     const bool is_open =
         std::any_of(open_.begin(), open_.end(), [&](const auto& one) { return one.held == found->second; });
     if (is_open) refuse_line(file_name_, line, "an alias stands within the value that it names");

@@ -186,3 +186,31 @@ TEST_CASE("a file that is not there is not found") {
   REQUIRE_FALSE(document.has_value());
   CHECK(document.failure().code == errc::not_found);
 }
+
+TEST_CASE("a backoff of 0 takes the node's default, also over the plan's defaults") {
+  const auto plan = read(
+      "defaults: {retry: {backoff: 5s, backoff_max: 9s}}\n"
+      "steps: [{name: a, run: x, retry: {backoff: 0, backoff_max: 0s}}]\n");
+  CHECK(plan.steps(0).task().retry().backoff_initial_ms() == 0);
+  CHECK(plan.steps(0).task().retry().backoff_max_ms() == 0);
+}
+
+TEST_CASE(
+    "anchor names may have dots, slashes and non-ASCII letters, and scalars that look like them stay as they are") {
+  // The first such anchor comes after more steps than one batch of events holds.
+  const int plain_steps = GENERATE(0, 2'000);
+  std::string text = "steps:\n";
+  for (int i = 0; i < plain_steps; ++i) text += "- {name: s" + std::to_string(i) + ", run: ls *.txt}\n";
+  const auto plan = read(text + R"(- name: a
+  run: &list.v1 ls *.csv && echo &a.b *é.
+  env: &env/défaut {"*.key": '&x.y'}
+- {name: b, run: *list.v1, env: *env/défaut}
+- {name: c, run: &list.v2 "\x41*.c"}
+- {name: d, run: *list.v1}
+)");
+  REQUIRE(plan.steps_size() == plain_steps + 4);
+  for (const int step : {0, 1, 3})
+    CHECK(payload_of(plan.steps(plain_steps + step))["argv"][2] == "ls *.csv && echo &a.b *é.");
+  CHECK(payload_of(plan.steps(plain_steps + 1))["env"] == json{{"*.key", "&x.y"}});
+  CHECK(payload_of(plan.steps(plain_steps + 2))["argv"][2] == "A*.c");
+}
