@@ -1,5 +1,4 @@
 #include <iostream>
-#include <limits>
 
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
@@ -215,8 +214,7 @@ void add_event_commands(CLI::App& app, session& context) {
   tailing->add_flag("--from-start", options->is_from_start, "Begin with the oldest event that is kept")
       ->excludes(after);
   tailing->add_flag("--no-follow", options->is_ending, "Print what is there (from --after or the start) and end");
-  tailing->add_option("--limit", options->limit, "End after so many events")
-      ->check(CLI::Range(std::uint64_t{1}, std::numeric_limits<std::uint64_t>::max()));
+  tailing->add_option("--limit", options->limit, "End after so many events (default 0: no limit)");
   tailing->footer(
       "Examples:\n  hivectl events tail --name 'task.*' --type process\n"
       "  hivectl events tail --plan ID --no-follow -o json");

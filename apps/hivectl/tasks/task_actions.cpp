@@ -23,7 +23,7 @@ constexpr std::chrono::milliseconds log_poll_interval{200};
 
 result<void> set_durations(const create_task_options& options, v1::TaskSpec& spec) {
   const auto delay = parse_duration_option(options.delay, "--delay");
-  const auto backoff = parse_time_option(options.backoff, "--backoff");
+  const auto backoff = parse_duration_option(options.backoff, "--backoff");
   const auto queue = parse_duration_option(options.queue_timeout, "--queue-timeout");
   const auto run = parse_duration_option(options.run_timeout, "--run-timeout");
   const auto total = parse_duration_option(options.total_timeout, "--total-timeout");
@@ -224,15 +224,15 @@ result<v1::TaskSpec> make_spec(const create_task_options& options) {
   spec.set_idempotency_key(options.key);
   spec.set_trace_parent(own_trace());
   if (!options.command.empty()) {
-    if (!options.payload.empty() || !options.content_type.empty())
-      return error{errc::invalid_argument, "a command after -- makes the payload itself",
-                   options.payload.empty() ? "--content-type" : "--payload"};
+    if (!options.payload.empty())
+      return error{errc::invalid_argument, "a command after -- makes the payload itself", "--payload"};
     spec.set_payload(
         nlohmann::json{{"argv", options.command}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   } else {
     auto payload = read_payload(options.payload);
     if (!payload) return payload.failure();
-    if (const auto checked = check_payload(*payload, options.content_type); !checked) return checked.failure();
+    if (const auto checked = check_payload(*payload, options.content_type); !checked)
+      std::cerr << "warning: --payload " << one_line(checked.failure().message) << "\n";
     spec.set_payload(std::move(*payload));
   }
   for (const std::string& name : options.capabilities) spec.add_required_capabilities(name);

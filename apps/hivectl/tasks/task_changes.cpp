@@ -56,7 +56,7 @@ v1::BulkChange change_of(v1::BulkChange::Action action) {
 }  // namespace
 
 int cancel_tasks(session& context, const change_tasks_options& options) {
-  const auto grace_ms = parse_time_option(options.grace, "--grace");
+  const auto grace_ms = parse_duration_option(options.grace, "--grace");
   if (!grace_ms) return fail(context, grace_ms.failure());
   if (options.ids.empty()) {
     v1::BulkChange change = change_of(v1::BulkChange::ACTION_CANCEL);

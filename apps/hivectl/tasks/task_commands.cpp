@@ -40,7 +40,7 @@ void add_spec_options(CLI::App& to, create_task_options& options) {
       ->allow_extra_args(false);
   add_limit_options(to, options);
   to.add_option("--max-attempts", options.attempts_max, "Tries before it fails, 1..1000 (default 3)")
-      ->check(CLI::Range(1, 1'000));
+      ->check(CLI::Range(0, 1'000));
   to.add_option("--backoff", options.backoff, "Wait before the second try, e.g. 1s; doubles from then on");
   to.add_option("--queue-timeout", options.queue_timeout, "Fail if it waits longer for a worker");
   to.add_option("--run-timeout", options.run_timeout, "Fail an attempt that runs longer");

@@ -1,0 +1,77 @@
+// Command lines that release 0.1.0 accepted and release 1.0.0 refused.
+#include <catch2/catch.hpp>
+
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "tests/integration/support/node_fixture.hpp"
+
+namespace {
+
+/// Runs hivectl, requires success and returns all that it printed.
+std::string ctl_output(const hive::test::node& server, std::vector<std::string> arguments) {
+  const auto ended = server.ctl(std::move(arguments));
+  INFO(ended.output);
+  REQUIRE(ended.status == 0);
+  return ended.output;
+}
+
+nlohmann::json all_tasks(const hive::test::node& server) {
+  return nlohmann::json::parse(ctl_output(server, {"task", "list", "-o", "json"}))["tasks"];
+}
+
+bool mentions(const std::string& output, const std::string& words) { return output.find(words) != std::string::npos; }
+
+}  // namespace
+
+TEST_CASE("0 takes the default of --backoff, --max-attempts, --grace and the --limit of events") {
+  const hive::test::node server;
+  ctl_output(server, {"task", "create", "--type", "t", "--backoff", "0", "--max-attempts", "0"});
+  const auto task = all_tasks(server).at(0);
+  CHECK(task["spec"]["retry"]["backoff_initial_ms"] == 1'000);
+  CHECK(task["spec"]["retry"]["max_attempts"] == 3);
+  CHECK(mentions(ctl_output(server, {"task", "cancel", task["id"], "--grace", "0"}), "canceled"));
+  CHECK(mentions(ctl_output(server, {"events", "tail", "--no-follow", "--limit", "0"}), "task.canceled"));
+}
+
+TEST_CASE("a payload that is not JSON is stored as it is, with a warning") {
+  const hive::test::node server;
+  CHECK(mentions(ctl_output(server, {"task", "create", "--type", "t", "--payload", "hello"}),
+                 "warning: --payload is not JSON"));
+  const auto task = ctl_output(server, {"task", "get", all_tasks(server).at(0)["id"], "-o", "json"});
+  CHECK(nlohmann::json::parse(task)["spec"]["payload"] == "hello");
+}
+
+TEST_CASE("an empty value of an option of release 0.1.0 is ignored, with a warning") {
+  const hive::test::node server;
+  const auto plan = (server.folder() / "plan.yaml").string();
+  std::ofstream(plan) << "steps:\n- {name: a, run: x}\n";
+  const auto check_ignored = [&](const std::vector<std::string>& command, const std::vector<std::string>& options) {
+    auto arguments = command;
+    for (const auto& option : options) arguments.insert(arguments.begin() + 2, {option, ""});
+    const auto output = ctl_output(server, arguments);
+    for (const auto& option : options) CHECK(mentions(output, "warning: " + option + " is empty and is ignored"));
+  };
+  check_ignored({"task", "create", "--", "true"}, {"--key", "--type", "--content-type", "--delay", "--backoff"});
+  check_ignored({"task", "create", "--", "true"}, {"--key", "--queue-timeout", "--run-timeout", "--total-timeout"});
+  const auto tasks = all_tasks(server);
+  REQUIRE(tasks.size() == 2);
+  check_ignored({"task", "list"}, {"--type", "--plan", "--worker", "--endpoint", "--timeout"});
+  check_ignored({"task", "cancel", tasks[0]["id"]}, {"--grace"});
+  check_ignored({"plan", "submit", plan}, {"--key", "--parent"});
+  CHECK(hive::test::run({hive::test::program("hived"), "--print-config", "--config", "", "--listen", "", "--log-level",
+                         "", "--log-format", ""})
+            .status == 0);
+}
+
+TEST_CASE("an unknown HIVE_ variable gets one warning and stops neither hived nor hivectl") {
+  const hive::test::node server({}, {"HIVE_NODE_NAME=a"});
+  const auto ended = server.ctl({"status"}, std::chrono::seconds{60}, {"HIVE_ENDPOINTS=x"});
+  CHECK(ended.status == 0);
+  const std::string warning = "name=HIVE_ENDPOINTS: it is ignored; did you mean HIVE_ENDPOINT?";
+  CHECK(mentions(ended.output, warning));
+  CHECK(ended.output.find(warning) == ended.output.rfind(warning));
+}
