@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/compatibility.hpp"
 #include "client/types.hpp"
 #include "config/config.hpp"
 
@@ -126,6 +127,8 @@ class task_context {
   /// When the node ends this attempt, for its run or total timeout; none if it has neither. By the steady clock, so
   /// that no wrong wall clock matters.
   [[nodiscard]] std::optional<std::chrono::steady_clock::time_point> deadline() const;
+  /// deadline() on this machine's system clock.
+  [[nodiscard]] std::optional<std::chrono::system_clock::time_point> system_deadline() const;
 
  private:
   worker_session& session_;
@@ -139,15 +142,15 @@ struct worker_options {
   std::string role;
   std::vector<std::string> capabilities;
   std::vector<std::pair<std::string, std::string>> labels;
-  std::vector<std::string> queues;  // it takes tasks of these alone; none: of all
-  std::uint32_t slots = 1;          // tasks at a time, 1..4096; one thread each
+  queue_names queues;                        // it takes tasks of these alone; none: of all
+  std::uint32_t slots = queues.slots_or(1);  // tasks at a time, 1..4096; one thread each
   // Tasks assigned ahead, beyond the slots. The worker asks for as many as it works off in 20 ms, judging by how long
   // its handlers take, so that short tasks need not wait for the node and long ones are never held back: what waits
   // 200 ms in line goes back to the queue. 0..4096; 0: none.
-  std::uint32_t prefetch_max = 1'000;
+  std::uint32_t prefetch_max = queues.prefetch_or(1'000, slots);
   // How to reach the node; none: as get_client(), from the file that HIVE_CONFIG names or ./hive.toml, then the
   // environment (HIVE_ENDPOINT, ...). In a cluster the worker goes to the leader.
-  std::optional<config::client_config> connection;
+  optional_client_config connection;
   bool install_signal_handling = true;  // run(): SIGTERM, SIGINT and SIGHUP drain, a second one stops
   milliseconds drain_timeout{30'000};   // run() stops what still runs this long after a drain began
 };

@@ -230,6 +230,10 @@ void channel::on_failure(const call_ptr& one, std::uint64_t generation, const er
     if (link_->aim() != link_aim::leader) return finish(one, failure);  // this link stays where it is
     link_->on_not_leader(generation, failure.field);
   }
+  // Released nodes answer an unknown request with these words.
+  if (failure.code == errc::failed_precondition && failure.message.starts_with("this node takes no ")) {
+    return finish(one, error{failure.code, "the node is older than this program: " + failure.message, {}});
+  }
   const bool is_refused = is_refused_for_now(failure);
   if (!is_refused && !is_interruption(failure.code)) return finish(one, failure);
   if (!is_refused && one->may_repeat == repeat::never) {

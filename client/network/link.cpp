@@ -363,6 +363,7 @@ result<std::shared_ptr<link_session>> link::connect_and_greet(const endpoint_sea
   if (session->hello.protocol_version() != protocol_version || !front.task_manager || !front.worker_registry ||
       !front.dispatcher || !front.plan_supervisor || !front.event_bus || !front.cluster_manager)
     return error{errc::failed_precondition, "the node speaks another protocol version", {}};
+  if (how_.aim != link_aim::this_node && is_of_first_release(*session)) return gate::node_of_first_release();
   session->endpoint = config::to_string(step.to);
   return session;
 }

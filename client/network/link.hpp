@@ -108,6 +108,8 @@ class link {
  private:
   void run();
   result<std::shared_ptr<link_session>> connect_and_greet(const endpoint_search::step& step);
+  /// True for a node of release 0.1.0. Only TLS connections get this far with one.
+  bool is_of_first_release(const link_session& greeted);
   result<caf::strong_actor_ptr> reach(const config::endpoint& to, std::chrono::milliseconds connect_within,
                                       std::chrono::milliseconds handshake_within);
   result<caf::strong_actor_ptr> hand_over(int socket, std::uint16_t port, std::chrono::milliseconds timeout);

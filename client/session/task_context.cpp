@@ -65,4 +65,9 @@ std::stop_token task_context::cancel_token() const { return task_->stop.get_toke
 bool task_context::is_time_over() const { return task_->cause == stop_cause::time_over; }
 std::optional<std::chrono::steady_clock::time_point> task_context::deadline() const { return task_->deadline(); }
 
+std::optional<std::chrono::system_clock::time_point> task_context::system_deadline() const {
+  const auto steady = deadline();
+  return steady ? std::optional{to_system_time(*steady)} : std::nullopt;
+}
+
 }  // namespace hive

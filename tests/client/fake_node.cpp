@@ -254,6 +254,7 @@ node_actor::behavior_type make_node(node_actor::pointer, const caf::actor& front
         {
           std::lock_guard lock(script->mutex);
           ++script->hellos;
+          response.set_version(script->version);
           script->changed.notify_all();
           *response.mutable_leadership() = script->leadership;
         }
@@ -268,12 +269,18 @@ node_actor::behavior_type make_node(node_actor::pointer, const caf::actor& front
         *response.mutable_leadership() = script->leadership;
         return response;
       },
-      [](const v1::StatusRequest&) {
+      [script](const v1::StatusRequest&) {
         v1::StatusResponse response;
+        std::lock_guard lock(script->mutex);
+        response.set_now_unix_ms(script->now_unix_ms);
         response.set_version("fake");
         return response;
       },
-      [](const v1::CheckRequest&) { return v1::CheckResponse{}; },
+      [script](const v1::CheckRequest&) -> caf::result<v1::CheckResponse> {
+        std::lock_guard lock(script->mutex);
+        if (script->check_refusal) return make_error(*script->check_refusal);
+        return v1::CheckResponse{};
+      },
   };
 }
 

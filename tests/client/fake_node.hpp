@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,11 @@ struct node_script {
   int barriers_to_swallow = 0;        // never answered
   int refusals = 0;                   // with not_leader
   std::vector<std::string> answered;  // reads and barriers, in order
+
+  // what the node says of its release
+  std::string version;
+  std::int64_t now_unix_ms = 0;
+  std::optional<error> check_refusal;
 
   // creates
   int creates_to_swallow = 0;       // taken, but never answered

@@ -1,0 +1,139 @@
+// The SDK accepts the source code of every release, and tells when a node is older than it.
+#include <catch2/catch.hpp>
+
+#include <chrono>
+#include <future>
+#include <optional>
+#include <type_traits>
+
+#include "client/client.hpp"
+#include "client/worker.hpp"
+#include "tests/client/fake_node.hpp"
+#include "tests/config/scoped_variable.hpp"
+
+using namespace std::chrono_literals;
+
+TEST_CASE("a worker connects to the endpoint in its options, or else to that of the environment") {
+  hive::test::fake_node node;
+  const bool is_in_options = GENERATE(true, false);
+  const hive::test::scoped_variable variable("HIVE_ENDPOINT", is_in_options ? "127.0.0.1:1" : node.endpoint());
+  hive::worker_options options;
+  options.name = "w";
+  if (is_in_options) options.connection.endpoint = node.endpoint();
+  hive::worker worker(options);
+  worker.on_any([](hive::task_context&) { return "1"; });
+  REQUIRE(worker.start());
+  CHECK(worker.wait_active(20s));
+}
+
+TEST_CASE("the connection of worker_options behaves as an optional") {
+  using hive::config::client_config;
+  hive::worker_options options;
+  CHECK_FALSE(options.connection.has_value());
+  CHECK_THROWS_AS(options.connection.value(), std::bad_optional_access);
+  const std::optional<client_config> none = options.connection;
+  CHECK_FALSE(none.has_value());
+
+  options.connection = client_config{};
+  CHECK(options.connection.has_value());
+  options.connection->prefer = "any";
+  const std::optional<client_config> some = options.connection;
+  CHECK(some.value_or(client_config{}).prefer == "any");
+
+  options.connection = {};
+  CHECK_FALSE(options.connection.has_value());
+  options.connection = some;
+  CHECK(options.connection.prefer == "any");
+  options.connection = std::nullopt;
+  CHECK_FALSE(options.connection.has_value());
+  options.connection.emplace();
+  CHECK(options.connection.has_value());
+  options.connection = none;
+  CHECK_FALSE(options.connection.has_value());
+}
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+TEST_CASE("worker_options take the positional values of both earlier releases") {
+  const hive::worker_options slots{"n", "r", {}, {}, 4};
+  CHECK(slots.queues.empty());
+  CHECK(slots.slots == 4);
+  CHECK(slots.prefetch_max == 1'000);
+
+  const hive::worker_options prefetch{"n", "r", {}, {}, 4, 0};
+  CHECK(prefetch.slots == 4);
+  CHECK(prefetch.prefetch_max == 0);
+
+  const hive::worker_options queues{"n", "r", {}, {}, {"a", "b"}, 4, 7};
+  CHECK(queues.queues == std::vector<std::string>{"a", "b"});
+  CHECK(queues.slots == 4);
+  CHECK(queues.prefetch_max == 7);
+
+  const hive::worker_options named{.name = "n", .slots = 3};
+  CHECK(named.slots == 3);
+  CHECK(named.prefetch_max == 1'000);
+}
+#pragma GCC diagnostic pop
+
+TEST_CASE("a task's deadline can be compared with the steady and the system clock") {
+  using std::chrono::steady_clock;
+  using std::chrono::system_clock;
+  static_assert(
+      std::is_same_v<decltype(std::declval<hive::task_context>().deadline()), std::optional<steady_clock::time_point>>);
+  hive::test::fake_node node;
+  std::promise<std::pair<steady_clock::time_point, system_clock::time_point>> seen;
+  hive::worker_options options;
+  options.name = "w";
+  options.connection = node.client_settings();
+  hive::worker worker(options);
+  worker.on_any([&](hive::task_context& task) {
+    seen.set_value({task.deadline().value_or(steady_clock::time_point{}),
+                    task.system_deadline().value_or(system_clock::time_point{})});
+    return "1";
+  });
+  REQUIRE(worker.start());
+  REQUIRE(worker.wait_active(20s));
+  hive::v1::TaskAssignment assignment;
+  assignment.set_task_id(1);
+  assignment.set_attempt(1);
+  assignment.set_session(1);
+  assignment.set_run_limit_ms(std::chrono::milliseconds{1h}.count());
+  node.assign(assignment);
+
+  const auto [deadline, system_deadline] = seen.get_future().get();
+  const auto now = system_clock::now();
+  CHECK((deadline > now + 50min));
+  CHECK((now + 70min > deadline));
+  CHECK(std::chrono::round<std::chrono::hours>(deadline - now) == 1h);
+  CHECK(std::chrono::round<std::chrono::hours>(now - deadline) == -1h);
+  CHECK(std::chrono::round<std::chrono::hours>(system_deadline - now) == 1h);
+  CHECK(std::chrono::round<std::chrono::hours>(deadline - steady_clock::now()) == 1h);
+}
+
+TEST_CASE("a client tells release 0.1.0 from 1.0.0, although both call themselves 0.1.0") {
+  hive::test::fake_node node;
+  const bool is_first_release = GENERATE(true, false);
+  {
+    const std::lock_guard lock(node.script().mutex);
+    node.script().version = "0.1.0";
+    node.script().now_unix_ms = is_first_release ? 0 : 1;
+  }
+  const auto client = hive::connect(node.client_settings());
+  REQUIRE(client);
+  const auto status = (*client)->status();
+  REQUIRE(status.has_value() != is_first_release);
+  if (is_first_release) CHECK(status.failure().message.starts_with("the node is older than this program"));
+}
+
+TEST_CASE("a request that the node does not know fails with 'the node is older'") {
+  hive::test::fake_node node;
+  {
+    const std::lock_guard lock(node.script().mutex);
+    node.script().check_refusal = {hive::errc::failed_precondition, "this node takes no hive.v1.CheckRequest", {}};
+  }
+  const auto client = hive::connect(node.client_settings());
+  REQUIRE(client);
+  const auto checked = (*client)->check();
+  REQUIRE_FALSE(checked);
+  CHECK(checked.failure().message == "the node is older than this program: this node takes no hive.v1.CheckRequest");
+}
