@@ -112,7 +112,7 @@ class AsyncConnections:
     async def session(self) -> aiohttp.ClientSession:
         """The connections, opened at the first call."""
         if self._session is None:
-            connector = aiohttp.TCPConnector(limit=_CONNECTIONS_MAX, ssl=self._settings.tls)
+            connector = aiohttp.TCPConnector(limit=_CONNECTIONS_MAX, ssl=self._settings.tls)  # type: ignore[arg-type]
             self._session = aiohttp.ClientSession(headers=headers_of(self._settings), connector=connector)
             await self._life.__anext__()
         return self._session
