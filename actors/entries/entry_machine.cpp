@@ -84,7 +84,7 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload, core::t
     }
     // A leader that did not execute first made offers beyond what an entry may lease.
     if (command.has_offer_slots() && assigned_bytes >= core::entry_assignment_bytes_max &&
-        machine_.rules_level() >= core::assignment_bytes_level)
+        machine_.rules_level() >= core::level_19)
       continue;
     const v1::Outcome outcome = execute(command, tables, entry);
     if (machine_.failed_at() && batch.has_verdict()) {

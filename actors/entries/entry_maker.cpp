@@ -10,6 +10,7 @@
 #include "actors/entries/slot_accounts.hpp"
 #include "core/machine/commands.hpp"
 #include "core/machine/limit_rules.hpp"
+#include "core/machine/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/workers/assignment_size.hpp"
 #include "hive/v1/replication.pb.h"
@@ -107,7 +108,7 @@ bool entry_maker::make(std::vector<pending_write>&& batch, const std::optional<e
     // They would be made again and again.
     if (!is_ok(execute(work, command).status())) were_own_refused_ = true;
   }
-  execute_requests(work, refusal, known_rules);
+  execute_requests(work, refusal);
   execute_offers(work);
   machine_.finish(work.tables, made.result);
   for (const worker_id worker : book_.touched()) {
@@ -126,7 +127,8 @@ std::vector<v1::Command> entry_maker::own_commands(std::uint32_t known_rules) co
   const core::machine& rules = machine_.rules();
   if (const std::int64_t gap_ms = unnoted_gap_ms(); gap_ms > 0)
     own.emplace_back().mutable_note_gap()->set_gap_ms(gap_ms);
-  if (known_rules > rules.rules_level()) own.emplace_back().mutable_raise_rules()->set_level(known_rules);
+  if (const std::uint32_t level = core::usable_level(known_rules); level > rules.rules_level())
+    own.emplace_back().mutable_raise_rules()->set_level(level);
   core::core_limits limits = context_->limits;
   limits.events_max = std::min(limits.events_max, context_->events_kept_max.load());
   if (!rules.are_limits_stored() || rules.limits() != limits)
@@ -160,8 +162,8 @@ v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_ses
 }
 
 /// What is refused here stays out of the entry.
-void entry_maker::execute_requests(draft& made, const std::optional<error>& refusal, std::uint32_t known_rules) {
-  const std::uint32_t level = std::max(machine_.rules().rules_level(), known_rules);
+void entry_maker::execute_requests(draft& made, const std::optional<error>& refusal) {
+  const std::uint32_t level = machine_.rules().rules_level();
   for (pending_write& write : made.result.writes) {
     ledger_request& request = *write.request;
     satisfied_.clear();

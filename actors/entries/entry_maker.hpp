@@ -81,7 +81,7 @@ class entry_maker {
   [[nodiscard]] std::vector<v1::Command> own_commands(std::uint32_t known_rules) const;
   [[nodiscard]] std::int64_t unnoted_gap_ms() const;
   [[nodiscard]] std::vector<credit_book::offer> plan_offers(std::uint64_t tasks_max) const;
-  void execute_requests(draft& made, const std::optional<error>& refusal, std::uint32_t known_rules);
+  void execute_requests(draft& made, const std::optional<error>& refusal);
   void execute_offers(draft& made);
   v1::Outcome execute(draft& made, v1::Command& command, bool has_session = false);
 

@@ -163,7 +163,7 @@ std::optional<error> check_room(const context& on, task_id id, const v1::TaskSta
 
 std::optional<error> check_queue_room(context& on, const v1::TaskSpec& spec, const std::string& path) {
   const bool waits_for_time = spec.delay_ms() > 0 || spec.not_before_unix_ms() > on.now;
-  if (!on.has_limits() || waits_for_time) return std::nullopt;
+  if (!on.has_level_19() || waits_for_time) return std::nullopt;
   limit_table& limits = on.state.signatures.limits();
   const std::string_view name = spec.queue().empty() ? default_queue : std::string_view{spec.queue()};
   const v1::Queue* const set = limits.queue(name);
@@ -176,7 +176,7 @@ std::optional<error> check_queue_room(context& on, const v1::TaskSpec& spec, con
 }
 
 std::optional<error> check_asks(const context& on, const v1::TaskSpec& spec, const field_path& path) {
-  if (!on.has_limits()) return std::nullopt;
+  if (!on.has_level_19()) return std::nullopt;
   if (auto checked = check_limit_uses(spec, on.state.limits, path); !checked) return checked.failure();
   std::map<std::string_view, std::uint64_t> units;  // of all keys of a limit
   for (int i = 0; i < spec.limits_size(); ++i) {

@@ -7,7 +7,6 @@
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
-#include "core/steps/step_values.hpp"
 
 namespace hive::core {
 namespace {
@@ -32,7 +31,7 @@ void set_ending(context& on, v1::Array& row, const v1::TaskStatus& one, const en
   v1::Array::Ending& kept = *row.mutable_ending();
   kept.set_state(how.state);
   kept.set_reason(how.reason);
-  kept.set_text(std::string{how.text});
+  set_text(kept, how.text);
 }
 
 bool has_lost_too_many(const v1::Array& row) {
@@ -80,21 +79,20 @@ void end_array(context& on, const v1::Array& row) {
   const task_id id{row.task_id()};
   v1::TaskStatus status = require_step(on, id);
   if (is_final(status.state())) return;
-  const std::string text = describe_losses(row);
+  const stored_text text = hive_text(on, describe_losses(row));
   const bool is_stopped = row.has_ending() && !has_run_all(row);
   const v1::Array::Ending& how = row.ending();
-  if (on.level() >= array_end_level) {
-    // What somebody has canceled is no failure that could be allowed.
-    const bool is_by_items = !is_stopped || how.reason() == v1::REASON_ITEMS_FAILED;
-    if (is_by_items && status.allows_failure() && row.canceled() > 0)
-      return finish_task(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text});
-    if (is_stopped && tells_losses(how.reason())) return finish_task(on, id, status, {how.state(), how.reason(), text});
-  }
-  if (is_stopped) return finish_task(on, id, status, {how.state(), how.reason(), std::string{how.text()}});
+  // What somebody has canceled is no failure that could be allowed.
+  const bool is_by_items = !is_stopped || how.reason() == v1::REASON_ITEMS_FAILED;
+  if (is_by_items && status.allows_failure() && row.canceled() > 0)
+    return finish_task(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text});
+  if (is_stopped && tells_losses(how.reason())) return finish_task(on, id, status, {how.state(), how.reason(), text});
+  if (is_stopped) return finish_task(on, id, status, {how.state(), how.reason(), text_of(how)});
   const bool is_unanswered = row.are_items_queued() && row.skipped() == row.count() &&
                              require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_wait();
   if (is_unanswered)
-    return finish_task(on, id, status, {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED, "nobody answered in time"});
+    return finish_task(on, id, status,
+                       {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED, hive_text(on, "nobody answered in time")});
   const bool has_failed = has_lost_too_many(row);
   finish_task(on, id, status,
               {has_failed ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED,
@@ -120,7 +118,7 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
   row.set_is_held_up(true);
   row.set_takes_places(policy.takes_places);
   row.set_are_items_queued(policy.queues_items);
-  put_items(on.tables, array.id, spec, items, stored_doubles(on));
+  put_items(on.tables, array.id, spec, items);
   store_array(on, array);
   status.set_array_id(array.id);
 }
@@ -181,10 +179,9 @@ bool stop_array(context& on, const v1::TaskStatus& status, const array_stop& sto
 
 void cancel_array(context& on, task_id id, v1::TaskStatus& status, const array_stop& stop) {
   if (stop_array(on, status, stop)) return finish_task(on, id, status, stop.how);
-  const auto text = cut_text(stop.how.text, on.state.limits.reason_text_bytes_max);
-  status.set_reason_text(text.data(), text.size());
+  set_reason_text(status, stop.how.text.cut(on.state.limits.reason_text_bytes_max));
   store_status(on, id, status);
-  emit_task(on, "task.cancel_requested", id, status, {.message = status.reason_text()});
+  emit_task(on, "task.cancel_requested", id, status, {.message = reason_text_of(status)});
 }
 
 void release_array(context& on, const v1::TaskStatus& status) {
@@ -220,10 +217,10 @@ void on_item_ended(context& on, task_id id, const v1::TaskStatus& status) {
   if (is_bad) on.tables.put(table::array_item, item_key(array.id, item_kind::bad, index), {});
   const bool ends_plan = has_ended_plan(on, status);
   if (ends_plan) {
-    set_ending(on, row, status, {status.state(), v1::REASON_EXIT_RULE, status.reason_text()});
+    set_ending(on, row, status, {status.state(), v1::REASON_EXIT_RULE, reason_text_of(status)});
     if (has_items_left(row)) start_array_sweep(on, array, v1::Array::SWEEP_CANCEL);
   } else if (!row.has_ending() && !row.goes_on() && has_lost_too_many(row)) {
-    const std::string text = describe_losses(row);
+    const stored_text text = hive_text(on, describe_losses(row));
     set_ending(on, row, status, {v1::TASK_STATE_FAILED, v1::REASON_ITEMS_FAILED, text});
     if (has_items_left(row)) start_array_sweep(on, array, v1::Array::SWEEP_STOP);
   }

@@ -77,7 +77,7 @@ void end_item_undone(context& on, task_id id, v1::TaskStatus& status, const v1::
     const auto reason = array.ending().reason();
     return finish_task(on, id, status, {v1::TASK_STATE_CANCELED, reason});
   }
-  const std::string text = status.failure_text();
+  const stored_text text = failure_text_of(status);
   finish_task(on, id, status, {v1::TASK_STATE_FAILED, status.failure_reason(), text});
 }
 

@@ -91,8 +91,8 @@ void begin_item_round(context& on, task_id id, v1::TaskStatus& status) {
   if (has_item_values(step)) {
     v1::TaskSpec spec = require_shared_spec(on, status.array_id());
     if (const auto made = fill_item(on, step, id, status, read_item(on, id, status), spec); !made) {
-      const std::string text = made.failure().field + ": " + made.failure().message;
-      return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text});
+      return finish_task(on, id, status,
+                         {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on, made.failure())});
     }
   }
   requeue_task(on, id, status, v1::REASON_WAITS_FOR_WORKER);
@@ -152,8 +152,8 @@ std::optional<started_item> item_source::start_next() {
     // It fails without an attempt, and the next one has its turn.
     if (!was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, &spec);
     store();
-    const std::string text = made.failure().field + ": " + made.failure().message;
-    finish_task(on_, id, started.status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text});
+    finish_task(on_, id, started.status,
+                {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on_, made.failure())});
     array_ = require_array(on_, array_.id);
   }
   return std::nullopt;  // of the others another offer takes care

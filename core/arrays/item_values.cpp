@@ -130,8 +130,7 @@ result<item_values> list_items(const v1::FanOut& made, expr::budget& cost) {
   return items;
 }
 
-void put_items(table_transaction& tables, std::uint64_t array, const v1::TaskSpec& spec, const item_values& items,
-               expr::whole_double form) {
+void put_items(table_transaction& tables, std::uint64_t array, const v1::TaskSpec& spec, const item_values& items) {
   v1::TaskSpec shared = spec;
   shared.clear_fan_out();
   tables.put(table::array_value, key{}.u64(array).u32(views::shared_spec_index), shared.SerializeAsString());
@@ -144,7 +143,8 @@ void put_items(table_transaction& tables, std::uint64_t array, const v1::TaskSpe
       bytes += part.back().bytes();
     }
     const auto count = static_cast<std::uint32_t>(part.size());
-    tables.put(table::array_value, key{}.u64(array).u32(first), expr::write_json(expr::value{std::move(part)}, form));
+    tables.put(table::array_value, key{}.u64(array).u32(first),
+               expr::write_json(expr::value{std::move(part)}, expr::whole_double::with_point));
     first += count;
   }
 }

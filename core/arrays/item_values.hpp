@@ -24,7 +24,6 @@ struct item_values {
 result<item_values> list_items(const v1::FanOut& made, expr::budget& cost);
 
 /// The rows of table::array_value: the values, and what the items have of their array's `spec`.
-void put_items(table_transaction& tables, std::uint64_t array, const v1::TaskSpec& spec, const item_values& items,
-               expr::whole_double form);
+void put_items(table_transaction& tables, std::uint64_t array, const v1::TaskSpec& spec, const item_values& items);
 
 }  // namespace hive::core

@@ -9,6 +9,7 @@
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -182,14 +183,29 @@ class selection {
   views::task_filter filter_;
 };
 
-void note_refusal(v1::BulkChange& change, task_id id, const std::string& message) {
+/// Refusals are counted together if they have the same code: the same error for the same kind of task, with the same
+/// state of the task or its plan in the way.
+std::string refusal_code(const context& on, const v1::BulkChange& change, const v1::TaskStatus& status,
+                         const v1::Status& why) {
+  std::string code = hive::to_string(to_error(why).code) + "," + why.field();
+  if (is_item(status)) return code + ",item";
+  if (status.is_plan_parent()) code += ",plan";
+  if (status.is_array()) code += ",array";
+  const auto states = default_states(change.action());
+  if (std::find(states.begin(), states.end(), status.state()) == states.end())
+    return code + "," + views::name_of(status.state());
+  const auto plan = status.plan_id() == 0 ? std::nullopt : views::read_plan_status(on.tables, status.plan_id());
+  return plan ? code + ",plan=" + views::name_of(plan->state()) : code;
+}
+
+void note_refusal(v1::BulkChange& change, task_id id, const stored_text& message) {
   change.set_refused(change.refused() + 1);
   for (auto& known : *change.mutable_refusals()) {
-    if (known.message() == message) return known.set_count(known.count() + 1);
+    if (message_of(known) == message) return known.set_count(known.count() + 1);
   }
   if (change.refusals_size() == refusals_max) return;
   v1::BulkChange::Refusal& refusal = *change.add_refusals();
-  refusal.set_message(message);
+  set_message(refusal, message);
   refusal.set_count(1);
   refusal.set_task_id(id.value);
 }
@@ -212,7 +228,8 @@ void go_on(context& on, v1::BulkChange& change) {
     if (is_ok(outcome.status())) {
       change.set_changed(change.changed() + 1);
     } else {
-      note_refusal(change, id, outcome.status().message());
+      const v1::Status& why = outcome.status();
+      note_refusal(change, id, hive_text(on, why.message(), refusal_code(on, asked, *status, why)));
     }
   }
   on.by = by;

@@ -6,6 +6,7 @@
 #include "base/hex_text.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/stored_text.hpp"
 #include "core/tables/content_hash.hpp"
 
 namespace hive::core::views {
@@ -107,7 +108,9 @@ std::string error_grouping::group_of(const v1::TaskStatus& status) {
   content_hash hash;
   hash.add(type_of(status));
   hash.add(std::to_string(status.reason()));
-  hash.add(error_pattern(status.reason_text()));
+  const stored_text text = reason_text_of(status);
+  hash.add(error_pattern(text.user_part()));
+  if (text.code()) hash.add(error_pattern(*text.code()));
   return to_hex(hash.value(), id_digits);
 }
 

@@ -14,8 +14,9 @@ namespace hive::core::views {
 /// digits in them, but for a number that says what went wrong ("code 137", "signal 9", "HTTP 502").
 std::string error_pattern(std::string_view message);
 
-/// Which tasks failed alike: by type, reason and pattern of the message. Bulk changes ask for it, so that it must be
-/// the same on every node of a cluster: another answer needs another level of the rules.
+/// Which tasks failed alike: by type, reason and pattern of the message. Where hive worded the message, its code counts
+/// instead of its wording. Bulk changes select by group, so a group depends on the task's row alone: it is the same on
+/// every node, and before and after the level is raised.
 class error_grouping {
  public:
   explicit error_grouping(const table_reader& tables) : tables_(tables) {}

@@ -53,55 +53,30 @@ bool asks_for_limits(const v1::TaskSpec& spec) {
   return !spec.limits().empty() || !spec.queue().empty() || spec.has_fairness() || spec.has_unique();
 }
 
-template <std::uint32_t Level>
-std::uint32_t since(const v1::Command&) {
-  return Level;
-}
 std::uint32_t always(const v1::Command&) { return rules_level_min; }
+std::uint32_t since_19(const v1::Command&) { return level_19; }
 
-std::uint32_t level_for(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
-  std::uint32_t level = rules_level_min;
-  for (const v1::PlannedStep& one : steps) {
-    if (needs_placement_level(one)) return placement_level;
-    if (asks_for_limits(one.task())) level = scheduling_level;
-    if (needs_array_level(one)) level = std::max(level, arrays_level);
-    if (is_ruled(one.step())) level = std::max(level, step_rules_level);
-  }
-  return level;
+bool needs_level_19(const v1::TaskSpec& spec) { return asks_for_limits(spec) || spec.has_fan_out(); }
+bool needs_level_19(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
+  return std::any_of(steps.begin(), steps.end(),
+                     [](const v1::PlannedStep& one) { return needs_level_19(one.task()) || is_ruled(one.step()); });
 }
-std::uint32_t level_for(const v1::BeginPlan& begin) {
+bool needs_level_19(const v1::BeginPlan& begin) {
   const v1::PlanDocument& head = begin.document();
-  if (head.finally_timeout_ms() != 0 || !head.description().empty() || !head.labels().empty()) return plan_head_level;
-  if (asks_for_limits(begin.parent_spec()) || !head.limits().empty()) return scheduling_level;
-  const bool has_rules = !head.arguments().empty() || !head.result().empty() || head.max_parallel() != 0;
-  return has_rules ? step_rules_level : rules_level_min;
+  return head.finally_timeout_ms() != 0 || !head.description().empty() || !head.labels().empty() ||
+         asks_for_limits(begin.parent_spec()) || !head.limits().empty() || !head.arguments().empty() ||
+         !head.result().empty() || head.max_parallel() != 0;
 }
-std::uint32_t level_for(const v1::AppendSteps& part) { return level_for(part.steps()); }
-std::uint32_t level_for(const v1::CreatePlan& plan) {
-  return std::max(level_for(plan.begin()), level_for(plan.steps()));
-}
-std::uint32_t level_for(const v1::SetSchedule& schedule) {
-  return std::max(scheduling_level, level_for(schedule.plan()));
-}
-std::uint32_t level_for(const v1::ControlPlan& control) {
-  return control.action() == v1::ControlPlan::ACTION_CANCEL_ALL ? step_rules_level : rules_level_min;
-}
-std::uint32_t level_for(const v1::CreateTask& task) {
-  if (asks_for_limits(task.spec())) return scheduling_level;
-  return task.spec().has_fan_out() ? arrays_level : rules_level_min;
-}
-std::uint32_t level_for(const v1::UpdateTaskStatus& update) {
-  return update.answered_as().empty() ? rules_level_min : placement_level;
-}
-std::uint32_t level_for(const v1::RegisterWorker& worker) {
-  return worker.spec().queues().empty() ? rules_level_min : scheduling_level;
-}
-std::uint32_t level_for(const v1::StartBulkChange& start) {
-  return start.change().filter().error_group().empty() ? scheduling_level : history_level;
-}
+bool needs_level_19(const v1::AppendSteps& part) { return needs_level_19(part.steps()); }
+bool needs_level_19(const v1::CreatePlan& plan) { return needs_level_19(plan.begin()) || needs_level_19(plan.steps()); }
+bool needs_level_19(const v1::ControlPlan& control) { return control.action() == v1::ControlPlan::ACTION_CANCEL_ALL; }
+bool needs_level_19(const v1::CreateTask& task) { return needs_level_19(task.spec()); }
+bool needs_level_19(const v1::UpdateTaskStatus& update) { return !update.answered_as().empty(); }
+bool needs_level_19(const v1::RegisterWorker& worker) { return !worker.spec().queues().empty(); }
+
 template <auto Part>
 std::uint32_t by_content(const v1::Command& command) {
-  return level_for((command.*Part)());
+  return needs_level_19((command.*Part)()) ? level_19 : rules_level_min;
 }
 
 using c = v1::Command;
@@ -145,30 +120,25 @@ constexpr std::array kinds{
     command_kind{body::kRaiseRules, apply_part<&c::raise_rules, apply_raise_rules>, always},
     command_kind{body::kCreateToken, apply_part<&c::create_token, apply_create_token>, always},
     command_kind{body::kRevokeToken, apply_part<&c::revoke_token, apply_revoke_token>, always},
-    command_kind{body::kSetLimit, apply_part<&c::set_limit, apply_set_limit>, since<scheduling_level>},
-    command_kind{body::kDeleteLimit, apply_part<&c::delete_limit, apply_delete_limit>, since<scheduling_level>},
-    command_kind{body::kHoldLimit, apply_part<&c::hold_limit, apply_hold_limit>, since<scheduling_level>},
-    command_kind{body::kSetQueue, apply_part<&c::set_queue, apply_set_queue>, since<scheduling_level>},
-    command_kind{body::kPauseQueue, apply_part<&c::pause_queue, apply_pause_queue>, since<scheduling_level>},
-    command_kind{body::kDeleteQueue, apply_part<&c::delete_queue, apply_delete_queue>, since<scheduling_level>},
-    command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>, since<scheduling_level>},
-    command_kind{body::kMoveTask, apply_part<&c::move_task, apply_move_task>, since<scheduling_level>, false,
+    command_kind{body::kSetLimit, apply_part<&c::set_limit, apply_set_limit>, since_19},
+    command_kind{body::kDeleteLimit, apply_part<&c::delete_limit, apply_delete_limit>, since_19},
+    command_kind{body::kHoldLimit, apply_part<&c::hold_limit, apply_hold_limit>, since_19},
+    command_kind{body::kSetQueue, apply_part<&c::set_queue, apply_set_queue>, since_19},
+    command_kind{body::kPauseQueue, apply_part<&c::pause_queue, apply_pause_queue>, since_19},
+    command_kind{body::kDeleteQueue, apply_part<&c::delete_queue, apply_delete_queue>, since_19},
+    command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>, since_19},
+    command_kind{body::kMoveTask, apply_part<&c::move_task, apply_move_task>, since_19, false,
                  about<&c::move_task, &v1::MoveTask::task_id>(table::task_status)},
-    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>,
-                 by_content<&c::start_bulk_change>},
-    command_kind{body::kStopBulkChange, apply_part<&c::stop_bulk_change, apply_stop_bulk_change>,
-                 since<scheduling_level>},
-    command_kind{body::kSetWebhook, apply_part<&c::set_webhook, apply_set_webhook>, since<history_level>},
-    command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since<history_level>},
-    command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>, since<history_level>},
-    command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>, since<history_level>},
-    command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, by_content<&c::set_schedule>,
-                 is_new_work},
-    command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>,
-                 since<scheduling_level>},
-    command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>, since<scheduling_level>},
-    command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, since<scheduling_level>,
-                 is_new_work},
+    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>, since_19},
+    command_kind{body::kStopBulkChange, apply_part<&c::stop_bulk_change, apply_stop_bulk_change>, since_19},
+    command_kind{body::kSetWebhook, apply_part<&c::set_webhook, apply_set_webhook>, since_19},
+    command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since_19},
+    command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>, since_19},
+    command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>, since_19},
+    command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, since_19, is_new_work},
+    command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>, since_19},
+    command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>, since_19},
+    command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, since_19, is_new_work},
 };
 
 const command_kind* find_kind(const v1::Command& command) {

@@ -34,7 +34,9 @@ std::optional<error> check_event(const core_limits& limits, const std::string& n
 }
 
 template <class Body>
-void cut_message(Body& body, const core_limits& limits) {
+void cut_message(const context& on, Body& body) {
+  const core_limits& limits = on.state.limits;
+  if (on.has_level_20()) body.clear_message_wording();  // a client's message is a user's text
   if (body.message().size() <= limits.reason_text_bytes_max) return;
   body.mutable_message()->resize(cut_text(body.message(), limits.reason_text_bytes_max).size());
 }
@@ -51,7 +53,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
     }
     *event.mutable_task() = task;
     event.mutable_task()->set_is_published(true);
-    cut_message(*event.mutable_task(), limits);
+    cut_message(on, *event.mutable_task());
   } else if (command.has_workflow()) {
     const auto& flow = command.workflow();
     if (const auto failure =
@@ -60,7 +62,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
     }
     *event.mutable_workflow() = flow;
     event.mutable_workflow()->set_is_published(true);
-    cut_message(*event.mutable_workflow(), limits);
+    cut_message(on, *event.mutable_workflow());
   } else {
     return refuse(errc::invalid_argument, "neither a task nor a workflow event is given", "body");
   }
@@ -72,8 +74,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
 void on_event_retention(context& on, bool is_extra) {
   const core_limits& limits = on.state.limits;
   meta_values& meta = on.state.meta;
-  const std::uint64_t batch =
-      std::uint64_t{limits.purge_batch_max} * (on.level() >= purge_level ? events_per_purged_task : 1);
+  const std::uint64_t batch = std::uint64_t{limits.purge_batch_max} * (on.has_level_19() ? events_per_purged_task : 1);
   std::uint64_t kept_from = meta.first_event;
   on.tables.scan(table::event, key{}.u64(meta.first_event), [&](std::string_view at, std::string_view bytes) {
     v1::Event event;

@@ -24,6 +24,12 @@ void arm_failed_timers(context& on) {
 }  // namespace
 
 void check_level(std::uint64_t level) {
+  if (level != rules_level_min && level < level_19) {
+    throw table_error(errc::failed_precondition,
+                      "this data uses rules level " + std::to_string(level) +
+                          ", which only development builds wrote: open it once with a version that knows levels 6 to "
+                          "19, which raises it to 19, then stop that version cleanly and start this one");
+  }
   if (level <= rules_level_max) return;
   throw table_error(errc::failed_precondition, "the rules have level " + std::to_string(level) +
                                                    " here, and this version knows them up to level " +
@@ -37,7 +43,6 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
                   "raise_rules.level");
   check_level(command.level());
   on.state.meta.rules_level = command.level();
-  if (on.level() >= digest_level && on.state.meta.digest == 0) on.state.meta.digest = content_hash{}.value();
   for (auto& [id, worker] : on.state.workers) match_signatures(on.state, worker);  // what fits may follow other rules
   arm_failed_timers(on);
   return {};

@@ -109,7 +109,7 @@ v1::Outcome apply_set_limits(context& on, const v1::SetLimits& command) {
   on.state.limits = limits;
   on.state.are_limits_stored = true;
   const meta_values& meta = on.state.meta;
-  if (on.level() >= purge_level && meta.next_event - meta.first_event > limits.events_max)
+  if (on.has_level_19() && meta.next_event - meta.first_event > limits.events_max)
     arm_timer(on, on.now, timer_kind::event_retention, 1);
   return {};
 }

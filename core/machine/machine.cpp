@@ -4,6 +4,7 @@
 #include <exception>
 #include <new>
 
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/machine/rules.hpp"
 
@@ -67,7 +68,7 @@ void load_workers(machine_state& state, const table_reader& tables) {
 
 /// All that is left of a command whose rule has thrown. Why it did is left out: programs may say it in other words.
 void note_failed_rule(context& on, const v1::Command& command, std::string_view timer) {
-  const bool is_told = on.level() >= failed_rule_level;
+  const bool is_told = on.has_level_19();
   if (!timer.empty()) {
     if (is_told)
       on.tables.put(table::failed_timer, timer, std::string{on.tables.get(table::timer, timer).value_or("")});
@@ -130,12 +131,15 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   state_->counters.begin_changes();
   content_hash digest{meta.digest};
   const bool is_digested = meta.digest != 0;
-  noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr);
+  noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, meta.rules_level >= level_20);
+  const wording_scope wording{meta.rules_level < level_20};
   context on{*state_, noted, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
   try {
     v1::Outcome outcome = apply_command(on, command);
     state_->undo.finish(tables);
     if (is_digested) state_->meta.digest = digest.value();
+    // Each level starts a new digest, because levels differ in what they include.
+    if (state_->meta.rules_level != meta.rules_level) state_->meta.digest = content_hash{}.value();
     if (is_ok(outcome.status()) && !outcome.is_replay()) state_->meta.applied_time = on.now;
     return outcome;
   } catch (const table_error&) {

@@ -125,8 +125,8 @@ class machine {
   [[nodiscard]] const core_limits& limits() const;
   /// Of the rules that apply: see core/machine/rules_level.hpp.
   [[nodiscard]] std::uint32_t rules_level() const;
-  /// Of all that commands have written, in order: the same on every machine that has applied the same log, whenever it
-  /// was loaded and flushed. 0: the rules have no level yet that has it.
+  /// A hash of all that commands have written since the level was last raised, in order. It is the same on every
+  /// machine that has applied the same log, whenever it was loaded and flushed. 0 at level 5.
   [[nodiscard]] std::uint64_t digest() const;
   /// The limits came from the command SetLimits, so every machine with these tables uses the same ones.
   [[nodiscard]] bool are_limits_stored() const;

@@ -79,7 +79,7 @@ v1::TaskSpec required(std::optional<v1::TaskSpec>&& spec, task_id id) {
 bool serialize_spec(context& on, const v1::TaskSpec& spec) {
   std::string& row = on.state.scratch;
   spec.SerializeToString(&row);
-  if (spec.payload().size() < apart_bytes_min || on.level() < payload_table_level) return false;
+  if (spec.payload().size() < apart_bytes_min || !on.has_level_19()) return false;
   const std::string_view payload = views::find_payload(row);
   row.replace(static_cast<std::size_t>(payload.data() - row.data()), payload.size(), views::payload_mark);
   return true;
@@ -113,6 +113,20 @@ std::optional<v1::TaskResult> load_result(const context& on, task_id id) {
   std::optional<v1::TaskResult> result{std::in_place};
   if (!read_message(on.tables, table::task_result, key{}.u64(id.value), *result)) result.reset();
   return result;
+}
+
+// ---- messages -------------------------------------------------------------------------------
+
+stored_text hive_text(const context& on, std::string_view wording, std::string_view code) {
+  if (!on.has_level_20()) return user_text(wording);
+  constexpr std::size_t code_bytes_max = 256;
+  v1::Wording mark;
+  mark.set_code(std::string{cut_utf8(code, code_bytes_max)});
+  return {wording, &mark};
+}
+
+stored_text hive_text(const context& on, const error& failure) {
+  return hive_text(on, failure.field + ": " + failure.message, hive::to_string(failure.code) + "," + failure.field);
 }
 
 // ---- outcomes -------------------------------------------------------------------------------
@@ -185,7 +199,7 @@ event_seq emit_task(context& on, std::string_view name, task_id id, const v1::Ta
   task.set_plan_id(status.plan_id());
   task.set_step_index(status.step_index());
   task.set_progress_ppm(status.progress_ppm());
-  if (!details.message.empty()) task.set_message(details.message.data(), details.message.size());
+  set_message(task, details.message);
   task.set_due_unix_ms(details.due_unix_ms);
   task.set_wait_ms(details.wait_ms);
   task.set_total_ms(details.total_ms);

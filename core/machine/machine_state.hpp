@@ -12,6 +12,7 @@
 #include "core/machine/machine.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/records/stored_text.hpp"
 #include "core/tables/counter_table.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
@@ -48,7 +49,7 @@ struct meta_values {
   std::int64_t applied_time = 0;         // time of the last command that changed something
   std::uint64_t signatures_counted = 0;  // 1: there are counters of the tasks of each signature
   std::uint64_t rules_level = rules_level_min;
-  std::uint64_t digest = 0;  // of all that commands have written since digest_level; 0 before
+  std::uint64_t digest = 0;  // of all that commands have written since the level was raised; 0 at level 5
 
   friend bool operator==(const meta_values&, const meta_values&) = default;
 };
@@ -88,10 +89,9 @@ struct context {
 
   /// Of the rules that apply (core/machine/rules_level.hpp).
   [[nodiscard]] std::uint64_t level() const { return state.meta.rules_level; }
-  /// What came with arrays is not there before: a program that does not know it passes it on all the same.
-  [[nodiscard]] bool has_arrays() const { return level() >= first_arrays_level; }
-  /// The same of limits and queues.
-  [[nodiscard]] bool has_limits() const { return level() >= scheduling_level; }
+  /// At level 5, fields that came later have no effect: a program that does not know them still passes them on.
+  [[nodiscard]] bool has_level_19() const { return level() >= level_19; }
+  [[nodiscard]] bool has_level_20() const { return level() >= level_20; }
 };
 
 // ---- records --------------------------------------------------------------------------------
@@ -118,6 +118,15 @@ void replace_message(context& on, table where, std::string_view at, const google
 /// False if there is no such row; data_loss if it cannot be parsed.
 bool read_message(const table_reader& tables, table where, std::string_view at, google::protobuf::MessageLite& message);
 
+// ---- messages -------------------------------------------------------------------------------
+
+/// A message that hive words and stores. `code` (see v1::Wording) tells it from other messages with the same reason,
+/// for error groups and for merging repeats; it has no spaces and never changes. Below level 20 the message is stored
+/// as a user's would be, so its text must stay as it is there: see reworded().
+stored_text hive_text(const context& on, std::string_view wording, std::string_view code = {});
+/// The same for an error: "field: message".
+stored_text hive_text(const context& on, const error& failure);
+
 // ---- outcomes -------------------------------------------------------------------------------
 
 v1::Outcome refuse(errc code, std::string message, std::string field = {});
@@ -129,7 +138,7 @@ v1::Outcome accept(task_id id, const v1::TaskStatus& status);
 
 /// What an event says beyond the task's status.
 struct event_details {
-  std::string_view message = {};
+  stored_text message = {};
   std::int64_t due_unix_ms = 0;
   std::int64_t wait_ms = 0;
   std::int64_t total_ms = 0;
@@ -206,7 +215,7 @@ void keep_last_attempt(const context& on, v1::TaskStatus& status);
 /// is kept in final states (who ran it last) and cleared in all others. Throws std::logic_error if the table
 /// (core/tasks/task_state.cpp) forbids it: a broken rule must not reach the disk. No event, no timer.
 void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to, v1::Reason reason,
-                std::string_view text = {});
+                const stored_text& text = {});
 
 /// The total timeout of a task that has one counts from now (creation, retry by hand, start of its plan). Does not
 /// store. create_task does it by itself.
@@ -217,13 +226,13 @@ std::int64_t total_since(const v1::TaskStatus& status);
 void begin_anew(context& on, task_id id, v1::TaskStatus& status);
 
 /// make_ready without its event and without storing.
-void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text,
+void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                  const v1::TaskSpec* spec);
 
 /// [stores] scheduled or blocked (or new, state UNSPECIFIED), or held -> queued; or -> scheduled with reason
 /// NOT_BEFORE if that lies ahead. Arms the timers for it and emits task.queued (nothing if scheduled). `spec`
 /// spares a read if the caller has it. Resets progress and a requested cancel. A final task (retry) works, too.
-void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text = {},
+void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text = {},
                 const v1::TaskSpec* spec = nullptr);
 
 /// [stores] -> a final state: times, the state's event (task.completed, ...), retention timer unless it is a
@@ -231,7 +240,7 @@ void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reas
 struct ending {
   v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
   v1::Reason reason = v1::REASON_UNSPECIFIED;
-  std::string_view text = {};
+  stored_text text = {};
   bool is_revoked = false;
 };
 void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how);
@@ -246,20 +255,20 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
 bool admit_task(context& on, task_id id, v1::TaskStatus& status);
 
 /// [stores] Held, but not by a plan -> queued again at once. Tells admit_step if it is a step.
-void requeue_task(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text = {});
+void requeue_task(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text = {});
 
 /// [stores] Held by a worker that gives it back, or does not have it: queued again at once, or, if `is_pausing`,
 /// scheduled after a pause (limits.return_backoff_ms), so that a worker which gives back whatever it gets makes no hot
 /// loop. Not a failure; but after limits.returns_max in a row it fails, so that no path leads round for ever. Tells the
 /// plan.
-void return_task(context& on, task_id id, v1::TaskStatus& status, std::string_view text, bool is_pausing,
+void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_pausing,
                  bool is_counted = true);
 
 /// [stores] An attempt failed: counts it, then back off and retry, or end as failed (as canceled, if that was
 /// requested). Tells the plan.
 struct attempt_failure {
   v1::Reason reason = v1::REASON_HANDLER_ERROR;
-  std::string_view text = {};
+  stored_text text = {};
   bool is_retryable = false;
   bool is_revoked = false;  // the worker has not ended it itself
 };
@@ -267,7 +276,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
 
 /// [stores] Held by a worker: asks it to stop; at the end of the grace period (0: the default) it is canceled all the
 /// same. Does nothing if that has been asked before. A task held by hand is canceled at once (finish_task).
-void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text,
+void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                     std::int64_t grace_ms = 0);
 
 /// Removes every row of a final task (or of a staged step): spec, status, result, log, index, idempotency. Counts it

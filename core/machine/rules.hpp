@@ -21,6 +21,8 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command);
 v1::Outcome apply_create_task(context& on, const v1::CreateTask& command);
 v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& command);
 v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command);
+/// The same for a rule that cancels a task. `grace_ms`: 0 for the default.
+v1::Outcome cancel_task(context& on, task_id id, const stored_text& why, std::int64_t grace_ms = 0);
 v1::Outcome apply_retry_task(context& on, const v1::RetryTask& command);
 v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command);
 

@@ -98,18 +98,6 @@ bool has_requirement_templates(const v1::TaskSpec& task) {
                      [&](const v1::LimitUse& use) { return is_template(use.key()); });
 }
 
-bool needs_array_level(const v1::PlannedStep& planned) {
-  const v1::PlanStep& step = planned.step();
-  return planned.task().has_fan_out() || step.fails_plan() || step.is_left_out() || !step.wait().approvers().empty() ||
-         (step.has_templates() && has_requirement_templates(planned.task()));
-}
-
-bool needs_placement_level(const v1::PlannedStep& planned) {
-  const v1::PlanStep& step = planned.step();
-  return has_placement_rules(step) || step.wait().allows_early_answer() || !step.wait().until_cron().empty() ||
-         (step.has_wait() && planned.task().has_fan_out());
-}
-
 bool is_ruled(const v1::PlanStep& step) {
   return has_step_rules(step) || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
          step.is_finally() || step.ends_plan() != v1::PLAN_END_UNSPECIFIED;

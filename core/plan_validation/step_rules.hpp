@@ -12,7 +12,7 @@ namespace hive::core {
 
 /// Whether the plan has more to read of this step before it starts or ends than its needs and its trigger.
 bool has_step_rules(const v1::PlanStep& step);
-/// Whether anything is said of this step that plans could not say before level 7 of the rules.
+/// Whether anything is said of this step that plans cannot say at level 5 of the rules.
 bool is_ruled(const v1::PlanStep& step);
 
 /// Whether a document says more of a step than its task and its needs.
@@ -23,10 +23,6 @@ v1::PlanStep rules_of(const v1::PlanStepSpec& step);
 /// Whether what it asks of a worker, or of limits, has templates: known only when the step, or an item of it, is about
 /// to start.
 bool has_requirement_templates(const v1::TaskSpec& task);
-/// Whether it says something that came with arrays.
-bool needs_array_level(const v1::PlannedStep& planned);
-/// The same of placement_level.
-bool needs_placement_level(const v1::PlannedStep& planned);
 
 /// The type of a step whose placement has not said one yet. No worker gets it.
 inline constexpr const char* undecided_type = "plan.undecided";

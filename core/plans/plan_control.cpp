@@ -14,23 +14,23 @@ v1::Outcome refuse_action(const plan_record& plan, const std::string& action) {
                 "action");
 }
 
-v1::Outcome pause(context& on, plan_record& plan, std::string_view message) {
+v1::Outcome pause(context& on, plan_record& plan, const stored_text& message) {
   if (plan.status.state() == v1::PLAN_STATE_PAUSED) return accept_plan(plan, true);
   if (plan.status.state() != v1::PLAN_STATE_RUNNING) return refuse_action(plan, "paused");
   set_plan_state(on, plan, v1::PLAN_STATE_PAUSED);
-  plan.status.set_reason_text(std::string{cut_text(message, on.state.limits.reason_text_bytes_max)});
+  set_reason_text(plan.status, message.cut(on.state.limits.reason_text_bytes_max));
   if (plan.status.sweep() == v1::PlanStatus::SWEEP_RESUME) plan.status.set_sweep(v1::PlanStatus::SWEEP_UNSPECIFIED);
-  emit_plan(on, "plan.paused", plan, plan.status.reason_text());
+  emit_plan(on, "plan.paused", plan, reason_text_of(plan.status));
   store_plan(on, plan);
   return accept_plan(plan);
 }
 
-v1::Outcome unpause(context& on, plan_record& plan, std::string_view message) {
+v1::Outcome unpause(context& on, plan_record& plan, const stored_text& message) {
   if (plan.status.state() == v1::PLAN_STATE_RUNNING) return accept_plan(plan, true);
   if (plan.status.state() != v1::PLAN_STATE_PAUSED) return refuse_action(plan, "resumed");
   set_plan_state(on, plan, v1::PLAN_STATE_RUNNING);
-  plan.status.clear_reason_text();
-  emit_plan(on, "plan.resumed", plan, cut_text(message, on.state.limits.reason_text_bytes_max));
+  set_reason_text(plan.status, {});
+  emit_plan(on, "plan.resumed", plan, message.cut(on.state.limits.reason_text_bytes_max));
   // A walk that is under way (start, retry) goes on and leads to the resuming of what is parked.
   if (plan.status.sweep() == v1::PlanStatus::SWEEP_UNSPECIFIED) {
     start_sweep(on, plan, v1::PlanStatus::SWEEP_RESUME);
@@ -42,7 +42,7 @@ v1::Outcome unpause(context& on, plan_record& plan, std::string_view message) {
 }
 
 /// `with_all`: nothing runs on, neither what runs after a cancel nor `finally` steps.
-v1::Outcome cancel(context& on, plan_record& plan, std::string_view message, bool with_all) {
+v1::Outcome cancel(context& on, plan_record& plan, const stored_text& message, bool with_all) {
   const v1::PlanState state = plan.status.state();
   const bool cuts_short = with_all && plan.status.has_rules() && !plan.status.is_cut_short();
   const bool is_known = state == v1::PLAN_STATE_CANCELED || (state == v1::PLAN_STATE_CANCELING && !cuts_short);
@@ -55,7 +55,7 @@ v1::Outcome cancel(context& on, plan_record& plan, std::string_view message, boo
   return accept_plan(plan);
 }
 
-v1::Outcome retry(context& on, plan_record& plan, std::string_view message) {
+v1::Outcome retry(context& on, plan_record& plan, const stored_text& message) {
   const v1::PlanState state = plan.status.state();
   if (state != v1::PLAN_STATE_FAILED && state != v1::PLAN_STATE_CANCELED) return refuse_action(plan, "retried");
   auto parent = load_status(on, plan.id);
@@ -65,14 +65,14 @@ v1::Outcome retry(context& on, plan_record& plan, std::string_view message) {
   const v1::Reason obstacle = find_plan_obstacle(on, *parent);
   set_plan_state(on, plan, obstacle == v1::REASON_UNSPECIFIED ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_WAITING);
   plan.status.clear_reason();
-  plan.status.clear_reason_text();
+  set_reason_text(plan.status, {});
   plan.status.clear_finished_unix_ms();
   if (obstacle == v1::REASON_UNSPECIFIED) plan.status.clear_early_end();  // else it stands until the plan begins
   plan.status.clear_is_finishing();
   plan.status.clear_finally_due_unix_ms();
   plan.status.clear_is_cut_short();
   arm_deadline(on, plan);
-  emit_plan(on, "plan.retried", plan, cut_text(message, on.state.limits.reason_text_bytes_max));
+  emit_plan(on, "plan.retried", plan, message.cut(on.state.limits.reason_text_bytes_max));
   if (parent->has_timeouts()) arm_total_timeout(on, plan.id, *parent, require_spec_without_payload(on, plan.id));
   if (obstacle != v1::REASON_UNSPECIFIED) {
     transition(on, plan.id, *parent, v1::TASK_STATE_BLOCKED, obstacle);
@@ -95,7 +95,7 @@ void on_deadline(context& on, plan_record& plan) {
   if (!is_open || plan.status.deadline_unix_ms() == 0 || on.now < plan.status.deadline_unix_ms()) return;
   if (plan.status.is_finishing()) return;  // it is for the work, not for what comes behind
   begin_canceling(on, plan, v1::REASON_PLAN_DEADLINE,
-                  "the plan's deadline of " + std::to_string(plan.spec.deadline_ms()) + " ms passed");
+                  hive_text(on, "the plan's deadline of " + std::to_string(plan.spec.deadline_ms()) + " ms passed"));
   settle(on, plan);
   store_plan(on, plan);
 }
@@ -156,15 +156,15 @@ void go_on_finishing(context& on, plan_record& plan) {
 
 }  // namespace
 
-void begin_failing(context& on, plan_record& plan, v1::Reason reason, std::string_view text) {
+void begin_failing(context& on, plan_record& plan, v1::Reason reason, const stored_text& text) {
   set_plan_state(on, plan, v1::PLAN_STATE_FAILING);
   plan.status.set_reason(reason);
-  plan.status.set_reason_text(std::string{cut_text(text, on.state.limits.reason_text_bytes_max)});
-  emit_plan(on, "plan.failing", plan, plan.status.reason_text());
+  set_reason_text(plan.status, text.cut(on.state.limits.reason_text_bytes_max));
+  emit_plan(on, "plan.failing", plan, reason_text_of(plan.status));
   start_ending(on, plan, v1::PlanStatus::SWEEP_FAIL);
 }
 
-void begin_canceling(context& on, plan_record& plan, v1::Reason reason, std::string_view text) {
+void begin_canceling(context& on, plan_record& plan, v1::Reason reason, const stored_text& text) {
   if (plan.status.is_finishing() && !plan.status.is_cut_short()) return go_on_finishing(on, plan);
   // Nothing has run that `finally` steps could clean up after.
   if (plan.status.state() == v1::PLAN_STATE_WAITING) {
@@ -173,8 +173,8 @@ void begin_canceling(context& on, plan_record& plan, v1::Reason reason, std::str
   }
   set_plan_state(on, plan, v1::PLAN_STATE_CANCELING);
   plan.status.set_reason(reason);
-  plan.status.set_reason_text(std::string{cut_text(text, on.state.limits.reason_text_bytes_max)});
-  emit_plan(on, "plan.canceling", plan, plan.status.reason_text());
+  set_reason_text(plan.status, text.cut(on.state.limits.reason_text_bytes_max));
+  emit_plan(on, "plan.canceling", plan, reason_text_of(plan.status));
   start_ending(on, plan, v1::PlanStatus::SWEEP_CANCEL);
 }
 
@@ -228,17 +228,18 @@ void adopt_parent(context& on, task_id id, v1::TaskStatus& status) {
 v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {
   auto plan = load_plan(on, plan_id{command.plan_id()});
   if (!plan || is_hidden(*plan)) return refuse(no_such_plan(plan_id{command.plan_id()}));
+  const stored_text message = user_text(command.message());
   switch (command.action()) {
     case v1::ControlPlan::ACTION_PAUSE:
-      return pause(on, *plan, command.message());
+      return pause(on, *plan, message);
     case v1::ControlPlan::ACTION_RESUME:
-      return unpause(on, *plan, command.message());
+      return unpause(on, *plan, message);
     case v1::ControlPlan::ACTION_CANCEL:
-      return cancel(on, *plan, command.message(), false);
+      return cancel(on, *plan, message, false);
     case v1::ControlPlan::ACTION_CANCEL_ALL:
-      return cancel(on, *plan, command.message(), true);
+      return cancel(on, *plan, message, true);
     case v1::ControlPlan::ACTION_RETRY:
-      return retry(on, *plan, command.message());
+      return retry(on, *plan, message);
     default:
       break;
   }
@@ -246,7 +247,7 @@ v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {
                 "action");
 }
 
-void cancel_plan_of_parent(context& on, plan_id id, v1::Reason reason, std::string_view text) {
+void cancel_plan_of_parent(context& on, plan_id id, v1::Reason reason, const stored_text& text) {
   auto plan = load_plan(on, id);
   if (!plan || is_hidden(*plan)) return;
   const v1::PlanState state = plan->status.state();

@@ -95,14 +95,14 @@ result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command
   v1::TaskSpec spec = command.parent_spec();
   if (spec.type().empty()) spec.set_type(parent_type_default);
   if (spec.title().empty()) spec.set_title(command.document().name());
-  if (on.has_limits()) *spec.mutable_limits() = command.document().limits();
+  if (on.has_level_19()) *spec.mutable_limits() = command.document().limits();
   for (const v1::Label& label : command.document().labels()) {
     const auto& own = command.parent_spec().labels();
     if (std::none_of(own.begin(), own.end(), [&](const v1::Label& one) { return one.key() == label.key(); }))
       *spec.add_labels() = label;
   }
   // What these rules do not know yet is kept as it came, as programs keep it that know it less.
-  const v1::TaskSpec later = on.has_limits() ? v1::TaskSpec{} : take_newer_fields(spec);
+  const v1::TaskSpec later = on.has_level_19() ? v1::TaskSpec{} : take_newer_fields(spec);
   if (auto normal = normalize_spec(spec, on.state.limits, "parent_spec."); !normal) return normal.failure();
   if (!spec.idempotency_key().empty()) {
     return invalid("parent_spec.idempotency_key", "give the plan the key, not its parent");
@@ -129,12 +129,12 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   if (command.parent_task_id() == 0) {
     auto spec = parent_spec(on, command);
     if (!spec) return spec.failure();
-    if (on.has_arrays() && spec->has_fan_out()) {
+    if (on.has_level_19() && spec->has_fan_out()) {
       return invalid("parent_spec.fan_out", "the parent of a plan runs nothing: let a step have the items");
     }
     *plan.spec.mutable_staged_parent() = std::move(*spec);
   } else {
-    if (on.has_limits() && !command.document().limits().empty())
+    if (on.has_level_19() && !command.document().limits().empty())
       return invalid("document.limits", "a plan for a task that is there already has none");
     if (!command.document().labels().empty())
       return invalid("document.labels", "a plan for a task that is there already has those of the task");
@@ -211,7 +211,7 @@ void write_part(context& on, plan_record& plan, const step_list& steps) {
     write_step(on, plan, index++, step, counts);
     edges += static_cast<std::uint64_t>(step.step().needs_size());
     if (step.step().is_finally()) plan.status.set_finally_steps(plan.status.finally_steps() + 1);
-    if (is_ruled(step.step()) || (on.has_arrays() && step.task().has_fan_out())) plan.status.set_has_rules(true);
+    if (is_ruled(step.step()) || (on.has_level_19() && step.task().has_fan_out())) plan.status.set_has_rules(true);
   }
   plan.status.set_steps_arrived(index);
   plan.status.set_edges_arrived(plan.status.edges_arrived() + edges);
@@ -250,7 +250,7 @@ bool create_parent(context& on, task_id id, const v1::TaskSpec& spec, task_id af
   put_index(on, id, status);
   count_task(on, status, 1);
   if (status.schedule_id() != 0) note_run(on, id, status, v1::TASK_STATE_UNSPECIFIED);
-  if (on.has_limits() && spec.has_unique()) take_unique_key(on, id, status, spec);
+  if (on.has_level_19() && spec.has_unique()) take_unique_key(on, id, status, spec);
   status.set_created_seq(emit_task(on, "task.created", id, status).value);
   arm_total_timeout(on, id, status, spec);
   store_status(on, id, status);

@@ -64,13 +64,14 @@ plan_ending ending_of(const plan_record& plan) {
   }
 }
 
-void explain_failure(plan_record& plan) {
+void explain_failure(const context& on, plan_record& plan) {
   v1::PlanStatus& status = plan.status;
   if (status.reason() != v1::REASON_UNSPECIFIED) return;
   status.set_reason(v1::REASON_PLAN_FAILED);
-  status.set_reason_text(std::to_string(status.steps_failed()) + " failed, " + std::to_string(status.steps_canceled()) +
-                         " canceled, " + std::to_string(status.steps_skipped()) + " skipped of " +
-                         std::to_string(plan.spec.step_count()) + " steps");
+  const std::string counts =
+      std::to_string(status.steps_failed()) + " failed, " + std::to_string(status.steps_canceled()) + " canceled, " +
+      std::to_string(status.steps_skipped()) + " skipped of " + std::to_string(plan.spec.step_count()) + " steps";
+  set_reason_text(status, hive_text(on, counts));
 }
 
 /// What the plan's `result` says becomes that of its parent. The plan has completed even if it cannot be made.
@@ -79,7 +80,7 @@ void put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
   const result<std::string> made = step_values{on, plan}.evaluate_json(plan.spec.result());
   if (made) return put_result(on, plan.id, parent, *made, "application/json");
   plan.status.set_reason(v1::REASON_BAD_EXPRESSION);
-  plan.status.set_reason_text("it has no result: " + made.failure().message);
+  set_reason_text(plan.status, hive_text(on, "it has no result: " + made.failure().message));
 }
 
 }  // namespace
@@ -91,19 +92,19 @@ void settle(context& on, plan_record& plan) {
   if (is_final(status.state()) || status.state() == v1::PLAN_STATE_STAGED || !finish(on, plan)) return;
 
   const plan_ending end = ending_of(plan);
-  if (end.plan == v1::PLAN_STATE_FAILED) explain_failure(plan);
+  if (end.plan == v1::PLAN_STATE_FAILED) explain_failure(on, plan);
   if (end.plan == v1::PLAN_STATE_COMPLETED && status.early_end() == v1::PLAN_END_UNSPECIFIED) {
     status.clear_reason();
-    status.clear_reason_text();
+    set_reason_text(status, {});
   }
   set_plan_state(on, plan, end.plan);
   status.set_finished_unix_ms(on.now);
   status.clear_deadline_unix_ms();
   auto parent = load_status(on, plan.id);
   if (parent && !is_final(parent->state())) put_plan_result(on, plan, *parent);
-  emit_plan(on, end.event, plan, status.reason_text());
+  emit_plan(on, end.event, plan, reason_text_of(status));
   if (parent && !is_final(parent->state())) {
-    end_task(on, plan.id, *parent, {end.parent, status.reason(), status.reason_text()});
+    end_task(on, plan.id, *parent, {end.parent, status.reason(), reason_text_of(status)});
   }
 }
 

@@ -64,7 +64,7 @@ std::optional<error> check_step(const context& on, const arrival& to, std::uint3
     return invalid(path + "step.name", "duplicate step name " + in_quotes(step.name()));
   }
   if (auto wrong = check_needs(step, index, limits, path + "step.")) return wrong;
-  const bool is_array = on.has_arrays() && task.has_fan_out();
+  const bool is_array = on.has_level_19() && task.has_fan_out();
   if (auto wrong = check_rules(planned, is_array, index, names, path)) return wrong;
   if (auto wrong = check_spec(limits, task, path + "task.")) return wrong;
   if (auto wrong = check_items(on, task, path + "task.")) return wrong;
@@ -72,7 +72,7 @@ std::optional<error> check_step(const context& on, const arrival& to, std::uint3
   if (!task.idempotency_key().empty()) {
     return invalid(path + "task.idempotency_key", "a step has none; give the plan one");
   }
-  if (on.has_limits() && task.has_unique()) return invalid(path + "task.unique", "a step has none");
+  if (on.has_level_19() && task.has_unique()) return invalid(path + "task.unique", "a step has none");
   std::string canonical = signature_table::canonical(task);
   if (on.state.signatures.has_tasks(canonical)) return std::nullopt;
   names.new_signatures.insert(std::move(canonical));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/records/plan_outcome.hpp"
+#include "core/records/record_reader.hpp"
 
 namespace hive::core {
 
@@ -70,7 +71,7 @@ void set_plan_state(context& on, plan_record& plan, v1::PlanState to) {
   if (is_counted(to)) count_plan(on, to, 1);
 }
 
-void emit_plan(context& on, std::string_view name, const plan_record& plan, std::string_view message) {
+void emit_plan(context& on, std::string_view name, const plan_record& plan, const stored_text& message) {
   v1::Event event;
   v1::WorkflowEvent& body = *event.mutable_workflow();
   body.set_name(std::string{name});
@@ -78,7 +79,7 @@ void emit_plan(context& on, std::string_view name, const plan_record& plan, std:
   body.set_state(plan.status.state());
   body.set_plan_name(plan.spec.name());
   body.set_step_count(plan.spec.step_count());
-  body.set_message(std::string{message});
+  set_message(body, message);
   emit(on, std::move(event));
 }
 
@@ -98,6 +99,13 @@ bool may_still_run(const plan_record& plan, const v1::TaskStatus& status) {
     default:
       return true;
   }
+}
+
+stored_text describe_step_end(const context& on, const std::string& name, const v1::TaskStatus& status,
+                              const stored_text& detail) {
+  return hive_text(on, "step " + name + " " + to_string(status.state()),
+                   "step=" + name + "," + views::name_of(status.reason()))
+      .followed_by(": ", detail);
 }
 
 void strike_plan(plan_record& plan, plan_strike how) {
@@ -121,8 +129,7 @@ void note_last_failure(const context& on, plan_record& plan, const v1::TaskStatu
   if (!rules.fails_plan()) return;
   plan.status.set_early_end(v1::PLAN_END_FAILED);
   plan.status.set_reason(v1::REASON_PLAN_FAILED);
-  plan.status.set_reason_text("step " + rules.name() + " " + to_string(step.state()) +
-                              (step.reason_text().empty() ? "" : ": " + step.reason_text()));
+  set_reason_text(plan.status, describe_step_end(on, rules.name(), step, reason_text_of(step)));
 }
 
 }  // namespace

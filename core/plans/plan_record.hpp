@@ -21,7 +21,7 @@ namespace hive::core {
 /// when that is done.
 struct plan_strike {
   v1::PlanEnd end = v1::PLAN_END_UNSPECIFIED;  // unspecified: the step was bad, and the plan is fail_fast
-  std::string text;
+  stored_text text;
 };
 
 struct plan_record {
@@ -72,7 +72,7 @@ v1::PlanStep require_plan_step(const context& on, plan_id plan, std::uint32_t in
 v1::Outcome accept_plan(const plan_record& plan, bool is_replay = false);
 /// Moves the plan's counters and sets the state. A staged plan is not counted.
 void set_plan_state(context& on, plan_record& plan, v1::PlanState to);
-void emit_plan(context& on, std::string_view name, const plan_record& plan, std::string_view message = {});
+void emit_plan(context& on, std::string_view name, const plan_record& plan, const stored_text& message = {});
 
 // ---- steps ----------------------------------------------------------------------------------
 
@@ -93,6 +93,9 @@ void set_path(v1::TaskStatus& status, const ended_step& need);
 
 /// Counts a step that is final now, or was final and is not any more: `status` is the one in which it is, or was.
 void count_final_step(context& on, plan_record& plan, const v1::TaskStatus& status, bool is_revived);
+/// "step NAME failed: DETAIL", as the reason why a plan fails.
+stored_text describe_step_end(const context& on, const std::string& name, const v1::TaskStatus& status,
+                              const stored_text& detail);
 /// Notes what a step does to its plan; an early end goes before the failure of another step.
 void strike_plan(plan_record& plan, plan_strike how);
 /// Whether a strike is noted that will change what becomes of the other steps.
@@ -139,9 +142,9 @@ void release_dependents(context& on, plan_record& plan, std::deque<ended_step> e
 // ---- plan -----------------------------------------------------------------------------------
 
 /// fail_fast: nothing new starts. Runs the first chunk of the sweep.
-void begin_failing(context& on, plan_record& plan, v1::Reason reason, std::string_view text);
+void begin_failing(context& on, plan_record& plan, v1::Reason reason, const stored_text& text);
 /// Steps that wait end canceled, held ones are asked to stop. Runs the first chunk of the sweep.
-void begin_canceling(context& on, plan_record& plan, v1::Reason reason, std::string_view text);
+void begin_canceling(context& on, plan_record& plan, v1::Reason reason, const stored_text& text);
 /// Starts a walk over the steps in place of the one under way and does its first chunk.
 void start_sweep(context& on, plan_record& plan, v1::PlanStatus::Sweep sweep);
 /// One chunk of the sweep under way (limits.sweep_steps_max), which may lead to the next sweep; the

@@ -59,7 +59,8 @@ bool is_ended_early(const plan_record& plan) {
 /// `ended`: the step, or one of its items.
 void strike_with_exit_rule(const context& on, plan_record& plan, const v1::TaskStatus& ended) {
   const std::string name = require_plan_step(on, plan.id, ended.step_index()).name();
-  strike_plan(plan, {plan.status.early_end(), "step " + name + " has ended the plan: " + ended.reason_text()});
+  const stored_text text = hive_text(on, "step " + name + " has ended the plan: ", "step=" + name);
+  strike_plan(plan, {plan.status.early_end(), text.followed_by("", reason_text_of(ended))});
 }
 
 /// Ends a step that may not start any more because its plan ends.
@@ -146,9 +147,7 @@ void on_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
     strike_with_exit_rule(on, *plan, status);
   } else if (is_strike && is_releasing(plan->status.state())) {
     const std::string name = require_plan_step(on, plan->id, ended.index).name();
-    begin_failing(on, *plan, v1::REASON_PLAN_FAILED,
-                  "step " + name + " " + to_string(status.state()) +
-                      (status.reason_text().empty() ? "" : ": " + status.reason_text()));
+    begin_failing(on, *plan, v1::REASON_PLAN_FAILED, describe_step_end(on, name, status, reason_text_of(status)));
   }
   if (is_releasing(plan->status.state()) || plan->status.has_rules()) {
     if (plan->status.sweep() == v1::PlanStatus::SWEEP_RETRY) {

@@ -34,7 +34,7 @@ std::optional<error> check_step_may_start(const context& on, const v1::TaskStatu
 
 /// The parent task of a plan is to end: cancel the plan. The parent may have ended when this returns (reload its
 /// status). `reason` is that of the parent: CANCELED_BY_CLIENT or TOTAL_TIMEOUT.
-void cancel_plan_of_parent(context& on, plan_id plan, v1::Reason reason, std::string_view text);
+void cancel_plan_of_parent(context& on, plan_id plan, v1::Reason reason, const stored_text& text);
 
 /// A final plan's retention is over or a client purges it: erase it with all its steps and its parent, in chunks.
 /// Called again while that is under way: does nothing.

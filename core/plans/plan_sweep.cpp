@@ -69,7 +69,7 @@ bool stop_items(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
   const bool has_begun = array.next() != 0;
   const v1::Reason reason = is_canceling ? cancel_reason_of(plan) : v1::REASON_PLAN_FAILED;
   const bool is_skipped = !has_begun && (!is_canceling || reason == v1::REASON_PLAN_ENDED_EARLY);
-  const std::string text = describe_losses(array);
+  const stored_text text = hive_text(on, describe_losses(array));
   const ending how{is_skipped ? v1::TASK_STATE_SKIPPED : v1::TASK_STATE_CANCELED, reason, text};
   if (!stop_array(on, status, {how, is_canceling})) return false;
   end_step(on, plan, index, status, how);
@@ -87,7 +87,7 @@ void stop_step(context& on, plan_record& plan, std::uint32_t index, std::deque<e
   } else if (is_held(status.state())) {
     if (plan.status.sweep() == v1::PlanStatus::SWEEP_FAIL) return;
     if (status.worker_id() != 0) {
-      return request_cancel(on, id, status, cancel_reason_of(plan), plan.status.reason_text());
+      return request_cancel(on, id, status, cancel_reason_of(plan), reason_text_of(plan.status));
     }
     end_step(on, plan, index, status, {v1::TASK_STATE_CANCELED, cancel_reason_of(plan)});
   } else {
@@ -114,7 +114,7 @@ void finish_step(context& on, plan_record& plan, std::uint32_t index, std::deque
 bool has_new_need(const context& on, const plan_record& plan, const v1::PlanStep& step) {
   return std::any_of(step.needs().begin(), step.needs().end(), [&](std::uint32_t need) {
     const v1::TaskStatus needed = require_step(on, step_task(plan, need));
-    return !is_final(needed.state()) || (on.level() >= whole_retry_level && end_of(needed) == need_end::bad);
+    return !is_final(needed.state()) || end_of(needed) == need_end::bad;
   });
 }
 

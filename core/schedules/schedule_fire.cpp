@@ -72,17 +72,17 @@ v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::Schedule
 }
 
 void note_fired(context& on, v1::Schedule& schedule, v1::ScheduleFiring firing, std::uint64_t task,
-                std::string_view message) {
+                const stored_text& message) {
   v1::Event event;
   v1::ScheduleEvent& body = begin_event(event, "schedule.fired", schedule);
   body.set_fire_unix_ms(firing.fire_unix_ms());
   body.set_task_id(task);
-  body.set_message(std::string{message});
+  set_message(body, message);
   emit(on, std::move(event));
   schedule.mutable_status()->set_last_fire_unix_ms(firing.fire_unix_ms());
   schedule.mutable_status()->set_last_task_id(task);
   firing.set_task_id(task);
-  firing.set_message(std::string{message});
+  set_message(firing, message);
   remember(schedule, std::move(firing));
 }
 
@@ -97,15 +97,17 @@ void end_schedule(context& on, v1::Schedule& schedule) {
 void fire_now(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
   const v1::Outcome made = start_firing(on, schedule, firing);
   if (!is_ok(made.status())) {
-    const std::string& field = made.status().field();
+    const error failure = to_error(made.status());
+    const stored_text why =
+        failure.field.empty() ? hive_text(on, failure.message, to_string(failure.code)) : hive_text(on, failure);
     return skip_times(on, schedule, firing, 1,
-                      "what it makes was refused: " + (field.empty() ? "" : field + ": ") + made.status().message());
+                      hive_text(on, "what it makes was refused", "refused").followed_by(": ", why));
   }
   schedule.mutable_status()->set_firings(schedule.status().firings() + 1);
   note_fired(on, schedule, firing, made.id(), {});
   const std::uint64_t firings_max = schedule.spec().max_firings();
   if (firings_max == 0 || schedule.status().firings() < firings_max) return;
-  drop_waiting(on, schedule, "the schedule has fired as often as it may");
+  drop_waiting(on, schedule, hive_text(on, "the schedule has fired as often as it may", "max_firings"));
   end_schedule(on, schedule);
 }
 
@@ -116,12 +118,8 @@ void cancel_runs(context& on, const v1::Schedule& schedule) {
     runs.push_back(read_u64(at, 8));
     return runs.size() < canceled_max;
   });
-  for (const std::uint64_t run : runs) {
-    v1::CancelTask cancel;
-    cancel.set_task_id(run);
-    cancel.set_message("the schedule " + in_quotes(schedule.spec().name()) + " has fired again");
-    apply_cancel_task(on, cancel);
-  }
+  const stored_text why = hive_text(on, "the schedule " + in_quotes(schedule.spec().name()) + " has fired again");
+  for (const std::uint64_t run : runs) cancel_task(on, task_id{run}, why);
 }
 
 void wait_in_line(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, std::uint32_t waiting_max) {
@@ -129,7 +127,7 @@ void wait_in_line(context& on, v1::Schedule& schedule, const v1::ScheduleFiring&
   if (static_cast<std::uint32_t>(waiting.size()) < waiting_max) {
     *waiting.Add() = firing;
   } else {
-    skip_times(on, schedule, firing, 1, "as many wait already as may");
+    skip_times(on, schedule, firing, 1, hive_text(on, "as many wait already as may", "too_many_waiting"));
   }
 }
 
@@ -146,13 +144,15 @@ void fire_by_policy(context& on, v1::Schedule& schedule, const v1::ScheduleFirin
       return wait_in_line(on, schedule, firing, asked == 0 ? catch_up_max_default : asked);
     }
     case v1::OVERLAP_POLICY_CANCEL_OTHER:
-      drop_waiting(on, schedule, "a later time has taken its place");
+      drop_waiting(on, schedule, hive_text(on, "a later time has taken its place", "replaced"));
       cancel_runs(on, schedule);
       return is_busy() ? wait_in_line(on, schedule, firing, 1) : fire_now(on, schedule, firing);
     default: {
       const task_id run = first_run(on, schedule.id());
-      return skip_times(on, schedule, firing, 1,
-                        run.is_set() ? "what it made before still runs: " + to_string(run) : "an earlier time waits");
+      if (!run.is_set()) return skip_times(on, schedule, firing, 1, hive_text(on, "an earlier time waits", "waiting"));
+      return skip_times(
+          on, schedule, firing, 1,
+          hive_text(on, "what it made before still runs: " + to_string(run), "running=" + to_string(run)));
     }
   }
 }
@@ -171,7 +171,7 @@ std::optional<error> check_fire(const v1::FireSchedule& command, const v1::Sched
 v1::Outcome fire_by_hand(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
   v1::Outcome made = start_firing(on, schedule, firing);
   if (!is_ok(made.status())) return made;
-  note_fired(on, schedule, firing, made.id(), "by hand");
+  note_fired(on, schedule, firing, made.id(), hive_text(on, "by hand"));
   store_schedule(on, schedule);
   return made;
 }
@@ -190,14 +190,14 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   if (command.missed() != 0) {
     v1::ScheduleFiring missed;
     missed.set_fire_unix_ms(command.due_unix_ms());
-    skip_times(on, *schedule, std::move(missed), command.missed(), command.missed_text());
+    skip_times(on, *schedule, std::move(missed), command.missed(), user_text(command.missed_text()));
   }
   if (command.next_fire_unix_ms() != 0)
     set_next(on, *schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
   if (command.fire_unix_ms() != 0) fire_by_policy(on, *schedule, firing);
   if (command.fire_unix_ms() == 0 && command.missed() == 0)
     emit_schedule(on, "schedule.changed", *schedule,
-                  "the rules of its time zone have changed, and so has its next time");
+                  hive_text(on, "the rules of its time zone have changed, and so has its next time"));
   if (command.next_fire_unix_ms() == 0) end_schedule(on, *schedule);
   store_schedule(on, *schedule);
   v1::Outcome outcome;

@@ -53,36 +53,36 @@ v1::ScheduleEvent& begin_event(v1::Event& event, const char* name, const v1::Sch
   return body;
 }
 
-void emit_schedule(context& on, const char* name, const v1::Schedule& schedule, std::string_view message) {
+void emit_schedule(context& on, const char* name, const v1::Schedule& schedule, const stored_text& message) {
   v1::Event event;
-  begin_event(event, name, schedule).set_message(std::string{message});
+  set_message(begin_event(event, name, schedule), message);
   emit(on, std::move(event));
 }
 
 void remember(v1::Schedule& schedule, v1::ScheduleFiring&& firing) {
   auto& recent = *schedule.mutable_status()->mutable_recent();
   const bool goes_on = firing.skipped() != 0 && !recent.empty() && recent.rbegin()->skipped() != 0 &&
-                       recent.rbegin()->message() == firing.message();
+                       message_of(*recent.rbegin()) == message_of(firing);
   if (goes_on) return recent.rbegin()->set_skipped(recent.rbegin()->skipped() + firing.skipped());
   *recent.Add() = std::move(firing);
   if (recent.size() > recent_max) recent.DeleteSubrange(0, recent.size() - recent_max);
 }
 
 void skip_times(context& on, v1::Schedule& schedule, v1::ScheduleFiring first, std::uint64_t count,
-                std::string_view why) {
+                const stored_text& why) {
   v1::Event event;
   v1::ScheduleEvent& body = begin_event(event, "schedule.skipped", schedule);
   body.set_fire_unix_ms(first.fire_unix_ms());
   body.set_skipped(count);
-  body.set_message(std::string{why});
+  set_message(body, why);
   emit(on, std::move(event));
   schedule.mutable_status()->set_skipped(schedule.status().skipped() + count);
   first.set_skipped(count);
-  first.set_message(std::string{why});
+  set_message(first, why);
   remember(schedule, std::move(first));
 }
 
-void drop_waiting(context& on, v1::Schedule& schedule, std::string_view why) {
+void drop_waiting(context& on, v1::Schedule& schedule, const stored_text& why) {
   const auto waiting = std::move(*schedule.mutable_status()->mutable_waiting());
   schedule.mutable_status()->clear_waiting();
   if (waiting.empty()) return;

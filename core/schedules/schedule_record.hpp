@@ -21,13 +21,13 @@ task_id first_run(const context& on, std::uint64_t schedule);
 
 /// An event about it, with the fields that all have.
 v1::ScheduleEvent& begin_event(v1::Event& event, const char* name, const v1::Schedule& schedule);
-void emit_schedule(context& on, const char* name, const v1::Schedule& schedule, std::string_view message = {});
+void emit_schedule(context& on, const char* name, const v1::Schedule& schedule, const stored_text& message = {});
 
 /// `count` times, from this one on, start nothing: told in one event, and counted. Does not store.
 void skip_times(context& on, v1::Schedule& schedule, v1::ScheduleFiring first, std::uint64_t count,
-                std::string_view why);
+                const stored_text& why);
 /// What waits for the end of an earlier one starts no more. Does not store.
-void drop_waiting(context& on, v1::Schedule& schedule, std::string_view why);
+void drop_waiting(context& on, v1::Schedule& schedule, const stored_text& why);
 /// Keeps what became of a time, among the last ones.
 void remember(v1::Schedule& schedule, v1::ScheduleFiring&& firing);
 

@@ -125,8 +125,8 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   status.set_is_paused(command.is_paused());
   status.set_pause_text(command.is_paused() ? std::string{why} : "");
   status.set_paused_by(command.is_paused() ? std::string{on.by} : "");
-  emit_schedule(on, command.is_paused() ? "schedule.paused" : "schedule.resumed", *schedule, why);
-  if (command.is_paused()) drop_waiting(on, *schedule, "the schedule was paused");
+  emit_schedule(on, command.is_paused() ? "schedule.paused" : "schedule.resumed", *schedule, user_text(why));
+  if (command.is_paused()) drop_waiting(on, *schedule, hive_text(on, "the schedule was paused", "paused"));
   take_next(on, *schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
   store_schedule(on, *schedule);
   return accept(*schedule);

@@ -55,7 +55,8 @@ bool end_by_exit_rule(context& on, task_id id, v1::TaskStatus& status, const std
   if (rule == step.on_exit().end()) return false;
   const v1::PlanEnd end = plan_end_of(rule->action());
   if (end != v1::PLAN_END_UNSPECIFIED) mark_early_end(on, plan_id{status.plan_id()}, end);
-  finish_task(on, id, status, {state_after(rule->action()), v1::REASON_EXIT_RULE, "exit code " + std::to_string(code)});
+  const stored_text text = hive_text(on, "exit code " + std::to_string(code), "exit=" + std::to_string(code));
+  finish_task(on, id, status, {state_after(rule->action()), v1::REASON_EXIT_RULE, text});
   return true;
 }
 

@@ -62,17 +62,16 @@ bool end_round(context& on, task_id id, v1::TaskStatus& status) {
   const result<bool> holds = ask(on, id, status, step.repeat().until(), "until");
   status.set_round(status.round() + 1);
   if (!holds) {
-    const std::string text = holds.failure().field + ": " + holds.failure().message;
-    finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text});
+    finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on, holds.failure())});
   } else if (*holds) {
     return false;
   } else if (status.cancel_requested()) {  // the round is done, the step is not
-    const std::string text = status.reason_text();
+    const stored_text text = reason_text_of(status);
     finish_task(on, id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), text});
   } else if (status.round() >= step.repeat().max_rounds()) {
     finish_task(on, id, status,
                 ending_at_limit(step.repeat().on_max(), v1::REASON_OUT_OF_ROUNDS,
-                                "its condition did not hold after the last round"));
+                                hive_text(on, "its condition did not hold after the last round")));
   } else {
     pause_step(on, id, status, step.repeat().every_ms());
   }
@@ -112,7 +111,7 @@ bool may_retry(context& on, task_id id, const v1::TaskStatus& status, bool is_re
 }
 
 bool may_retry_out_of_time(context& on, task_id id, v1::TaskStatus status) {
-  if (!status.has_rules() || on.level() < timeout_retry_level) return true;
+  if (!status.has_rules()) return true;
   const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
   if (step.retry_condition().empty()) return true;
   status.set_has_result(false);  // it is that of an earlier attempt, or of a process that was killed

@@ -45,11 +45,11 @@ void end_undone(context& on, plan_record& plan, v1::TaskStatus& status, const en
 
 void fail_undone(context& on, plan_record& plan, const v1::PlanStep& step, v1::TaskStatus& status, const error& why,
                  std::deque<ended_step>& ended) {
-  const std::string text = why.field + ": " + why.message;
+  const stored_text text = hive_text(on, why);
   end_undone(on, plan, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text}, ended);
   const bool is_strike = ended.back().end == need_end::bad && !is_finally(plan, status.step_index()) &&
                          plan.spec.failure_policy() != v1::FAILURE_POLICY_CONTINUE;
-  if (is_strike) strike_plan(plan, {v1::PLAN_END_UNSPECIFIED, "step " + step.name() + " failed: " + text});
+  if (is_strike) strike_plan(plan, {v1::PLAN_END_UNSPECIFIED, describe_step_end(on, step.name(), status, text)});
 }
 
 /// The step's items are known from here on. After a retry of the plan they are those of before.
@@ -90,7 +90,8 @@ bool evaluate_step(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskS
       return false;
     }
     if (!*holds) {
-      end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, v1::REASON_CONDITION_FALSE, step.condition()}, ended);
+      end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, v1::REASON_CONDITION_FALSE, user_text(step.condition())},
+                 ended);
       return false;
     }
   }
@@ -110,7 +111,7 @@ void end_held_back_step(context& on, plan_record& plan, std::uint32_t index, v1:
   // Statuses of before failure_reason was kept have the error while they wait for the back-off.
   const bool is_kept = status.failure_reason() != v1::REASON_UNSPECIFIED;
   const bool is_backing_off = status.reason() == v1::REASON_RETRY_BACKOFF;
-  const std::string text = is_kept ? status.failure_text() : is_backing_off ? status.reason_text() : std::string{};
+  const stored_text text = is_kept ? failure_text_of(status) : is_backing_off ? reason_text_of(status) : stored_text{};
   end_step(on, plan, index, status,
            {v1::TASK_STATE_FAILED, is_kept ? status.failure_reason() : v1::REASON_HANDLER_ERROR, text});
 }
@@ -169,7 +170,7 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
   }
   v1::PlanStep step;
   if (status.has_rules()) step = require_plan_step(on, plan.id, index);
-  const v1::Reason why = on.has_arrays() && step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);
+  const v1::Reason why = step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);
   if (why != v1::REASON_UNSPECIFIED) return end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, why}, ended);
   if (status.has_rules() && !evaluate_step(on, plan, step, status, ended)) return;
   begin_step(on, plan, index, status, ended);
@@ -196,9 +197,9 @@ void begin_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
     if (step.needs_no_worker()) {
       end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
       if (step.ends_plan() != v1::PLAN_END_UNSPECIFIED) {
-        const std::string why = on.level() < plan_head_level ? "" : require_spec(on, step_task(plan, index)).title();
-        strike_plan(
-            plan, {step.ends_plan(), "step " + step.name() + " has ended the plan" + (why.empty() ? "" : ": " + why)});
+        const stored_text why = user_text(require_spec(on, step_task(plan, index)).title());
+        const stored_text text = hive_text(on, "step " + step.name() + " has ended the plan", "step=" + step.name());
+        strike_plan(plan, {step.ends_plan(), text.followed_by(": ", why)});
       }
       return;
     }

@@ -126,7 +126,7 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
 }
 
 result<void> step_values::keep_own_secrets(const std::string& source, v1::TaskSpec& spec) {
-  if (on_.level() < own_secrets_level || spec.type() != "process") return {};
+  if (spec.type() != "process") return {};
   auto kept = with_own_secrets_only(source, plan_.spec.arguments(), *spec.mutable_payload(), cost_);
   return kept ? kept : in_field(kept.failure(), "payload");
 }
@@ -225,7 +225,7 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
 
 result<void> step_values::fill_json(std::string& json, const char* field) {
   if (json.empty()) return {};
-  auto filled = expr::fill_json_template(json, scope_, cost_, stored_doubles(on_));
+  auto filled = expr::fill_json_template(json, scope_, cost_, expr::whole_double::with_point);
   if (!filled) return in_field(filled.failure(), field);
   json = *std::move(filled);
   return {};

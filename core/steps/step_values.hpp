@@ -63,11 +63,6 @@ class step_values {
   expr::budget cost_;
 };
 
-/// How values are written that expressions read again: items, answers.
-inline expr::whole_double stored_doubles(const context& on) {
-  return on.level() >= whole_doubles_level ? expr::whole_double::with_point : expr::whole_double::plain;
-}
-
 /// A task that stands in no line asks for what its filled spec says from now on. Nothing is changed after a failure.
 std::optional<error> place_task(context& on, const v1::PlanStep& step, v1::TaskStatus& status,
                                 const v1::TaskSpec& spec);

@@ -63,19 +63,19 @@ result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus
     fields["answered_as"] = as;
     text += " as " + as;
   }
-  if (!update.message().empty()) text += ": " + update.message();
+  const stored_text said = hive_text(on, text).followed_by(": ", user_text(update.message()));
   v1::StepAnswer answer;
   answer.set_is_approved(is_approved);
-  answer.set_result(expr::write_json(expr::value{std::move(fields)}, stored_doubles(on)));
-  answer.set_text(std::string{cut_text(text, on.state.limits.reason_text_bytes_max)});
+  answer.set_result(expr::write_json(expr::value{std::move(fields)}, expr::whole_double::with_point));
+  set_text(answer, said.cut(on.state.limits.reason_text_bytes_max));
   return answer;
 }
 
 void end_with(context& on, task_id id, v1::TaskStatus& status, const v1::StepAnswer& answer) {
   put_result(on, id, status, answer.result(), "application/json");
   finish_task(on, id, status,
-              answer.is_approved() ? ending{v1::TASK_STATE_COMPLETED, v1::REASON_UPDATED_BY_CLIENT, answer.text()}
-                                   : ending{v1::TASK_STATE_FAILED, v1::REASON_REJECTED, answer.text()});
+              answer.is_approved() ? ending{v1::TASK_STATE_COMPLETED, v1::REASON_UPDATED_BY_CLIENT, text_of(answer)}
+                                   : ending{v1::TASK_STATE_FAILED, v1::REASON_REJECTED, text_of(answer)});
 }
 
 std::int64_t end_of_wait(const v1::PlanStep& step, std::int64_t now_unix_ms) {
@@ -86,7 +86,7 @@ std::int64_t end_of_wait(const v1::PlanStep& step, std::int64_t now_unix_ms) {
 
 }  // namespace
 
-ending ending_at_limit(v1::OnLimit what, v1::Reason reason, std::string_view text) {
+ending ending_at_limit(v1::OnLimit what, v1::Reason reason, const stored_text& text) {
   switch (what) {
     case v1::ON_LIMIT_SKIP:
       return {v1::TASK_STATE_SKIPPED, reason, text};
@@ -125,8 +125,9 @@ bool end_wait(context& on, task_id id, v1::TaskStatus& status) {
     forget_early_answer(on, status, step);
     end_with(on, id, status, step.early_answer());
   } else {
-    finish_task(on, id, status,
-                ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED, "nobody answered in time"));
+    finish_task(
+        on, id, status,
+        ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED, hive_text(on, "nobody answered in time")));
   }
   return true;
 }
@@ -134,7 +135,7 @@ bool end_wait(context& on, task_id id, v1::TaskStatus& status) {
 bool is_answer(const context& on, const v1::UpdateTaskStatus& update, const v1::TaskStatus& status) {
   if (update.state() != v1::TASK_STATE_COMPLETED && update.state() != v1::TASK_STATE_FAILED) return false;
   if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) return true;
-  return on.level() >= placement_level && status.has_rules() && status.state() == v1::TASK_STATE_BLOCKED &&
+  return status.has_rules() && status.state() == v1::TASK_STATE_BLOCKED &&
          step_of(on, status).wait().allows_early_answer();
 }
 
@@ -148,8 +149,7 @@ std::optional<error> check_unanswered(const v1::TaskStatus& status) {
 v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update) {
   v1::PlanStep step = step_of(on, status);
   if (step.has_early_answer()) return refuse(answered_already(step.early_answer().text()));
-  const auto refused = on.has_arrays() ? check_approver(step.wait(), on.by) : std::nullopt;
-  if (refused) return refuse(*refused);
+  if (const auto refused = check_approver(step.wait(), on.by)) return refuse(*refused);
   const auto answer = read_answer(on, update);
   if (!answer) return refuse(answer.failure());
   if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) {
@@ -158,9 +158,9 @@ v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const 
   }
   *step.mutable_early_answer() = *answer;
   store_step(on, status, step);
-  status.set_reason_text(answer->text());
+  set_reason_text(status, text_of(*answer));
   store_status(on, id, status);
-  emit_task(on, "task.answered", id, status, {.message = answer->text()});
+  emit_task(on, "task.answered", id, status, {.message = text_of(*answer)});
   return accept(id, status);
 }
 

@@ -9,7 +9,7 @@
 namespace hive::core {
 
 /// What becomes of a step that has waited, or was repeated, as long as it may be.
-ending ending_at_limit(v1::OnLimit what, v1::Reason reason, std::string_view text);
+ending ending_at_limit(v1::OnLimit what, v1::Reason reason, const stored_text& text);
 
 /// [stores] The step waits from now on.
 void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanStep& step);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/tables/worded_rows.hpp"
+
 namespace hive::core {
 namespace {
 
@@ -149,7 +151,8 @@ void noted_transaction::digest_put(table where, std::string_view key, std::strin
   if (digest_ == nullptr) return;
   digest_->add(static_cast<std::uint64_t>(where));
   digest_->add(key);
-  digest_->add(row_hash_of(value));
+  const bool is_worded = skips_wording_ && may_have_wording(where, value);
+  digest_->add(is_worded ? row_hash_of(without_wording(where, value)) : row_hash_of(value));
 }
 
 void noted_transaction::digest_erase(table where, std::string_view key) {

@@ -87,8 +87,9 @@ constexpr bool is_bulky(table where) {
 class noted_transaction final : public table_transaction {
  public:
   /// `digest`: takes in, in order, each row that is written or erased; null: nobody asks.
-  noted_transaction(table_transaction& inner, undo_log& changes, content_hash* digest)
-      : inner_(inner), changes_(changes), digest_(digest) {}
+  /// `skips_wording`: the digest leaves out text that hive worded (core/tables/worded_rows.hpp).
+  noted_transaction(table_transaction& inner, undo_log& changes, content_hash* digest, bool skips_wording)
+      : inner_(inner), changes_(changes), digest_(digest), skips_wording_(skips_wording) {}
 
   [[nodiscard]] std::optional<std::string_view> get(table where, std::string_view key) const override;
   void scan(table where, std::string_view from, const scan_visitor& visit) const override;
@@ -108,6 +109,7 @@ class noted_transaction final : public table_transaction {
   table_transaction& inner_;
   undo_log& changes_;
   content_hash* digest_;
+  bool skips_wording_;
 };
 
 }  // namespace hive::core

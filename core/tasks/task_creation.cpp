@@ -102,7 +102,7 @@ std::optional<error> check_spec(const core_limits& limits, const v1::TaskSpec& s
 }
 
 std::optional<error> check_items(const context& on, const v1::TaskSpec& spec, const field_path& path) {
-  if (!on.has_arrays() || !spec.has_fan_out()) return std::nullopt;
+  if (!on.has_level_19() || !spec.has_fan_out()) return std::nullopt;
   const std::uint64_t bytes_max = on.state.limits.payload_bytes_max;
   if (auto failure = check_fan_out(spec.fan_out(), bytes_max, path + "fan_out.")) return failure;
   if (spec.timeouts().queue_ms() == 0) return std::nullopt;
@@ -123,7 +123,7 @@ namespace {
 
 /// What the spec asks of a worker; counts one more task that does.
 std::uint32_t add_signature(context& on, const v1::TaskSpec& spec) {
-  if (!on.has_limits() && !spec.queue().empty()) {  // a program that does not know queues passes them on
+  if (!on.has_level_19() && !spec.queue().empty()) {  // a program that does not know queues passes them on
     v1::TaskSpec known = spec;
     known.clear_queue();
     return add_signature(on, known);
@@ -160,13 +160,13 @@ v1::TaskStatus new_status(context& on, const v1::TaskSpec& spec) {
   status.set_plan_id(spec.plan_id());
   if (spec.plan_id() == 0) status.set_created_by(std::string{on.by});  // of a step its plan tells
   status.set_step_index(spec.step_index());
-  if (on.has_limits() && spec.has_made_for() && spec.plan_id() == 0) {  // a step ends with its plan
+  if (on.has_level_19() && spec.has_made_for() && spec.plan_id() == 0) {  // a step ends with its plan
     status.set_schedule_id(spec.made_for().schedule_id());
     status.set_fire_unix_ms(spec.made_for().fire_unix_ms());
   }
   const v1::Timeouts& timeouts = spec.timeouts();
-  status.set_is_array(on.has_arrays() && spec.has_fan_out());
-  status.set_has_limits(on.has_limits() && (!spec.limits().empty() || spec.has_fairness()));
+  status.set_is_array(on.has_level_19() && spec.has_fan_out());
+  status.set_has_limits(on.has_level_19() && (!spec.limits().empty() || spec.has_fairness()));
   status.set_has_timeouts(timeouts.queue_ms() > 0 || timeouts.run_ms() > 0 || timeouts.total_ms() > 0);
   return status;
 }
@@ -196,7 +196,7 @@ v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, st
   if (!spec.idempotency_key().empty()) {
     put_key_holder(on, task_idempotency_key(spec.idempotency_key()), id.value, content_hash);
   }
-  if (on.has_limits() && spec.has_unique()) take_unique_key(on, id, status, spec);
+  if (on.has_level_19() && spec.has_unique()) take_unique_key(on, id, status, spec);
   if (after.is_set()) {
     transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_RESTARTING);
     stand_behind(on, after, id, status);

@@ -151,7 +151,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   }
   change_place(on, id, *status, spec, has_other_queue);
   change_spec(on, id, *status, spec);
-  emit_task(on, "task.moved", id, *status, {.message = describe(command)});
+  emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(command))});
   if (command.has_delay_ms()) {
     change_start(on, id, *status, not_before_unix_ms);
     store_status(on, id, *status);

@@ -84,12 +84,12 @@ void drive_task(context& on, task_id id, v1::TaskStatus& status, const v1::Updat
   if (update.state() == v1::TASK_STATE_QUEUED) {
     status.set_workers_lost(0);
     status.set_returns(0);
-    requeue_task(on, id, status, v1::REASON_UPDATED_BY_CLIENT, update.message());
+    requeue_task(on, id, status, v1::REASON_UPDATED_BY_CLIENT, user_text(update.message()));
     return;
   }
   if (status.state() == v1::TASK_STATE_LEASED) start_task(on, id, status);
   put_result(on, id, status, update.result(), update.result_content_type());
-  finish_task(on, id, status, {update.state(), v1::REASON_UPDATED_BY_CLIENT, update.message(), true});
+  finish_task(on, id, status, {update.state(), v1::REASON_UPDATED_BY_CLIENT, user_text(update.message()), true});
 }
 
 }  // namespace
@@ -125,7 +125,7 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
   if (spec.plan_id() != 0 || spec.step_index() != 0) {
     return refuse(errc::invalid_argument, "is set by the state machine only", "spec.plan_id");
   }
-  if (on.has_limits() && spec.has_made_for() && on.made_for == nullptr) {
+  if (on.has_level_19() && spec.has_made_for() && on.made_for == nullptr) {
     return refuse(errc::invalid_argument, "is set by the state machine only", "spec.made_for");
   }
   if (!spec.idempotency_key().empty()) {
@@ -149,7 +149,7 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
     return refuse(*failure);
   }
   std::optional<item_values> items;
-  if (on.has_arrays() && spec.has_fan_out()) {
+  if (on.has_level_19() && spec.has_fan_out()) {
     expr::budget cost;
     auto listed = list_items(spec.fan_out(), cost);
     if (!listed)
@@ -197,7 +197,7 @@ v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& up
   }
   if (update.has_progress() && update.state() == v1::TASK_STATE_UNSPECIFIED) {
     set_progress(on, *status, update);
-    emit_task(on, "task.progressed", id, *status, {.message = status->progress_message()});
+    emit_task(on, "task.progressed", id, *status, {.message = user_text(status->progress_message())});
     store_status(on, id, *status);
   } else {
     if (update.has_progress()) set_progress(on, *status, update);
@@ -207,8 +207,11 @@ v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& up
 }
 
 v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command) {
-  const task_id id{command.task_id()};
-  if (command.grace_ms() < 0) return refuse(errc::invalid_argument, "is negative", "grace_ms");
+  return cancel_task(on, task_id{command.task_id()}, user_text(command.message()), command.grace_ms());
+}
+
+v1::Outcome cancel_task(context& on, task_id id, const stored_text& why, std::int64_t grace_ms) {
+  if (grace_ms < 0) return refuse(errc::invalid_argument, "is negative", "grace_ms");
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
   if (status->state() == v1::TASK_STATE_CANCELED || status->cancel_requested()) {
@@ -219,13 +222,13 @@ v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command) {
   if (is_final(status->state())) return refuse(forbidden_transition(status->state(), v1::TASK_STATE_CANCELED));
   if (const auto waits = check_plan_has_begun(on, *status)) return refuse(*waits);
   if (status->is_plan_parent()) {
-    cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, command.message());
+    cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, why);
     status = load_status(on, id);
     if (!status) throw table_error(errc::data_loss, "a plan was canceled and lost its parent");
   } else if (is_held(status->state())) {
-    request_cancel(on, id, *status, v1::REASON_CANCELED_BY_CLIENT, command.message(), command.grace_ms());
+    request_cancel(on, id, *status, v1::REASON_CANCELED_BY_CLIENT, why, grace_ms);
   } else {
-    finish_task(on, id, *status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, command.message()});
+    finish_task(on, id, *status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, why});
   }
   return accept(id, *status);
 }
@@ -276,7 +279,7 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
                   "the task is " + to_string(status->state()) + ": only final tasks can be purged");
   }
   // Or it would stay until the retention is over, and there may be many.
-  if (on.level() >= purge_level) {
+  if (on.has_level_19()) {
     const std::int64_t due = due_after(status->finished_unix_ms(), on.state.limits.retention_ms);
     on.tables.erase(table::timer, timer_key(due, timer_kind::retention, id.value));
   }

@@ -84,9 +84,9 @@ constexpr int past_attempts_max = 10;
 constexpr std::size_t past_text_bytes_max = 256;
 
 void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended, v1::Reason reason,
-                  std::string_view text) {
+                  const stored_text& text) {
   const bool is_of_worker = status.attempt() != 0 && !status.is_plan_parent() && !status.is_array();
-  if (on.level() < history_level || !is_of_worker) return;
+  if (!on.has_level_19() || !is_of_worker) return;
   auto& past = *status.mutable_past_attempts();
   if (!past.empty() && past.rbegin()->attempt() == status.attempt()) return;
   if (past.size() == past_attempts_max) past.DeleteSubrange(0, 1);
@@ -98,18 +98,17 @@ void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended,
   one.set_started_unix_ms(status.started_unix_ms());
   one.set_ended_unix_ms(ended);
   one.set_reason(reason);
-  text = cut_text(text, past_text_bytes_max);
-  one.set_text(text.data(), text.size());
+  set_text(one, text.cut(past_text_bytes_max));
 }
 
 }  // namespace
 
 void keep_last_attempt(const context& on, v1::TaskStatus& status) {
-  keep_attempt(on, status, status.finished_unix_ms(), status.reason(), status.reason_text());
+  keep_attempt(on, status, status.finished_unix_ms(), status.reason(), reason_text_of(status));
 }
 
 void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to, v1::Reason reason,
-                std::string_view text) {
+                const stored_text& text) {
   const v1::TaskState from = status.state();
   if (!is_allowed(from, to)) {
     throw std::logic_error(to_string(id) + ": " + forbidden_transition(from, to).message);
@@ -127,8 +126,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (from == v1::TASK_STATE_RUNNING) status.set_ran_ms(run_time(on, status));
   status.set_state(to);
   status.set_reason(reason);
-  text = cut_text(text, on.state.limits.reason_text_bytes_max);
-  status.set_reason_text(text.data(), text.size());
+  set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
   status.set_due_unix_ms(0);
   if (!keeps_lease) put_index(on, id, status);
   count_task(on, status, 1);
@@ -136,7 +134,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (status.schedule_id() != 0) note_run(on, id, status, from);
 }
 
-void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text,
+void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                  const v1::TaskSpec* spec) {
   if (is_final(status.state())) keep_last_attempt(on, status);
   status.set_progress_ppm(0);
@@ -152,7 +150,7 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   }
   if (is_item(status)) follow_array(on, status);
   ask_for_limits(on, id, status, spec);
-  if (on.has_limits()) set_age(on, status);
+  if (on.has_level_19()) set_age(on, status);
   if (status.is_array()) return open_array(on, id, status);
   transition(on, id, status, v1::TASK_STATE_QUEUED, reason, text);
   status.set_queued_unix_ms(on.now);
@@ -162,11 +160,11 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   if (queue_ms > 0) arm_timer(on, due_after(on.now, queue_ms), timer_kind::queue_timeout, id.value);
 }
 
-void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text,
+void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                 const v1::TaskSpec* spec) {
   enter_ready(on, id, status, reason, text, spec);
   if (status.state() == v1::TASK_STATE_QUEUED)
-    emit_task(on, "task.queued", id, status, {.message = status.reason_text()});
+    emit_task(on, "task.queued", id, status, {.message = reason_text_of(status)});
   const bool is_open_array = status.state() == v1::TASK_STATE_RUNNING;
   if (is_open_array) emit_task(on, "task.started", id, status);
   store_status(on, id, status);
@@ -188,12 +186,12 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   status.set_cancel_requested(false);
   status.set_cancel_reason(v1::REASON_UNSPECIFIED);
   status.clear_failure_reason();
-  status.clear_failure_text();
+  set_failure_text(status, {});
   if (how.reason != v1::REASON_POISON) status.set_workers_lost(0);
   if (how.reason != v1::REASON_RETURNED_TOO_OFTEN) status.set_returns(0);
   if (how.state == v1::TASK_STATE_COMPLETED) status.set_progress_ppm(1'000'000);
   emit_task(on, event_name(how.state), id, status,
-            {.message = status.reason_text(),
+            {.message = reason_text_of(status),
              .wait_ms = was_held ? run_time(on, status) : 0,
              .total_ms = on.now - status.created_unix_ms()});
   if (status.plan_id() == 0 && !is_item(status)) {
@@ -220,7 +218,7 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
   }
   status.set_state(to);
   status.set_reason(reason);
-  status.clear_reason_text();
+  set_reason_text(status, {});
   status.set_worker_id(worker.value);
   status.set_attempt(status.attempt() + 1);
   status.set_attempt_log_bytes(0);
@@ -239,7 +237,7 @@ bool admit_task(context& on, task_id id, v1::TaskStatus& status) {
   return status.plan_id() == 0 || admit_step(on, id, status);
 }
 
-void requeue_task(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text) {
+void requeue_task(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
   make_ready(on, id, status, reason, text);
   admit_task(on, id, status);
 }
@@ -252,13 +250,13 @@ void begin_anew(context& on, task_id id, v1::TaskStatus& status) {
   if (status.has_timeouts()) arm_total_timeout(on, id, status, require_spec_without_payload(on, id));
 }
 
-void return_task(context& on, task_id id, v1::TaskStatus& status, std::string_view text, bool is_pausing,
+void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_pausing,
                  bool is_counted) {
   if (is_counted) status.set_returns(status.returns() + 1);
   const std::uint32_t returns_max = on.state.limits.returns_max;
   if (is_counted && returns_max != 0 && status.returns() >= returns_max) {
-    std::string why = "it was given back " + std::to_string(status.returns()) + " times in a row";
-    if (!text.empty()) why.append("; the last time: ").append(text);
+    const stored_text why = hive_text(on, "it was given back " + std::to_string(status.returns()) + " times in a row")
+                                .followed_by("; the last time: ", text);
     return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_RETURNED_TOO_OFTEN, why});
   }
   if (!is_pausing) return requeue_task(on, id, status, v1::REASON_LEASE_RETURNED, text);
@@ -268,7 +266,7 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, std::string_vi
   status.set_due_unix_ms(due_after(on.now, return_backoff_ms(on.state.limits, status.returns())));
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
   emit_task(on, "task.returned", id, status,
-            {.message = status.reason_text(), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
+            {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
   store_status(on, id, status);
   admit_task(on, id, status);
 }
@@ -290,12 +288,12 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
       transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_RETRY_BACKOFF, how.text);
       if (!status.past_attempts().empty()) status.mutable_past_attempts()->rbegin()->set_reason(how.reason);
       status.set_failure_reason(how.reason);
-      status.set_failure_text(status.reason_text());
+      set_failure_text(status, reason_text_of(status));
       status.set_workers_lost(0);
       status.set_due_unix_ms(due);
       arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
       emit_task(on, "task.retry_scheduled", id, status,
-                {.message = status.reason_text(), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
+                {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
       store_status(on, id, status);
       admit_task(on, id, status);
       return;
@@ -304,7 +302,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
   finish_task(on, id, status, {v1::TASK_STATE_FAILED, how.reason, how.text, how.is_revoked});
 }
 
-void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, std::string_view text,
+void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                     std::int64_t grace_ms) {
   if (status.cancel_requested()) return;
   if (status.is_array()) {
@@ -317,13 +315,12 @@ void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
   status.set_cancel_requested(true);
   status.set_cancel_reason(reason);
   status.set_reason(v1::REASON_CANCEL_REQUESTED);
-  text = cut_text(text, on.state.limits.reason_text_bytes_max);
-  status.set_reason_text(text.data(), text.size());
+  set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
   status.set_due_unix_ms(due_after(on.now, grace_ms > 0 ? grace_ms : on.state.limits.cancel_grace_ms));
   arm_timer(on, status.due_unix_ms(), timer_kind::cancel_grace, id.value);
   revoke(on, id, status, v1::REASON_CANCEL_REQUESTED);
   emit_task(on, "task.cancel_requested", id, status,
-            {.message = status.reason_text(), .due_unix_ms = status.due_unix_ms()});
+            {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms()});
   store_status(on, id, status);
 }
 

@@ -24,7 +24,7 @@ void put_holder(context& on, task_id id, const v1::Unique& unique, std::int64_t 
 
 /// The task is canceled. Answers who has to end before another one may take its place; not set: nobody.
 task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
-  constexpr std::string_view text = "a newer task took its unique key";
+  const stored_text text = hive_text(on, "a newer task took its unique key");
   const task_id before{status.after_task_id()};
   if (status.is_plan_parent()) {
     cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, text);
@@ -50,7 +50,7 @@ error key_is_held(const v1::Unique& unique, task_id holder, const v1::TaskStatus
 }  // namespace
 
 bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
-  const auto holder = on.has_limits() && spec.has_unique() ? find_holder(on, spec.unique().key()) : std::nullopt;
+  const auto holder = on.has_level_19() && spec.has_unique() ? find_holder(on, spec.unique().key()) : std::nullopt;
   if (!holder) return false;
   const auto status = load_status(on, *holder);
   const bool restarts = spec.unique().on_conflict() == v1::Unique::RESTART;
@@ -61,7 +61,7 @@ bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
 }
 
 unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
-  if (!on.has_limits() || !spec.has_unique()) return {};
+  if (!on.has_level_19() || !spec.has_unique()) return {};
   const v1::Unique& unique = spec.unique();
   const auto holder = find_holder(on, unique.key());
   if (!holder) return {};

@@ -47,8 +47,9 @@ void on_queue_timeout(context& on, task_id id, v1::TaskStatus& status) {
   const auto since = waits_since(on, status, spec);
   const std::int64_t due = due_after(since.value_or(on.now), spec.timeouts().queue_ms());
   if (!since || due > on.now) return arm_timer(on, due, timer_kind::queue_timeout, id.value);
-  finish_task(on, id, status,
-              {v1::TASK_STATE_FAILED, v1::REASON_QUEUE_TIMEOUT, "no worker took it within timeouts.queue_ms"});
+  finish_task(
+      on, id, status,
+      {v1::TASK_STATE_FAILED, v1::REASON_QUEUE_TIMEOUT, hive_text(on, "no worker took it within timeouts.queue_ms")});
 }
 
 void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
@@ -57,7 +58,7 @@ void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
   fail_out_of_time(on, id, status, /*is_revoked=*/true);
 }
 
-void end_overdue(context& on, task_id id, v1::TaskStatus& status, std::string_view text, bool is_revoked) {
+void end_overdue(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_revoked) {
   if (status.is_plan_parent()) return cancel_plan_of_parent(on, id, v1::REASON_TOTAL_TIMEOUT, text);
   const ending how{v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_revoked};
   if (status.is_array() && is_held(status.state())) return cancel_array(on, id, status, {how, /*is_canceling=*/true});
@@ -67,7 +68,8 @@ void end_overdue(context& on, task_id id, v1::TaskStatus& status, std::string_vi
 void on_total_timeout(context& on, task_id id, v1::TaskStatus& status) {
   if (is_final(status.state())) return;
   if (is_finally_overdue(on, status))
-    return end_overdue(on, id, status, "it was not done within the plan's finally_timeout", /*is_revoked=*/true);
+    return end_overdue(on, id, status, hive_text(on, "it was not done within the plan's finally_timeout", "finally"),
+                       /*is_revoked=*/true);
   if (!is_over(on, id, total_since(status), &v1::Timeouts::total_ms)) return;  // armed anew since
   end_out_of_time(on, id, status, /*is_revoked=*/true);
 }
@@ -76,7 +78,7 @@ void on_cancel_grace(context& on, task_id id, v1::TaskStatus& status) {
   if (!status.cancel_requested() || status.due_unix_ms() > on.now) return;
   // The worker has been told already; once more does no harm, and may be the first it hears of it.
   finish_task(on, id, status,
-              {v1::TASK_STATE_CANCELED, status.cancel_reason(), "its worker did not confirm in time",
+              {v1::TASK_STATE_CANCELED, status.cancel_reason(), hive_text(on, "its worker did not confirm in time"),
                /*is_revoked=*/true});
 }
 
@@ -170,12 +172,13 @@ run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
 
 void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
   const bool is_retryable = may_retry_out_of_time(on, id, status);
-  fail_attempt(on, id, status,
-               {v1::REASON_RUN_TIMEOUT, "the attempt ran longer than timeouts.run_ms", is_retryable, is_revoked});
+  fail_attempt(
+      on, id, status,
+      {v1::REASON_RUN_TIMEOUT, hive_text(on, "the attempt ran longer than timeouts.run_ms"), is_retryable, is_revoked});
 }
 
 void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  end_overdue(on, id, status, "it was not done within timeouts.total_ms", is_revoked);
+  end_overdue(on, id, status, hive_text(on, "it was not done within timeouts.total_ms"), is_revoked);
 }
 
 v1::Outcome apply_tick(context& on, const v1::Tick& command) {

@@ -41,11 +41,11 @@ v1::Outcome no_such_webhook(const std::string& name) {
   return refuse(errc::not_found, "there is no webhook " + in_quotes(name), "name");
 }
 
-void emit_webhook(context& on, const char* name, const v1::Webhook& webhook, const std::string& message = {}) {
+void emit_webhook(context& on, const char* name, const v1::Webhook& webhook, const stored_text& message = {}) {
   v1::Event event;
   event.mutable_webhook()->set_name(name);
   event.mutable_webhook()->set_webhook_name(webhook.name());
-  event.mutable_webhook()->set_message(message);
+  set_message(*event.mutable_webhook(), message);
   emit(on, std::move(event));
 }
 
@@ -81,9 +81,9 @@ void begin_anew(v1::Webhook& webhook) {
   webhook.set_next_try_unix_ms(0);
 }
 
-void pause(context& on, v1::Webhook& webhook, const std::string& why) {
+void pause(context& on, v1::Webhook& webhook, const stored_text& why) {
   webhook.set_is_paused(true);
-  webhook.set_pause_text(why);
+  set_pause_text(webhook, why);
   emit_webhook(on, "webhook.paused", webhook, why);
 }
 
@@ -97,14 +97,14 @@ std::uint32_t refusals_in_a_row(const v1::Webhook& webhook) {
 void note_failure(context& on, v1::Webhook& webhook, const v1::WebhookPost& post, std::uint64_t cursor) {
   if (webhook.failures() == 0) webhook.set_failing_since_unix_ms(on.now);
   webhook.set_failures(webhook.failures() + 1);
-  if (post.status() == status_gone) return pause(on, webhook, "its address says that it is gone (410)");
+  if (post.status() == status_gone) return pause(on, webhook, hive_text(on, "its address says that it is gone (410)"));
   if (refusals_in_a_row(webhook) >= refusals_max) {
     append(*webhook.mutable_given_up(), post);
     webhook.set_cursor(cursor);
     return begin_anew(webhook);
   }
   if (on.now - webhook.failing_since_unix_ms() >= patience_ms)
-    return pause(on, webhook, "nobody took its posts for three days");
+    return pause(on, webhook, hive_text(on, "nobody took its posts for three days"));
   std::int64_t pause_ms = pause_ms_min;
   for (std::uint32_t i = 1; i < webhook.failures() && pause_ms < pause_ms_max; ++i) pause_ms *= 2;
   webhook.set_next_try_unix_ms(due_after(on.now, std::min(pause_ms, pause_ms_max)));
@@ -156,7 +156,7 @@ v1::Outcome apply_pause_webhook(context& on, const v1::PauseWebhook& command) {
   if (auto checked = check_text(command.message(), on.state.limits.reason_text_bytes_max, "message"); !checked)
     return refuse(checked.failure());
   if (command.is_paused()) {
-    if (!webhook->is_paused()) pause(on, *webhook, command.message());
+    if (!webhook->is_paused()) pause(on, *webhook, user_text(command.message()));
     return keep(on, *std::move(webhook));
   }
   if (command.has_after_seq()) {
@@ -165,7 +165,7 @@ v1::Outcome apply_pause_webhook(context& on, const v1::PauseWebhook& command) {
     webhook->set_cursor(command.after_seq());
   }
   webhook->set_is_paused(false);
-  webhook->clear_pause_text();
+  set_pause_text(*webhook, {});
   begin_anew(*webhook);
   emit_webhook(on, "webhook.resumed", *webhook);
   return keep(on, *std::move(webhook));

@@ -226,9 +226,7 @@ struct receiver {
   const v1::Worker& worker;
   std::uint64_t bytes = 0;
 
-  [[nodiscard]] bool takes_more(const context& on) const {
-    return bytes < offer_bytes_max || on.level() < assignment_bytes_level;
-  }
+  [[nodiscard]] bool takes_more(const context& on) const { return bytes < offer_bytes_max || !on.has_level_19(); }
 };
 
 void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::TaskAssignment&& described) {
@@ -247,8 +245,10 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
     arm_run_timeout(on, id, status, message.spec());
     const run_limit limit = run_limit_of(status, message.spec());
     // At least 1: 0 says that there is none.
-    if (limit.due_unix_ms != run_limit{}.due_unix_ms)
+    if (limit.due_unix_ms != run_limit{}.due_unix_ms) {
       message.set_run_limit_ms(std::max<std::int64_t>(1, limit.due_unix_ms - on.now));
+      message.set_run_deadline_unix_ms(on.now + message.run_limit_ms());
+    }
   }
   emit_task(on, "task.leased", id, status, {.wait_ms = on.now - status.queued_unix_ms()});
 }

@@ -83,7 +83,7 @@ void add_progress(context& on, task_id id, v1::TaskStatus& status, const v1::Tas
   status.set_progress_ppm(progress.ppm());
   const auto text = cut_text(progress.message(), on.state.limits.progress_message_bytes_max);
   status.set_progress_message(text.data(), text.size());
-  emit_task(on, "task.progressed", id, status, {.message = status.progress_message()});
+  emit_task(on, "task.progressed", id, status, {.message = user_text(status.progress_message())});
 }
 
 /// What of these log lines has not been reported before. What lies between the last ones and these was lost on the way.
@@ -102,7 +102,7 @@ std::string_view take_new(v1::TaskStatus& status, const v1::TaskReport::LogLines
 /// Behind the log's last row if that is short: one task may report a byte at a time.
 void put_log_chunk(context& on, task_id id, const v1::TaskLogChunk& chunk) {
   const key own_row = key{}.u64(id.value).u64(chunk.offset());
-  if (on.level() < log_rows_level) return put_message(on, table::task_log, own_row, chunk);
+  if (!on.has_level_19()) return put_message(on, table::task_log, own_row, chunk);
   std::string row{own_row.view()};
   std::string value;
   on.tables.scan_back(table::task_log, own_row, [&](std::string_view last, std::string_view before) {
@@ -157,15 +157,16 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
       const auto& failed = report.failed();
       put_result(on, id, status, failed.result(), failed.content_type());
       status.set_workers_lost(0);
-      if (failed.hold_limits_ms() > 0 && on.has_limits()) hold_limits_of(on, status, failed);
+      if (failed.hold_limits_ms() > 0 && on.has_level_19()) hold_limits_of(on, status, failed);
       if (end_by_exit_rule(on, id, status, failed.result())) return;
       if (failed.is_time_over() && status.has_timeouts()) {
         const run_limit limit = run_limit_of(status, require_spec_without_payload(on, id));
         if (limit.is_total) return end_out_of_time(on, id, status, /*is_revoked=*/false);
         if (limit.due_unix_ms != run_limit{}.due_unix_ms) return fail_out_of_time(on, id, status, /*is_revoked=*/false);
       }
-      fail_attempt(on, id, status,
-                   {v1::REASON_HANDLER_ERROR, failed.message(), may_retry(on, id, status, failed.is_retryable())});
+      fail_attempt(
+          on, id, status,
+          {v1::REASON_HANDLER_ERROR, user_text(failed.message()), may_retry(on, id, status, failed.is_retryable())});
       return;
     }
     default:
@@ -173,24 +174,25 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
   }
   // Canceled or returned. A worker that stopped a task unasked has given it back.
   if (status.cancel_requested()) {
-    const std::string text = status.reason_text();
+    const stored_text text = reason_text_of(status);
     finish_task(on, id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), text});
     return;
   }
   // Held only in a worker's line: others may have a slot for it now.
   if (report.returned().is_untouched() && status.state() == v1::TASK_STATE_LEASED) {
     refund_rate(on, status);
-    requeue_task(on, id, status, v1::REASON_LEASE_RETURNED, report.returned().why());
+    requeue_task(on, id, status, v1::REASON_LEASE_RETURNED, user_text(report.returned().why()));
     return;
   }
-  return_task(on, id, status, report.returned().why(), /*is_pausing=*/true, !report.returned().is_workers_cause());
+  return_task(on, id, status, user_text(report.returned().why()), /*is_pausing=*/true,
+              !report.returned().is_workers_cause());
 }
 
 }  // namespace
 
 void start_task(context& on, task_id id, v1::TaskStatus& status) {
   const std::int64_t due = status.due_unix_ms();
-  const std::string text = status.reason_text();
+  const stored_text text = reason_text_of(status);
   transition(on, id, status, v1::TASK_STATE_RUNNING,
              status.cancel_requested() ? v1::REASON_CANCEL_REQUESTED : v1::REASON_EXECUTING, text);
   status.set_due_unix_ms(due);
@@ -202,7 +204,7 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   const task_id id{report.task_id()};
   if (const auto failure = check_report(report, on.state.limits)) return refuse(*failure);
   const std::int64_t hold_ms = report.failed().hold_limits_ms();
-  if (on.has_limits() && (hold_ms < 0 || hold_ms > hold_by_worker_ms_max))
+  if (on.has_level_19() && (hold_ms < 0 || hold_ms > hold_by_worker_ms_max))
     return refuse(errc::invalid_argument, "must be 0 to " + std::to_string(hold_by_worker_ms_max),
                   "failed.hold_limits_ms");
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");

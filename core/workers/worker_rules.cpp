@@ -83,19 +83,21 @@ std::vector<task_id> leases_of(const context& on, worker_id worker) {
 /// The worker was lost while it held this task: again, or poison.
 void lose_task(context& on, task_id id, v1::TaskStatus& status) {
   if (status.cancel_requested()) {
-    finish_task(on, id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), "its worker was lost"});
+    finish_task(on, id, status,
+                {v1::TASK_STATE_CANCELED, status.cancel_reason(), hive_text(on, "its worker was lost")});
     return;
   }
   // What was still on its way to the worker, or waited in its line, did not end it.
   if (status.state() == v1::TASK_STATE_LEASED) {
-    return requeue_task(on, id, status, v1::REASON_WORKER_LOST, "its worker was lost before it had started");
+    return requeue_task(on, id, status, v1::REASON_WORKER_LOST,
+                        hive_text(on, "its worker was lost before it had started"));
   }
   status.set_workers_lost(status.workers_lost() + 1);
   const std::uint32_t lost_max = on.state.limits.poison_workers_lost;
   if (lost_max != 0 && status.workers_lost() >= lost_max) {
     finish_task(on, id, status,
                 {v1::TASK_STATE_FAILED, v1::REASON_POISON,
-                 "lost " + std::to_string(status.workers_lost()) + " workers in a row"});
+                 hive_text(on, "lost " + std::to_string(status.workers_lost()) + " workers in a row")});
     return;
   }
   requeue_task(on, id, status, v1::REASON_WORKER_LOST);
@@ -108,9 +110,10 @@ bool take_away(context& on, worker_id worker, task_id id, bool is_lost) {
   if (is_lost) {
     lose_task(on, id, *status);
   } else if (status->cancel_requested()) {
-    finish_task(on, id, *status, {v1::TASK_STATE_CANCELED, status->cancel_reason(), "its worker gave it up"});
+    finish_task(on, id, *status,
+                {v1::TASK_STATE_CANCELED, status->cancel_reason(), hive_text(on, "its worker gave it up")});
   } else {
-    return_task(on, id, *status, "its worker does not have it", /*is_pausing=*/false);
+    return_task(on, id, *status, hive_text(on, "its worker does not have it"), /*is_pausing=*/false);
   }
   return true;
 }
@@ -147,7 +150,7 @@ bool may_take(const machine_state& state, const worker_entry& worker, std::uint3
   const auto& wanted = state.signatures.at(signature);
   const v1::WorkerSpec& spec = worker.record.spec();
   if (wanted.has_limits() || !fits(wanted.record, spec)) return false;
-  return state.meta.rules_level < scheduling_level || serves(spec, wanted.record);
+  return state.meta.rules_level < level_19 || serves(spec, wanted.record);
 }
 
 }  // namespace
@@ -170,7 +173,7 @@ void match_signature(const machine_state& state, worker_entry& worker, std::uint
 v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command) {
   if (const auto failure = check_worker(command, on.state.limits)) return refuse(*failure);
   const std::uint32_t queues_max = on.state.limits.worker_capabilities_max;
-  if (on.has_limits()) {
+  if (on.has_level_19()) {
     const auto failure = check_names(command.spec().queues(), on.state.limits, queues_max, "spec.queues");
     if (failure) return refuse(*failure);
   }

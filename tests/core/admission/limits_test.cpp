@@ -88,7 +88,6 @@ TEST_CASE("units count, and more than there are is refused") {
 
 TEST_CASE("before the rules know limits whatever a task says of them changes nothing") {
   machine_fixture hive;
-  REQUIRE(is_ok(hive.raise_rules(scheduling_level - 1).status()));
   auto wanted = limit_fixture::asking({"gpu", "gpu"});
   wanted.mutable_limits(0)->set_units(0);
   wanted.set_queue(std::string(1000, 'x'));

@@ -262,7 +262,7 @@ TEST_CASE("before arrays came a task with items is one without them") {
 TEST_CASE("an older rules level does not know arrays, and their commands say so") {
   v1::Command command;
   *command.mutable_create_task()->mutable_spec() = array_of(3);
-  CHECK(level_of(command) == arrays_level);
+  CHECK(level_of(command) == level_19);
   command.mutable_create_task()->mutable_spec()->clear_fan_out();
   CHECK(level_of(command) == rules_level_min);
 }

@@ -80,12 +80,6 @@ TEST_CASE("a command whose rule throws is refused, and the machine goes on as if
     command_generator generator{random, model, true, false};
     effects sound_out;
     effects struck_out;
-    if (seed % 2 == 0) {  // the newest rules that tell nobody of it
-      v1::Command raise;
-      raise.mutable_raise_rules()->set_level(failed_rule_level - 1);
-      REQUIRE(is_ok(sound.apply(raise, sound_tables, sound_out).status()));
-      REQUIRE(is_ok(struck.apply(raise, struck_tables, struck_out).status()));
-    }
     for (int i = 0; i < 60; ++i) {
       const auto command = generator.next();
       model.apply(command);
@@ -122,9 +116,7 @@ TEST_CASE("a command whose rule throws is refused, and the machine goes on as if
 TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
   machine_fixture hive;
   const bool is_told = GENERATE(false, true);
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(is_told ? failed_rule_level : failed_rule_level - 1);
-  REQUIRE(is_ok(hive.rules.apply(raise, hive.tables, hive.out).status()));
+  if (is_told) REQUIRE(is_ok(hive.raise_rules(level_19).status()));
   auto later = hive.spec();
   later.set_not_before_unix_ms(hive.now + 1'000);
   const std::vector<std::uint64_t> tasks{hive.created(later), hive.created(later), hive.created(later)};
@@ -177,9 +169,8 @@ TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
     return;
   }
 
-  hive.tables.put(table::meta, "rules_level", key{}.u64(failed_rule_level - 1));  // so that there is a next one
   REQUIRE(hive.rules.load(hive.tables));
-  CHECK(is_ok(hive.rules.apply(raise, hive.tables, hive.out).status()));
+  CHECK(is_ok(hive.raise_rules().status()));
   CHECK(is_ok(hive.rules.apply(tick, hive.tables, hive.out).status()));
   CHECK(hive.status(tasks[1]).state() == v1::TASK_STATE_QUEUED);
   hive.rules.flush(hive.tables);

@@ -16,18 +16,33 @@ struct digested_machine : machine_fixture {
 
 }  // namespace
 
-TEST_CASE("the digest begins with the level of the rules that has it") {
+TEST_CASE("the digest begins at level 19, and each raise resets it") {
   machine_fixture hive;
   hive.created();
   CHECK(hive.rules.digest() == 0);
-  REQUIRE(is_ok(hive.raise_rules(digest_level - 1).status()));
-  hive.created();
-  CHECK(hive.rules.digest() == 0);
-  REQUIRE(is_ok(hive.raise_rules(digest_level).status()));
+  REQUIRE(is_ok(hive.raise_rules(level_19).status()));
   const std::uint64_t begun = hive.rules.digest();
   CHECK(begun != 0);
   hive.created();
   CHECK(hive.rules.digest() != begun);
+  REQUIRE(is_ok(hive.raise_rules(level_20).status()));
+  CHECK(hive.rules.digest() == begun);
+  hive.created();
+  CHECK(hive.rules.digest() != begun);
+}
+
+TEST_CASE("a folder or a log at a level that no release used is refused") {
+  const std::uint32_t level = GENERATE(6U, 13U, 18U);
+  const std::string says = "rules level " + std::to_string(level) + ", which only development builds wrote";
+  machine_fixture hive;
+  CHECK(usable_level(level) == rules_level_min);
+  CHECK_THROWS_AS(hive.raise_rules(level), table_error);
+  CHECK(hive.rules.rules_level() == rules_level_min);
+  hive.tables.put(table::meta, "rules_level", key{}.u64(level));
+  const auto opened = hive.rules.load(hive.tables);
+  REQUIRE_FALSE(opened);
+  CHECK(opened.failure().code == errc::failed_precondition);
+  CHECK(opened.failure().message.find(says) != std::string::npos);
 }
 
 TEST_CASE("a refused command does not change the digest") {

@@ -113,7 +113,7 @@ TEST_CASE("a retry sets back what needs a step that is canceled in the middle of
   limits.sweep_steps_max = 1;
   plan_fixture on(limits);
   v1::Command raise;
-  raise.mutable_raise_rules()->set_level(whole_retry_level);
+  raise.mutable_raise_rules()->set_level(level_19);
   on.applied(raise);
   v1::PlanDocument plan;
   plan.set_name("p");

@@ -60,7 +60,7 @@ struct planned_step {
 
 struct random_plan {
   explicit random_plan(random_source& random);
-  /// Adds what came with level 15 of the rules. A step of its own, so that the plans of older levels stay as they are.
+  /// Adds expressions for placement and allow_failure, retry times, cron waits and early answers.
   void add_computed_rules(random_source& random);
   [[nodiscard]] v1::PlanDocument document() const;
   static std::string name(std::size_t step) { return "s" + std::to_string(step); }

@@ -45,15 +45,13 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
 
 TEST_CASE("conditions, waits and arrays write at each level what they always did") {
   // If one differs: CONTRIBUTING.md, "When the digest of the rules changes".
-  const std::map<std::uint32_t, std::uint64_t> known{
-      {13, 0x886a2d77d4f20f9f}, {14, 0x886a2d77d4f20f9f}, {15, 0xb3306afa70422d91}, {16, 0xb3306afa70422d91},
-      {17, 0xb3306afa70422d91}, {18, 0xb436f5ac73a37f21}, {19, 0xb436f5ac73a37f21}};
-  for (std::uint32_t level = core::digest_level; level <= core::rules_level_max; ++level) {
+  const std::map<std::uint32_t, std::uint64_t> known{{19, 0xb436f5ac73a37f21}, {20, 0x90de256f8f40d94c}};
+  for (std::uint32_t level = core::level_19; level <= core::rules_level_max; ++level) {
     std::uint64_t sum = 0;
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {
       random_source random{seed};
       random_plan plan{random};
-      if (level >= core::placement_level && seed % 2 == 0) plan.add_computed_rules(random);
+      if (seed % 2 == 0) plan.add_computed_rules(random);
       plan_life life{random, plan, true, level};
       life.run();
       sum += life.digest();

@@ -140,7 +140,7 @@ TEST_CASE("a bulk change takes the tasks of an error group, once all nodes know 
   for (const auto& group : groups.error_groups()) {
     if (group.task_id() == bad) change.mutable_filter()->set_error_group(group.id());
   }
-  CHECK(level_of(command) == history_level);
+  CHECK(level_of(command) == level_19);
   REQUIRE(is_ok(hive.raise_rules().status()));
   REQUIRE(is_ok(hive.apply(command).status()));
   REQUIRE(is_ok(hive.tick().status()));

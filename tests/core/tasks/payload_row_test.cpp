@@ -54,7 +54,6 @@ TEST_CASE_METHOD(payload_fixture, "a payload is the same for its worker and for 
 }
 
 TEST_CASE_METHOD(payload_fixture, "a payload of an earlier level stays in its spec until that is written anew") {
-  REQUIRE(is_ok(raise_rules(payload_table_level - 1).status()));
   const auto task = created_with(1'000);
   REQUIRE(is_ok(raise_rules().status()));
   CHECK(tables.size(table::task_payload) == 0);
