@@ -1,6 +1,7 @@
 file(GLOB model_sources CONFIGURE_DEPENDS model/*.cpp)
 list(FILTER model_sources EXCLUDE REGEX "_test\\.cpp$")
 hive_test_library(hive_test_model PRECOMPILED rules SOURCES ${model_sources} LINKS hive::core)
+target_compile_definitions(hive_test_model PRIVATE HIVE_COMMAND_GRAMMAR="${CMAKE_CURRENT_SOURCE_DIR}/model/grammar")
 
 file(GLOB example_tests CONFIGURE_DEPENDS */*_test.cpp)
 list(FILTER example_tests EXCLUDE REGEX "/core/(expr|cron)/[^/]+$")

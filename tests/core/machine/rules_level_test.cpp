@@ -5,12 +5,14 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/hex_text.hpp"
 #include "core/machine/limit_rules.hpp"
 #include "core/machine/machine.hpp"
 #include "core/tables/memory_tables.hpp"
-#include "core/tables/worded_rows.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 #include "tests/core/model/command_generator.hpp"
+#include "tests/core/model/generated_history.hpp"
+#include "tests/core/model/rules_digest.hpp"
 #include "tests/core/model/task_model.hpp"
 
 using namespace hive;
@@ -19,21 +21,8 @@ using namespace hive::test;
 
 namespace {
 
-/// FNV-1a.
-class digest {
- public:
-  void add(std::string_view bytes) {
-    for (const char byte : bytes) value_ = (value_ ^ static_cast<unsigned char>(byte)) * 1099511628211ULL;
-    value_ = (value_ ^ bytes.size()) * 1099511628211ULL;
-  }
-  [[nodiscard]] std::uint64_t value() const { return value_; }
-
- private:
-  std::uint64_t value_ = 14695981039346656037ULL;
-};
-
 /// Forty random commands on an empty machine: what it answered, and what its tables hold then.
-void add_life(std::uint64_t seed, std::uint32_t level, digest& sum) {
+void add_life(std::uint64_t seed, std::uint32_t level, fnv_digest& sum) {
   random_source random{seed};
   const core_limits limits;
   task_model model{limits};
@@ -46,7 +35,7 @@ void add_life(std::uint64_t seed, std::uint32_t level, digest& sum) {
     raise.mutable_raise_rules()->set_level(level);
     REQUIRE(is_ok(rules.apply(raise, tables, out).status()));
   }
-  command_generator generator{random, model, true, level >= level_19};
+  command_generator generator{random, model, true, level > rules_level_min};
   for (int i = 0; i < 40; ++i) {
     const auto command = generator.next();
     auto outcome = rules.apply(command, tables, out);
@@ -55,35 +44,57 @@ void add_life(std::uint64_t seed, std::uint32_t level, digest& sum) {
     sum.add(outcome.SerializeAsString());
   }
   rules.flush(tables);
-  for (std::size_t i = 0; i < table_count; ++i) {
-    tables.scan(static_cast<table>(i), "", [&](std::string_view key, std::string_view value) {
-      sum.add(key);
-      sum.add(without_wording(static_cast<table>(i), value));
-      return true;
-    });
-  }
+  add_tables(sum, tables, level);
 }
+
+struct level_digests {
+  std::uint64_t model = 0;    // of the commands that the model generates: tasks, workers, plain plans and limits
+  std::uint64_t grammar = 0;  // of the command grammar: every command, and expressions
+};
+
+/// The digests of a released level never change. scripts/dev/record-release prints a release's own grammar digests.
+level_digests recorded_digests(std::uint32_t level) {
+  const std::map<std::uint32_t, level_digests> recorded{
+      {5, {0x81c7588c8701cf23, 0x4d96c0bfc9502a12}},
+      {19, {0x5fb0e533461b5c79, 0x394d678ea878e46e}},
+      {20, {0x9f15db5264a2623d, 0xa50b9c6d8e9deb34}},
+  };
+  const auto found = recorded.find(level);
+  return found == recorded.end() ? level_digests{} : found->second;
+}
+
+std::string hex(std::uint64_t digest) { return "0x" + to_hex(digest, 16); }
+
+constexpr const char* changed_rules_advice =
+    "A command writes something else than it did. Apply the change from the unreleased level only "
+    "(core/machine/rules_level.hpp), and record that level's digests again. Never change those of a released level.";
 
 }  // namespace
 
 TEST_CASE("the rules of each level do what they always did") {
-  const std::map<std::uint32_t, std::uint64_t> known{
-      {5, 0x81c7588c8701cf23}, {19, 0x5fb0e533461b5c79}, {20, 0x9f15db5264a2623d}};
-  for (std::uint32_t level = rules_level_min; level <= rules_level_max; level = std::max(level + 1, level_19)) {
-    digest sum;
-    for (std::uint64_t seed = 1; seed <= 500; ++seed) add_life(seed, level, sum);
-    v1::SetLimits defaults = set_limits({});
-    sum.add(defaults.SerializeAsString());
-    INFO(
-        "If a command now does something else to the tables, or there is another limit: let it do that from a new "
-        "level "
-        "on (core/machine/rules_level.hpp), so that programs of both versions can share a log. If only this test or "
-        "its "
-        "generator of commands has changed, or the level was never released, put the new value here.");
-    CAPTURE(level);
-    REQUIRE(known.contains(level));
-    CHECK(sum.value() == known.at(level));
+  const std::uint32_t level = GENERATE(from_range(known_levels()));
+  fnv_digest sum;
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) add_life(seed, level, sum);
+  sum.add(set_limits({}).SerializeAsString());
+  INFO(changed_rules_advice);
+  CAPTURE(level);
+  CHECK(hex(sum.value()) == hex(recorded_digests(level).model));
+}
+
+TEST_CASE("every command and every expression error has the effect that its rules level always had") {
+  const std::uint32_t level = GENERATE(from_range(known_levels()));
+  CAPTURE(level);
+  command_grammar grammar;
+  const rules_fingerprint found = fingerprint_rules(grammar, level);
+  CHECK(found.violations == std::set<std::string>{});
+  {
+    INFO("Each command of the schema must be generated and succeed: add it to tests/core/model/grammar.");
+    CHECK(missing_commands(level, found.succeeded) == std::vector<std::string>{});
+    if (level == rules_level_max) CHECK(grammar.unused_alternatives() == std::vector<std::string>{});
+    if (level > rules_level_min) CHECK(found.expression_errors.size() > 100);
   }
+  INFO(changed_rules_advice);
+  CHECK(hex(found.digest) == hex(recorded_digests(level).grammar));
 }
 
 TEST_CASE("the level of the rules goes up only, stands in the tables, and is not left out by who does not know it") {
