@@ -1,0 +1,114 @@
+"""Converts the data of a crashed cluster whose release has storage format 1.
+
+The old cluster is killed with a plan half done, with one follower behind, and with an entry in the leader's log that
+no majority has. The first starts of the new programs are killed, too.
+"""
+
+import pathlib
+import tarfile
+import time
+
+from .cluster import NODES, CheckError, Cluster, report
+from .releases import Release
+
+FAILED_PRECONDITION = 14
+PLAN = """name: half
+steps:
+  - {name: before, run: echo kept}
+  - {name: after, needs: [before], requires: [later], run: 'grep kept "$HIVE_INPUTS_DIR/before"'}
+"""
+
+
+def create(cluster: Cluster, key: str) -> str:
+    return str(cluster.ask("task", "create", "--key", key, "--require", "later", "--", "echo", key)["task_id"])
+
+
+def check(what: str, holds: bool) -> None:
+    if not holds:
+        raise CheckError(f"not true: {what}")
+    report(what)
+
+
+def leave_data(cluster: Cluster) -> tuple[dict[str, str], str]:
+    """Returns what the old cluster acknowledged: task ids by idempotency key, and the plan's id."""
+    cluster.start(cluster.old, *NODES)
+    cluster.start_worker(cluster.old, "old-worker")
+    (cluster.folder / "plan.yaml").write_text(PLAN, encoding="utf-8")
+    plan = cluster.ask("plan", "submit", "--key", "half", "plan.yaml")["plan_id"]
+    cluster.wait_until(
+        "the old cluster has run half of a plan",
+        lambda: cluster.ask("plan", "status", plan, "--steps")["steps"][0]["state"] == "completed",
+    )
+    tasks = {f"all-{i}": create(cluster, f"all-{i}") for i in range(50)}
+    cluster.ask("backup", "old.backup")
+    leader = cluster.ask("cluster", "status")["leader_id"]
+    behind, other = (node for node in NODES if node != leader)
+    cluster.kill(behind)
+    tasks |= {f"most-{i}": create(cluster, f"most-{i}") for i in range(50)}
+    cluster.kill(other)
+    cluster.attempt("--timeout", "500ms", "task", "create", "--", "true", at=leader)
+    left = cluster.ask("cluster", "status", at=leader)
+    check("its leader has an entry that is not committed", left["log_last"] > left["commit_index"])
+    cluster.kill()
+    return tasks, plan
+
+
+def record_crashed_cluster(cluster: Cluster, target: pathlib.Path) -> None:
+    leave_data(cluster)
+    with tarfile.open(target, "w:gz") as archive:
+        for node in NODES:
+            archive.add(cluster.folder / f"data-{node}/data.mdb", f"data-{node}/data.mdb")
+
+
+def take_over(cluster: Cluster, tasks: dict[str, str], plan: str) -> None:
+    for milliseconds in range(10, 400, 10):
+        cluster.start(cluster.new, *NODES)
+        time.sleep(milliseconds / 1000)
+        cluster.kill()
+    cluster.client = cluster.new
+    cluster.start(cluster.new, *NODES)
+    cluster.start_worker(cluster.new, "new-worker", "--capability", "later")
+    check("every key still names its task", all(create(cluster, key) == task for key, task in tasks.items()))
+    cluster.ask("task", "wait", *tasks.values(), plan)
+    report("all tasks and the plan completed")
+    array = ("task", "create", "--array", "1-500", "--wait", "--", "true")
+    cluster.wait_until("the newest rules apply", lambda: cluster.attempt(*array).returncode == 0)
+    for node in NODES:
+        cluster.ask("debug", "check", at=node)
+        cluster.kill(node)
+        create(cluster, f"without-{node}")
+        report(f"node {node} is consistent, and the cluster works without it")
+        cluster.start(cluster.new, node)
+    cluster.kill()
+
+
+def restore_backup(cluster: Cluster, task: str) -> None:
+    cluster.ask("restore", "old.backup", "--data-dir", "data-restored")
+    cluster.start_hived(cluster.new, "restored", cluster.endpoints[1])
+    cluster.ask("task", "get", task, at=1)
+    report("a backup of the release is restored")
+    cluster.kill()
+
+
+def go_back(cluster: Cluster, key: str, task: str) -> None:
+    cluster.start(cluster.new, 1)
+    cluster.ask("health", "live", at=1)
+    cluster.stop(1)
+    for node, how in ((2, "killed"), (1, "stopped")):
+        cluster.start(cluster.old, node)
+        cluster.expect_refusal(node, FAILED_PRECONDITION)
+        report(f"the release refuses the converted folder of a node that was {how}")
+    for node in NODES:
+        (cluster.folder / f"data-{node}").rename(cluster.folder / f"converted-{node}")
+        (cluster.folder / f"converted-{node}/format-1").rename(cluster.folder / f"data-{node}")
+    cluster.client = cluster.old
+    cluster.start(cluster.old, *NODES)
+    check("the release runs again on the copies in format-1/", create(cluster, key) == task)
+
+
+def convert_after_crash(cluster: Cluster, release: Release) -> None:
+    report(f"conversion of a crashed {release.version} cluster")
+    tasks, plan = leave_data(cluster)
+    take_over(cluster, tasks, plan)
+    restore_backup(cluster, tasks["all-49"])
+    go_back(cluster, "most-49", tasks["most-49"])

@@ -1,0 +1,157 @@
+"""Replaces the programs of a cluster node by node, under load."""
+
+import collections
+import time
+from typing import Any
+
+from .cluster import NODES, PATIENCE_S, CheckError, Cluster, report
+from .load import Load
+from .releases import Release
+
+COMPARISON_INTERVAL = 256  # members compare their states after every so many log entries
+FINAL_STATES = {"completed", "failed", "canceled", "skipped"}
+SIGNS_OF_DIVERGENCE = ("the states of the members differ", "the state of this node is wrong", "please report it")
+
+
+def status(cluster: Cluster) -> Any:
+    """The leader's view of the cluster."""
+    deadline = time.monotonic() + PATIENCE_S
+    while (told := cluster.ask("cluster", "status")).get("role") != "leader":
+        cluster.check_running()
+        if time.monotonic() > deadline:
+            raise CheckError(f"no node leads: {told}")
+        time.sleep(0.3)
+    return told
+
+
+def run_load(cluster: Cluster, load: Load, situation: str) -> None:
+    """Waits until every kind of work has come from every client, and the members have then compared their states."""
+
+    def has_reached(count: int, index: int) -> bool:
+        load.check()
+        return len(load.acknowledged) >= count and status(cluster)["commit_index"] > index
+
+    count = len(load.acknowledged) + 14
+    cluster.wait_until(f"{situation}: clients are served", lambda: has_reached(count, 0))
+    index = (status(cluster)["commit_index"] // COMPARISON_INTERVAL + 1) * COMPARISON_INTERVAL
+    cluster.wait_until(f"{situation}: the log has passed entry {index}", lambda: has_reached(count, index + 10))
+
+
+def wait_caught_up(cluster: Cluster, node: int) -> None:
+    read = ("--linearizable", "task", "list", "--limit", "1")
+    cluster.wait_until(f"node {node} has caught up", lambda: cluster.attempt(*read, at=node).returncode == 0)
+
+
+def hand_over(cluster: Cluster, node: int) -> None:
+    def leads() -> bool:
+        cluster.attempt("cluster", "transfer", str(node))
+        return bool(status(cluster)["leader_id"] == node)
+
+    cluster.wait_until(f"node {node} leads", leads)
+
+
+def replace(cluster: Cluster, node: int, is_killed: bool = False) -> None:
+    if is_killed:
+        cluster.kill(node)
+    else:
+        cluster.stop(node)
+    cluster.start(cluster.new, node)
+    report(f"node {node} was {'killed' if is_killed else 'stopped'} and runs the new program")
+
+
+def start_schedule(cluster: Cluster) -> None:
+    cluster.ask("schedule", "create", "tick", "--every", "1s", "--", "true")
+
+
+def roll_mixed(cluster: Cluster, load: Load, release: Release) -> None:
+    """Old and new nodes share the log, and both kinds lead."""
+    first, second, third = NODES
+    for node in (first, second):
+        replace(cluster, node, is_killed=node == second)
+        wait_caught_up(cluster, node)
+        hand_over(cluster, node)
+        run_load(cluster, load, "a new node leads")
+        hand_over(cluster, third)
+        run_load(cluster, load, "an old node leads")
+        if (level := status(cluster)["rules_level"]) != release.rules_level:
+            raise CheckError(f"the rules have level {level} while an old node is a member")
+    replace(cluster, third, is_killed=True)
+
+
+def roll_apart(cluster: Cluster, load: Load) -> None:
+    """Old and new nodes refuse each other, so the majority moves when the second node is replaced."""
+    leader = status(cluster)["leader_id"]
+    first, second = (node for node in NODES if node != leader)
+    replace(cluster, first)
+    run_load(cluster, load, f"node {first} is behind")
+    replace(cluster, second, is_killed=True)
+    replace(cluster, leader)
+    cluster.client = cluster.new
+
+
+def list_tasks(cluster: Cluster, at: int | None = None) -> list[dict[str, Any]]:
+    return list(cluster.ask("--linearizable", "task", "list", "--limit", "1000000", at=at)["tasks"])
+
+
+def check_members(cluster: Cluster, tasks: list[dict[str, Any]]) -> None:
+    for node in NODES:
+        cluster.ask("debug", "check", at=node)
+        for own, agreed in zip(list_tasks(cluster, node), tasks, strict=True):
+            if own != agreed:
+                raise CheckError(f"node {node} has {own}, but the leader has {agreed}")
+        for sign in SIGNS_OF_DIVERGENCE:
+            if sign in cluster.log_of(node):
+                raise CheckError(f"node {node} has logged: {sign}")
+    cluster.check_running()
+    report(f"all members are consistent and have the same {len(tasks)} tasks")
+
+
+def finish(cluster: Cluster, load: Load) -> None:
+    load.finish()
+    cluster.ask("schedule", "pause", "tick")
+    cluster.wait_until(
+        "all work has ended", lambda: all(task["status"]["state"] in FINAL_STATES for task in list_tasks(cluster))
+    )
+    tasks = list_tasks(cluster)
+    load.verify(tasks)
+    kinds = collections.Counter(work.kind for work in load.acknowledged)
+    report("nothing acknowledged is lost: " + ", ".join(f"{count} {kind}" for kind, count in kinds.items()))
+    times = [task["spec"]["made_for"]["fire_time"] for task in tasks if "made_for" in task["spec"]]
+    if not times or len(times) != len(set(times)):
+        raise CheckError(f"the schedule must fire, and at most once for each time: {times}")
+    report(f"the schedule has fired {len(times)} times, never twice for one time")
+    check_members(cluster, tasks)
+
+
+def upgrade_under_load(cluster: Cluster, release: Release) -> None:
+    report(f"rolling upgrade from {release.version}")
+    can_mix = release.rules_level != 0
+    cluster.start(cluster.old, *NODES)
+    cluster.start_worker(cluster.old, "old-worker")
+    if can_mix:
+        cluster.wait_until("the old cluster is up", lambda: status(cluster)["rules_level"] == release.rules_level)
+        cluster.start_worker(cluster.new, "new-worker")
+        start_schedule(cluster)
+    load = Load(cluster, [cluster.old, cluster.new] if can_mix else [cluster.old], has_all_features=can_mix)
+    load.start()
+    try:
+        run_load(cluster, load, "all nodes are old")
+        if can_mix:
+            roll_mixed(cluster, load, release)
+        else:
+            roll_apart(cluster, load)
+        cluster.client = cluster.new
+        for node in NODES:
+            wait_caught_up(cluster, node)
+        level = max(member.get("rules_level_max", 0) for member in status(cluster)["members"])
+        cluster.wait_until(f"the rules have the newest level, {level}", lambda: status(cluster)["rules_level"] == level)
+        if not can_mix:
+            cluster.start_worker(cluster.new, "new-worker")
+            start_schedule(cluster)
+            load.clients = [cluster.old, cluster.new]
+        run_load(cluster, load, "all nodes are new")
+        hand_over(cluster, status(cluster)["leader_id"] % len(NODES) + 1)
+        run_load(cluster, load, "all nodes are new")
+        finish(cluster, load)
+    finally:
+        load.cancel()
