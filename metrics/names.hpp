@@ -31,127 +31,113 @@ inline constexpr const char* peer = "peer";        // node_id of another member;
 }  // namespace label
 
 // Counters, by type.
-inline constexpr metric tasks_created{"hive_tasks_created_total",
-                                      "Tasks created by a request of their own; steps of plans are not counted."};
+inline constexpr metric tasks_created{"hive_tasks_created_total", "Tasks created. Steps of plans are not counted."};
 inline constexpr metric tasks_completed{"hive_tasks_completed_total", "Tasks that completed."};
-inline constexpr metric tasks_failed{"hive_tasks_failed_total", "Tasks that failed for good."};
-inline constexpr metric tasks_retried{"hive_tasks_retried_total", "Attempts that failed and were scheduled again."};
+inline constexpr metric tasks_failed{"hive_tasks_failed_total", "Tasks that failed and will not be retried."};
+inline constexpr metric tasks_retried{"hive_tasks_retried_total", "Failed attempts that were scheduled for a retry."};
 inline constexpr metric tasks_canceled{"hive_tasks_canceled_total", "Tasks that were canceled."};
 // Histograms, by type.
-inline constexpr metric queue_wait{"hive_task_queue_wait_seconds", "Time from ready to leased, of an attempt."};
-inline constexpr metric run_time{"hive_task_run_seconds", "Run time of an attempt that ended the task."};
-inline constexpr metric end_to_end{"hive_task_end_to_end_seconds", "Time from creation to a final state."};
+inline constexpr metric queue_wait{"hive_task_queue_wait_seconds", "Time that an attempt waited in the queue."};
+inline constexpr metric run_time{"hive_task_run_seconds", "Run time of a task's last attempt."};
+inline constexpr metric end_to_end{"hive_task_end_to_end_seconds", "Time from a task's creation until it finished."};
 // Dispatch and ledger.
 inline constexpr metric dispatch_latency{"hive_dispatch_latency_seconds",
-                                         "Time from the arrival of the command that made a task ready to its push."};
-inline constexpr metric batch_commands{"hive_ledger_batch_commands", "Commands in a ledger batch."};
-inline constexpr metric batch_apply{"hive_ledger_apply_seconds", "Time to apply a ledger batch."};
-inline constexpr metric batch_commit{"hive_ledger_commit_seconds", "Time to make a ledger batch durable."};
-inline constexpr metric fsyncs{"hive_ledger_fsyncs_total", "Durable commits of the ledger, one sync each."};
-inline constexpr metric batches_failed{"hive_ledger_batches_failed_total",
-                                       "Ledger batches that could not be committed."};
+                                         "Time from the request that made a task ready until it was sent to a worker."};
+inline constexpr metric batch_commands{"hive_ledger_batch_commands", "Commands per commit."};
+inline constexpr metric batch_apply{"hive_ledger_apply_seconds", "Time to apply a batch of commands."};
+inline constexpr metric batch_commit{"hive_ledger_commit_seconds", "Time to make a batch of commands durable."};
+inline constexpr metric fsyncs{"hive_ledger_fsyncs_total", "Durable commits; each takes one sync."};
+inline constexpr metric batches_failed{"hive_ledger_batches_failed_total", "Commits that failed."};
 inline constexpr metric rules_broken{"hive_ledger_rules_broken_total",
-                                     "Commands refused because a rule of this program failed: a bug to report."};
-inline constexpr metric work_refused_for_room{
-    "hive_storage_refusals_total", "Tasks, plans and events refused because the storage or its disk was full."};
-inline constexpr metric purged_for_room{
-    "hive_storage_purged_total",
-    "Tasks and plans purged before their retention ended, because the tables take more than storage.keep_bytes_max."};
-inline constexpr metric events_committed{"hive_events_committed_total", "Events committed to the log."};
+                                     "Commands that failed because of a bug in hive."};
+inline constexpr metric work_refused_for_room{"hive_storage_refusals_total",
+                                              "Tasks, plans and events refused because the database or disk was full."};
+inline constexpr metric purged_for_room{"hive_storage_purged_total",
+                                        "Tasks and plans purged early because of storage.keep_bytes_max."};
+inline constexpr metric events_committed{"hive_events_committed_total", "Events written to the log."};
 inline constexpr metric workers_lost{"hive_workers_lost_total", "Workers declared lost."};
-inline constexpr metric schedules_fired{"hive_schedule_fired_total", "Times of schedules that made a task or a plan."};
-inline constexpr metric schedules_skipped{"hive_schedule_skipped_total",
-                                          "Times of schedules that made nothing; the events say why."};
+inline constexpr metric schedules_fired{"hive_schedule_fired_total", "Scheduled runs that created a task or plan."};
+inline constexpr metric schedules_skipped{"hive_schedule_skipped_total", "Scheduled runs that were skipped."};
 // Requests and actors.
 inline constexpr metric requests_refused{"hive_requests_refused_total", "Requests answered with an error."};
-inline constexpr metric mailbox_depth{"hive_mailbox_messages", "Messages that wait in an actor's mailbox."};
-inline constexpr metric subscriber_lag{"hive_event_subscriber_lag_events",
-                                       "Events that the slowest subscriber is behind."};
-inline constexpr metric subscribers{"hive_event_subscribers", "Subscribers of the event log."};
+inline constexpr metric mailbox_depth{"hive_mailbox_messages", "Messages waiting in an actor's mailbox."};
+inline constexpr metric subscriber_lag{"hive_event_subscriber_lag_events", "Lag of the slowest subscriber, in events."};
+inline constexpr metric subscribers{"hive_event_subscribers", "Current event subscribers."};
 inline constexpr metric subscribers_dropped{"hive_event_subscribers_dropped_total",
                                             "Subscribers dropped for being too slow."};
 // The gate.
-inline constexpr metric gate_joined{"hive_gate_joined_total", "Connections that the gate has let in."};
-inline constexpr metric gate_refused{"hive_gate_refused_total",
-                                     "Connections that the gate ended and messages that it took out, by reason."};
+inline constexpr metric gate_joined{"hive_gate_joined_total", "Native connections accepted."};
+inline constexpr metric gate_refused{"hive_gate_refused_total", "Native connections and messages refused."};
 inline constexpr metric gate_connections{"hive_gate_connections",
-                                         "Open connections of the gate: joined, or still in their handshake."};
+                                         "Open native connections: joined, or pending in their handshake."};
 // Clocks.
 inline constexpr metric clock_ahead_of_log{"hive_clock_ahead_of_log_seconds",
-                                           "Wall clock of the node less the time of the log, by which timers go."};
-inline constexpr metric worker_clock_skew{
-    "hive_clock_worker_skew_seconds",
-    "Clock of the connected worker that differs most from the node's, less that one."};
+                                           "System clock minus the log's time, which timers use."};
+inline constexpr metric worker_clock_skew{"hive_clock_worker_skew_seconds",
+                                          "Worker's clock minus this node's, for the worker that differs most."};
 // Gauges that are read at a scrape.
-inline constexpr metric tasks{"hive_tasks",
-                              "Tasks by type and state; items of arrays that a worker could take now count as queued."};
+inline constexpr metric tasks{"hive_tasks", "Current tasks. Array items that could start now count as queued."};
 inline constexpr metric tasks_held_up{"hive_tasks_held_up",
-                                      "Of the queued ones by type: those that limits, queues and holds hold up."};
+                                      "Queued tasks that are blocked by a limit, a queue or a hold."};
 inline constexpr metric queue_tasks{
-    "hive_queue_tasks", "Tasks of a queue that wait, and that workers have. Of 100 queues, once any is set."};
+    "hive_queue_tasks", "Queued and running tasks per queue. Exported once any queue or limit is configured."};
 inline constexpr metric queue_oldest{"hive_queue_oldest_timestamp_seconds",
-                                     "Since when the task waits that has waited longest in a queue."};
-inline constexpr metric limit_used{"hive_limit_used_units", "Units of a limit that tasks hold, of all its keys."};
-inline constexpr metric limit_waiting{"hive_limit_waiting_tasks", "Queued tasks that ask for a limit."};
-inline constexpr metric schedule_next{"hive_schedule_next_timestamp_seconds",
-                                      "When the next time of a schedule starts; in the past: schedules are late."};
-inline constexpr metric workers{"hive_workers", "Workers by state."};
-inline constexpr metric slots{"hive_slots", "Slots of the active workers, used and free."};
-inline constexpr metric plans{"hive_plans", "Plans by state."};
-inline constexpr metric event_first{"hive_event_log_first_seq", "Sequence number of the oldest event kept."};
+                                     "Unix time at which the queue's oldest waiting task was queued."};
+inline constexpr metric limit_used{"hive_limit_used_units", "Units of a limit in use, across all its keys."};
+inline constexpr metric limit_waiting{"hive_limit_waiting_tasks", "Queued tasks that need the limit."};
+inline constexpr metric schedule_next{
+    "hive_schedule_next_timestamp_seconds",
+    "Unix time of the next scheduled run. A past time means that schedules are late."};
+inline constexpr metric workers{"hive_workers", "Workers that are active, draining or lost."};
+inline constexpr metric slots{"hive_slots", "Used and free slots of active workers. Only the leader reports them."};
+inline constexpr metric plans{"hive_plans", "Current plans."};
+inline constexpr metric event_first{"hive_event_log_first_seq", "Sequence number of the oldest retained event."};
 inline constexpr metric event_last{"hive_event_log_last_seq", "Sequence number of the newest event."};
-inline constexpr metric event_length{"hive_event_log_events", "Events kept in the log."};
-inline constexpr metric storage_map{"hive_storage_map_bytes",
-                                    "Size of the LMDB map: the storage cannot grow beyond it."};
-inline constexpr metric storage_used{"hive_storage_used_bytes", "LMDB pages in use, without the free list."};
+inline constexpr metric event_length{"hive_event_log_events", "Retained events."};
+inline constexpr metric storage_map{"hive_storage_map_bytes", "Maximum size of the database."};
+inline constexpr metric storage_used{"hive_storage_used_bytes", "Size of the database, without free pages."};
 inline constexpr metric storage_recent{"hive_storage_recent_bytes",
-                                       "Rows that are committed and wait in memory for the next checkpoint."};
-inline constexpr metric storage_file{"hive_storage_file_bytes", "Disk blocks that the LMDB file takes."};
-inline constexpr metric storage_free{"hive_storage_free_pages", "Pages in the LMDB free list."};
-inline constexpr metric storage_limit{"hive_storage_limit_bytes",
-                                      "Bytes in use beyond which new work is refused: the map without its reserve."};
+                                       "Committed data in memory that waits for the next checkpoint."};
+inline constexpr metric storage_file{"hive_storage_file_bytes", "Disk space that the database file takes."};
+inline constexpr metric storage_free{"hive_storage_free_pages", "Reusable pages in the database file."};
+inline constexpr metric storage_limit{"hive_storage_limit_bytes", "Database size above which new work is refused."};
 inline constexpr metric storage_disk_free{"hive_storage_disk_free_bytes",
-                                          "Bytes that are free on the disk of the data folder."};
+                                          "Free space on the disk of the data directory."};
 inline constexpr metric storage_full{"hive_storage_full",
-                                     "1 while new work is refused because the storage or its disk is full, else 0."};
+                                     "1 while new work is refused because the database or disk is full, else 0."};
 // A member of a cluster; read at a scrape. Absent on a node that stands alone.
-inline constexpr metric replication_role{"hive_replication_role", "1 for the role that this node has, 0 for others."};
-inline constexpr metric replication_term{"hive_replication_term", "Raft's term: grows with every election."};
-inline constexpr metric replication_leader{"hive_replication_leader_id", "Node that leads; 0 if none is known."};
+inline constexpr metric replication_role{"hive_replication_role",
+                                         "1 for this node's current role, 0 for the other roles."};
+inline constexpr metric replication_term{"hive_replication_term", "Current Raft term; every election increases it."};
+inline constexpr metric replication_leader{"hive_replication_leader_id",
+                                           "Node id of the leader, or 0 if none is known."};
 inline constexpr metric leader_changes{"hive_replication_leader_changes_total",
-                                       "Times that another leader became known to this node."};
-inline constexpr metric commit_index{"hive_replication_commit_index",
-                                     "Last entry of the log that is known to be on a majority."};
-inline constexpr metric applied_index{"hive_replication_applied_index", "Last entry of the log that was applied."};
-inline constexpr metric log_first{"hive_replication_log_first_index", "First entry of the log that is kept."};
-inline constexpr metric log_last{"hive_replication_log_last_index", "Last entry of the log."};
-inline constexpr metric log_entries{"hive_replication_log_entries", "Entries of the log that are kept."};
-inline constexpr metric peer_linked{"hive_replication_peer_linked", "1 if this node can send to the peer, else 0."};
+                                       "Leader changes that this node has seen."};
+inline constexpr metric commit_index{"hive_replication_commit_index", "Last log entry known to be on a quorum."};
+inline constexpr metric applied_index{"hive_replication_applied_index", "Last log entry that this node has applied."};
+inline constexpr metric log_first{"hive_replication_log_first_index", "First retained log entry."};
+inline constexpr metric log_last{"hive_replication_log_last_index", "Last log entry."};
+inline constexpr metric log_entries{"hive_replication_log_entries", "Retained log entries."};
+inline constexpr metric peer_linked{"hive_replication_peer_linked", "1 if this node is connected to the peer, else 0."};
 inline constexpr metric peer_refused{"hive_replication_peer_refused",
-                                     "1 if the peer lost what it had acknowledged and must be replaced, else 0."};
-inline constexpr metric excluded{
-    "hive_replication_excluded",
-    "1 if this node takes no part in its cluster, else 0; hivectl cluster status says why."};
-inline constexpr metric states_differ{
-    "hive_replication_states_differ",
-    "1 if members that applied the same log have different states, else 0; the node's log says which."};
+                                     "1 if the peer lost acknowledged data and must be replaced, else 0."};
+inline constexpr metric excluded{"hive_replication_excluded", "1 if this node is excluded from its cluster, else 0."};
+inline constexpr metric states_differ{"hive_replication_states_differ", "1 if the members' data has diverged, else 0."};
 inline constexpr metric peer_lag{"hive_replication_peer_lag_entries",
-                                 "Entries that the peer has not acknowledged; known to the leader only."};
+                                 "Log entries that the peer has not acknowledged. Only the leader reports them."};
 inline constexpr metric peer_clock_skew{"hive_clock_peer_skew_seconds",
-                                        "Wall clock of the peer less this node's, as of its last message."};
+                                        "Peer's clock minus this node's, as of its last message."};
 inline constexpr metric snapshots_offered{"hive_replication_snapshots_offered_total",
-                                          "Copies of the state offered to followers too far behind."};
+                                          "Snapshots offered to lagging followers."};
 inline constexpr metric snapshots_installed{"hive_replication_snapshots_installed_total",
-                                            "Copies of another node's state that replaced this one's."};
-inline constexpr metric messages_refused{"hive_replication_messages_refused_total",
-                                         "Messages of peers that were malformed or impossible."};
+                                            "Snapshots that this node has installed."};
+inline constexpr metric messages_refused{"hive_replication_messages_refused_total", "Invalid messages from peers."};
 inline constexpr metric messages_discarded{"hive_replication_messages_discarded_total",
-                                           "Messages of peers that came over a connection no longer in use."};
+                                           "Messages from a peer's earlier connection. These are harmless."};
 // The node itself.
-inline constexpr metric build_info{"hive_build_info", "Always 1; the version is a label."};
-inline constexpr metric start_time{"hive_process_start_time_seconds", "Start of the process, in seconds since 1970."};
-inline constexpr metric scrape_failures{"hive_scrape_failures_total",
-                                        "Scrapes for which the node's status could not be read."};
+inline constexpr metric build_info{"hive_build_info", "Always 1. The label holds the version."};
+inline constexpr metric start_time{"hive_process_start_time_seconds", "Unix time at which the process started."};
+inline constexpr metric scrape_failures{"hive_scrape_failures_total", "Scrapes that could not read the node's status."};
 
 /// Values of the label `role`.
 inline constexpr std::array cluster_roles{"waiting", "removed", "stand_by", "follower", "candidate", "leader"};
