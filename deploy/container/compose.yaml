@@ -1,6 +1,6 @@
-# Three nodes with TLS, which survive the loss of one, and a worker. docs/packages.md tells how to make the images and try it:
+# A three-node cluster with TLS, and one worker. Build the images first (docs/operate/deploy.md), then run:
 #   docker compose -f deploy/container/compose.yaml up        (or podman-compose)
-# One machine is for trying; for work that others depend on, give each node a machine of its own.
+# This is for trying hive. In production, give each node its own machine.
 name: hive
 
 x-closed: &closed
@@ -68,7 +68,7 @@ services:
     <<: *node
     environment: {<<: *node-settings, HIVE_CLUSTER_NODE_ID: 1, HIVE_CLUSTER_ENDPOINT: "n1:7117", HIVE_ENDPOINT: "n1:7117"}
     volumes: ["n1-data:/var/lib/hive", "n1-tls:/tls:ro"]
-    ports: ["127.0.0.1:7119:7119"]      # the page, https://localhost:7119/; it wants a token
+    ports: ["127.0.0.1:7119:7119"]      # the dashboard, https://localhost:7119/; needs an API token
   n2:
     <<: *node
     environment: {<<: *node-settings, HIVE_CLUSTER_NODE_ID: 2, HIVE_CLUSTER_ENDPOINT: "n2:7117", HIVE_ENDPOINT: "n2:7117"}

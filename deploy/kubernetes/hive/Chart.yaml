@@ -1,6 +1,6 @@
 apiVersion: v2
 name: hive
-description: A cluster of three or five hive nodes, with TLS. docs/operate/deploy.md leads through it.
+description: A cluster of three or five hive nodes, with TLS. See docs/operate/deploy.md.
 type: application
 version: 1.1.0
 appVersion: "1.1.0"

@@ -1,15 +1,15 @@
-# Nodes: 3, or 5.
+# Number of nodes: 3 or 5.
 replicas: 3
-# The nodes found a cluster, once all are there. False for a cluster that is to grow: docs/packages.md.
+# Create a new cluster once all nodes are up. Set to false before adding nodes; see docs/operate/deploy.md.
 founding: true
 
 image:
-  repository: hive                      # made from deploy/container/Containerfile, target node
+  repository: hive                      # built from deploy/container/Containerfile, target node
   tag: ""                               # default: the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Name of the cluster; that of `hivectl tls init`.
+# The cluster name that you gave to `hivectl tls init`.
 clusterName: demo
 
 # A secret with authority.crt and, for each pod, POD.crt and POD.key, such as hive-1.crt and hive-1.key.
@@ -18,23 +18,23 @@ tlsSecret: hive-tls
 # The domain of the Kubernetes cluster; certificates are for POD.SERVICE.NAMESPACE.svc.DOMAIN.
 clusterDomain: cluster.local
 
-# Settings of hive.toml (docs/configuration.md), by the names of the environment, such as HIVE_WORKERS_GRACE_MS: "5000".
+# Settings (docs/reference/configuration.md) as environment variables, such as HIVE_WORKERS_GRACE_MS: "5000".
 settings: {}
 
 storage:
   size: 20Gi
-  className: ""                         # default: that of the Kubernetes cluster
+  className: ""                         # default: the cluster's default storage class
 
 resources:
   requests: {cpu: 500m, memory: 512Mi}
 
-# Whether each node of hive wants a machine of its own: required, preferred or none.
+# Pod anti-affinity, which puts each node on its own machine: required, preferred or none.
 spread: required
 
-# Longer than the 8 s in which a node stops at the latest.
+# A node takes at most 8 s to stop.
 terminationGracePeriodSeconds: 30
 
-# For the operator of Prometheus: scrapes /metrics of each node.
+# Lets the Prometheus Operator scrape each node's /metrics.
 serviceMonitor:
   enabled: false
   interval: 15s
