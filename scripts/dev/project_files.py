@@ -30,7 +30,7 @@ _INTERPRETER = re.compile(rb"#!.*\b(?:(?P<python>python3?)|(?P<shell>(?:ba|da)?s
 _GENERATED_FOLDER = re.compile(r"build[^/]*|hive-data|(.*/)?(node_modules|dist|__pycache__|\.\w+_cache|\.venv)")
 
 
-def _all_files(root: Path) -> list[Path]:
+def all_files(root: Path) -> list[Path]:
     if (root / ".git").exists():
         command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
         names = subprocess.run(command, cwd=root, check=True, stdout=subprocess.PIPE, text=True).stdout.split("\0")
@@ -58,7 +58,7 @@ def _older_files(root: Path) -> set[Path]:
 
 def files(language: str, root: Path = ROOT) -> list[Path]:
     """All files of a language, relative to the root. Files that are not committed yet count too."""
-    return sorted(path for path in _all_files(root) if _language_of(root / path) == language)
+    return sorted(path for path in all_files(root) if _language_of(root / path) == language)
 
 
 def new_files(language: str, root: Path = ROOT) -> list[Path]:
