@@ -4,7 +4,7 @@
 #include "config/config.hpp"
 #include "config/settings_table.hpp"
 
-// Texts that are generated from the table: --print-config, the sample file, docs/configuration.md.
+// Texts that are generated from the table: --print-config, the sample file, docs/reference/configuration.md.
 namespace hive::config {
 
 namespace {
@@ -39,7 +39,7 @@ std::string as_comment(const std::string& text) {
 std::string section_title(const std::string& section) {
   if (section == "node") return "The node itself.";
   if (section == "tls")
-    return "TLS of node.listen: off until the three files are named. docs/operations.md makes them in minutes.";
+    return "TLS of node.listen: off until the three files are named. docs/operate/security.md makes them in minutes.";
   if (section == "log") return "The node's log.";
   if (section == "storage") return "The database.";
   if (section == "ledger") return "The single writer: how commands are gathered into commits.";
@@ -48,7 +48,8 @@ std::string section_title(const std::string& section) {
   if (section == "workers") return "Worker sessions.";
   if (section == "events") return "The event log and its subscribers.";
   if (section == "cluster")
-    return "The cluster that the node is a member of: none until it has a name. docs/cluster.md leads through it.";
+    return "The cluster that the node is a member of: none until it has a name. docs/operate/cluster.md leads through "
+           "it.";
   return "Programs that talk to a node: hivectl, hive-worker and everything built on the client library.";
 }
 
@@ -120,9 +121,10 @@ std::string configuration_reference() {
   node_config node;
   client_config client;
   return "# Configuration\n\n"
-         "<!-- Generated from config/settings_table.cpp; a test compares. HIVE_UPDATE_GENERATED=1 with that test "
+         "<!-- generated from config/settings_table.cpp; a test compares. HIVE_UPDATE_GENERATED=1 with that test "
          "rewrites it. -->\n\n"
-         "`hived` and the clients read one TOML file; [deploy/hive.toml](../deploy/hive.toml) is a sample with every\n"
+         "`hived` and the clients read one TOML file; [deploy/hive.toml](../../deploy/hive.toml) is a sample with "
+         "every\n"
          "setting. A value is looked for in this order, and the last one found wins:\n\n"
          "1. the default below,\n"
          "2. the file given with `--config`,\n"

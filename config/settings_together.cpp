@@ -81,7 +81,7 @@ result<void> check_reach(const std::vector<setting>& settings, const std::string
       name + " = \"" + text + "\" (" + listen->origin +
           ") is not a loopback address (127.0.0.0/8, [::1] or localhost), and beyond loopback a node speaks TLS "
           "only. To turn it on: hivectl tls init CLUSTER, hivectl tls issue node NAME --host HOST, then set "
-          "tls.certificate, tls.key and tls.authority (docs/operations.md)",
+          "tls.certificate, tls.key and tls.authority (docs/operate/security.md)",
       name};
 }
 

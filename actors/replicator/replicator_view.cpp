@@ -94,7 +94,7 @@ std::optional<error> replicator_state::undecided() const {
   if (!difference || !difference->is_undecided) return std::nullopt;
   return error{errc::unavailable,
                "the states of the members differ and none has a majority: nothing is changed until somebody decides "
-               "which one to keep (docs/cluster.md)",
+               "which one to keep (docs/operate/cluster.md)",
                {}};
 }
 

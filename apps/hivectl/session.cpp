@@ -24,7 +24,7 @@ std::string next_step(errc code, const std::string& endpoint) {
              "client.prefer be "
              "leader";
     case errc::permission_denied:
-      return "which roles does the certificate have? See hivectl tls show, and docs/operations.md";
+      return "which roles does the certificate have? See hivectl tls show, and docs/operate/security.md";
     case errc::not_found:
       return "see what there is: hivectl task list, hivectl plan list, hivectl worker list";
     case errc::deadline_exceeded:
@@ -124,7 +124,8 @@ result<std::shared_ptr<client>> session::connect_to(const std::string& node, mil
 int fail(const session& from, const error& failure) {
   // What is wrong here says nothing about the node.
   if (failure.field.starts_with("client.tls_"))
-    return fail(failure, "hivectl tls show tells what is wrong with certificates; docs/operations.md makes new ones");
+    return fail(failure,
+                "hivectl tls show tells what is wrong with certificates; docs/operate/security.md makes new ones");
   if (failure.field.starts_with("client.")) return fail(failure, std::string{});
   if (failure.code == errc::resource_exhausted && failure.field == "storage")
     return fail(failure, "make room, or purge what has ended: hivectl task purge --finished-before 1d");

@@ -13,7 +13,7 @@
 
 namespace hive::hivectl {
 
-/// Exit statuses besides those of hive::exit_status; documented in `hivectl --help` and docs/cli.md.
+/// Exit statuses besides those of hive::exit_status; documented in `hivectl --help` and docs/reference/cli.md.
 constexpr int exit_usage = 2;
 constexpr int exit_not_completed = 3;
 /// The command was done: to repeat it because of its output may do it twice.

@@ -12,8 +12,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: hive, instance: n1}
             exp_annotations:
-              summary: "n1 does not answer"
-              runbook: docs/alerts.md#hivenodedown
+              summary: "n1 is down"
+              runbook: docs/operate/monitoring.md#hivenodedown
   - interval: 1m
     input_series:
       - {series: 'hive_storage_full{instance="n1"}', values: '0 0 1x10'}
@@ -24,8 +24,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: n1}
             exp_annotations:
-              summary: "n1 refuses new work: its storage or disk is full"
-              runbook: docs/alerts.md#hivestoragefull
+              summary: "n1 refuses new work because its database or disk is full"
+              runbook: docs/operate/monitoring.md#hivestoragefull
   - interval: 1m
     input_series:
       - {series: 'hive_storage_used_bytes{instance="n1"}', values: '70x5 90x30'}
@@ -38,7 +38,7 @@ tests:
           - exp_labels: {severity: warning, instance: n1}
             exp_annotations:
               summary: "n1 uses 90% of its storage"
-              runbook: docs/alerts.md#hivestoragefillsup
+              runbook: docs/operate/monitoring.md#hivestoragefillsup
   - interval: 1m
     input_series:
       - {series: 'hive_storage_disk_free_bytes{instance="n1"}', values: '1000x60 1000-5x90'}
@@ -50,7 +50,7 @@ tests:
           - exp_labels: {severity: warning, instance: n1}
             exp_annotations:
               summary: "the disk of n1 will be full in less than four hours"
-              runbook: docs/alerts.md#hivediskfillsup
+              runbook: docs/operate/monitoring.md#hivediskfillsup
   - interval: 1m
     input_series:
       - {series: 'hive_ledger_batches_failed_total{instance="n1"}', values: '0x5 1x10'}
@@ -62,7 +62,7 @@ tests:
           - exp_labels: {severity: critical, instance: n1}
             exp_annotations:
               summary: "n1 cannot write to its disk"
-              runbook: docs/alerts.md#hivewritesfail
+              runbook: docs/operate/monitoring.md#hivewritesfail
   - interval: 1m
     input_series:
       - {series: 'hive_ledger_commit_seconds_bucket{instance="n1",le="0.25"}', values: '0x60'}
@@ -75,8 +75,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: n1}
             exp_annotations:
-              summary: "n1 waits 497.5ms for its disk"
-              runbook: docs/alerts.md#hivediskslow
+              summary: "the p99 commit latency of n1 is 497.5ms"
+              runbook: docs/operate/monitoring.md#hivediskslow
   - interval: 1m
     input_series:
       - {series: 'hive_ledger_rules_broken_total{instance="n1"}', values: '0x5 1x10'}
@@ -87,8 +87,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: n1}
             exp_annotations:
-              summary: "n1 has refused a command because of a bug"
-              runbook: docs/alerts.md#hiverulebroken
+              summary: "n1 failed a command because of a bug in hive"
+              runbook: docs/operate/monitoring.md#hiverulebroken
   - interval: 1m
     input_series:
       - {series: 'hive_clock_ahead_of_log_seconds{instance="n1"}', values: '0x5 -30x10'}
@@ -100,7 +100,7 @@ tests:
           - exp_labels: {severity: warning, instance: n1}
             exp_annotations:
               summary: "the clock of n1 is 30s off"
-              runbook: docs/alerts.md#hiveclockwrong
+              runbook: docs/operate/monitoring.md#hiveclockwrong
   - interval: 1m
     input_series:
       - {series: 'hive_replication_leader_id{instance="n1"}', values: '2 2 0x9'}
@@ -112,8 +112,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "the cluster has no leader and takes no changes"
-              runbook: docs/alerts.md#hivenoleader
+              summary: "the cluster has no leader and cannot accept writes"
+              runbook: docs/operate/monitoring.md#hivenoleader
   - interval: 1m
     input_series:
       - {series: 'hive_replication_leader_changes_total{instance="n1"}', values: '1x15 1+1x15'}
@@ -125,7 +125,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "the cluster has changed its leader 9 times in 15 minutes"
-              runbook: docs/alerts.md#hiveleaderchangesoften
+              runbook: docs/operate/monitoring.md#hiveleaderchangesoften
   - interval: 1m
     input_series:
       - {series: 'hive_replication_excluded{instance="n3"}', values: '0x5 1x10'}
@@ -136,8 +136,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: n3}
             exp_annotations:
-              summary: "n3 takes no part in its cluster"
-              runbook: docs/alerts.md#hivememberout
+              summary: "n3 is excluded from its cluster"
+              runbook: docs/operate/monitoring.md#hivememberout
   - interval: 1m
     input_series:
       - {series: 'hive_replication_states_differ{instance="n1"}', values: '0x5 1x10'}
@@ -150,7 +150,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "members of the cluster have different data"
-              runbook: docs/alerts.md#hivestatesdiffer
+              runbook: docs/operate/monitoring.md#hivestatesdiffer
   - interval: 1m
     input_series:
       - {series: 'hive_replication_peer_linked{instance="n1",peer="3"}', values: '1x5 0x15'}
@@ -162,7 +162,7 @@ tests:
           - exp_labels: {severity: warning, instance: n1, peer: "3"}
             exp_annotations:
               summary: "n1 cannot reach node 3"
-              runbook: docs/alerts.md#hivemembernotlinked
+              runbook: docs/operate/monitoring.md#hivemembernotlinked
   - interval: 1m
     input_series:
       - {series: 'hive_replication_peer_lag_entries{instance="n1",peer="3"}', values: '5x5 20000x20'}
@@ -174,7 +174,7 @@ tests:
           - exp_labels: {severity: warning, instance: n1, peer: "3"}
             exp_annotations:
               summary: "node 3 is 20k entries behind"
-              runbook: docs/alerts.md#hivememberbehind
+              runbook: docs/operate/monitoring.md#hivememberbehind
   - interval: 1m
     input_series:
       - {series: 'hive_tasks{state="queued",type="t",instance="n1"}', values: '5x30'}
@@ -186,8 +186,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "tasks wait, and there is no worker"
-              runbook: docs/alerts.md#hivenoworkers
+              summary: "tasks are queued, but no worker is active"
+              runbook: docs/operate/monitoring.md#hivenoworkers
   - interval: 1m
     input_series:
       - {series: 'hive_tasks{state="queued",type="t",instance="n1"}', values: '5x60'}
@@ -200,8 +200,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, type: t}
             exp_annotations:
-              summary: "tasks of type t wait while workers have free slots"
-              runbook: docs/alerts.md#hivetasksfitnoworker
+              summary: "tasks of type t are queued although workers have free slots"
+              runbook: docs/operate/monitoring.md#hivetasksfitnoworker
   - interval: 1m
     input_series:
       - {series: 'hive_workers_lost_total{instance="n1"}', values: '0x15 0+1x15'}
@@ -213,7 +213,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "9 workers were lost in 15 minutes"
-              runbook: docs/alerts.md#hiveworkerslost
+              runbook: docs/operate/monitoring.md#hiveworkerslost
   - interval: 1m
     input_series:
       - {series: 'hive_tasks_failed_total{type="t",instance="n1"}', values: '0x15 0+10x15'}
@@ -226,7 +226,7 @@ tests:
           - exp_labels: {severity: warning, type: t}
             exp_annotations:
               summary: "140 tasks of type t have failed in 15 minutes"
-              runbook: docs/alerts.md#hivetasksfail
+              runbook: docs/operate/monitoring.md#hivetasksfail
   - interval: 1m
     input_series:
       - {series: 'hive_schedule_next_timestamp_seconds{instance="n1"}', values: '600x30'}
@@ -238,4 +238,4 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "schedules are 5m 0s late"
-              runbook: docs/alerts.md#hivescheduleslate
+              runbook: docs/operate/monitoring.md#hivescheduleslate

@@ -1,5 +1,5 @@
-# Alerts for a node or a cluster of hive, scraped by the job "hive". docs/alerts.md says what to do for each.
-# Try a change with: promtool test rules deploy/prometheus/hive.rules.test.yml
+# Alerts for hive nodes that are scraped as the job "hive". The runbook is docs/operate/monitoring.md.
+# Test a change with: promtool test rules deploy/prometheus/hive.rules.test.yml
 groups:
   - name: hive-nodes
     rules:
@@ -8,54 +8,54 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          runbook: docs/alerts.md#hivenodedown
+          summary: "{{ $labels.instance }} is down"
+          runbook: docs/operate/monitoring.md#hivenodedown
       - alert: HiveStorageFull
         expr: hive_storage_full == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses new work: its storage or disk is full"
-          runbook: docs/alerts.md#hivestoragefull
+          summary: "{{ $labels.instance }} refuses new work because its database or disk is full"
+          runbook: docs/operate/monitoring.md#hivestoragefull
       - alert: HiveStorageFillsUp
         expr: hive_storage_used_bytes / hive_storage_limit_bytes > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its storage"
-          runbook: docs/alerts.md#hivestoragefillsup
+          runbook: docs/operate/monitoring.md#hivestoragefillsup
       - alert: HiveDiskFillsUp
         expr: predict_linear(hive_storage_disk_free_bytes[1h], 4 * 3600) < 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "the disk of {{ $labels.instance }} will be full in less than four hours"
-          runbook: docs/alerts.md#hivediskfillsup
+          runbook: docs/operate/monitoring.md#hivediskfillsup
       - alert: HiveWritesFail
         expr: increase(hive_ledger_batches_failed_total[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write to its disk"
-          runbook: docs/alerts.md#hivewritesfail
+          runbook: docs/operate/monitoring.md#hivewritesfail
       - alert: HiveDiskSlow
         expr: histogram_quantile(0.99, rate(hive_ledger_commit_seconds_bucket[5m])) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for its disk"
-          runbook: docs/alerts.md#hivediskslow
+          summary: "the p99 commit latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          runbook: docs/operate/monitoring.md#hivediskslow
       - alert: HiveRuleBroken
         expr: increase(hive_ledger_rules_broken_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has refused a command because of a bug"
-          runbook: docs/alerts.md#hiverulebroken
+          summary: "{{ $labels.instance }} failed a command because of a bug in hive"
+          runbook: docs/operate/monitoring.md#hiverulebroken
       - alert: HiveClockWrong
         expr: abs(hive_clock_ahead_of_log_seconds) > 5
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "the clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
-          runbook: docs/alerts.md#hiveclockwrong
+          runbook: docs/operate/monitoring.md#hiveclockwrong
 
   - name: hive-cluster
     rules:
@@ -64,42 +64,42 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "the cluster has no leader and takes no changes"
-          runbook: docs/alerts.md#hivenoleader
+          summary: "the cluster has no leader and cannot accept writes"
+          runbook: docs/operate/monitoring.md#hivenoleader
       - alert: HiveLeaderChangesOften
         expr: max(increase(hive_replication_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "the cluster has changed its leader {{ $value | humanize }} times in 15 minutes"
-          runbook: docs/alerts.md#hiveleaderchangesoften
+          runbook: docs/operate/monitoring.md#hiveleaderchangesoften
       - alert: HiveMemberOut
         expr: hive_replication_excluded == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no part in its cluster"
-          runbook: docs/alerts.md#hivememberout
+          summary: "{{ $labels.instance }} is excluded from its cluster"
+          runbook: docs/operate/monitoring.md#hivememberout
       - alert: HiveStatesDiffer
         expr: max(hive_replication_states_differ) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "members of the cluster have different data"
-          runbook: docs/alerts.md#hivestatesdiffer
+          runbook: docs/operate/monitoring.md#hivestatesdiffer
       - alert: HiveMemberNotLinked
         expr: hive_replication_peer_linked == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }}"
-          runbook: docs/alerts.md#hivemembernotlinked
+          runbook: docs/operate/monitoring.md#hivemembernotlinked
       - alert: HiveMemberBehind
         expr: hive_replication_peer_lag_entries > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.peer }} is {{ $value | humanize }} entries behind"
-          runbook: docs/alerts.md#hivememberbehind
+          runbook: docs/operate/monitoring.md#hivememberbehind
 
   # Each member of a cluster counts all tasks: never sum these over nodes.
   - name: hive-work
@@ -109,8 +109,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "tasks wait, and there is no worker"
-          runbook: docs/alerts.md#hivenoworkers
+          summary: "tasks are queued, but no worker is active"
+          runbook: docs/operate/monitoring.md#hivenoworkers
       - alert: HiveTasksFitNoWorker
         expr: >-
           max by (type) (hive_tasks{state="queued"} - ignoring(state) hive_tasks_held_up) > 0
@@ -118,14 +118,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "tasks of type {{ $labels.type }} wait while workers have free slots"
-          runbook: docs/alerts.md#hivetasksfitnoworker
+          summary: "tasks of type {{ $labels.type }} are queued although workers have free slots"
+          runbook: docs/operate/monitoring.md#hivetasksfitnoworker
       - alert: HiveWorkersLost
         expr: max(increase(hive_workers_lost_total[15m])) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} workers were lost in 15 minutes"
-          runbook: docs/alerts.md#hiveworkerslost
+          runbook: docs/operate/monitoring.md#hiveworkerslost
       - alert: HiveTasksFail
         expr: >-
           max by (type) (increase(hive_tasks_failed_total[15m])) > 10
@@ -134,11 +134,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} tasks of type {{ $labels.type }} have failed in 15 minutes"
-          runbook: docs/alerts.md#hivetasksfail
+          runbook: docs/operate/monitoring.md#hivetasksfail
       - alert: HiveSchedulesLate
         expr: max(time() - (hive_schedule_next_timestamp_seconds > 0)) > 60
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "schedules are {{ $value | humanizeDuration }} late"
-          runbook: docs/alerts.md#hivescheduleslate
+          runbook: docs/operate/monitoring.md#hivescheduleslate

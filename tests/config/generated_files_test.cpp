@@ -1,30 +1,18 @@
-#include <cstdlib>
-
 #include <catch2/catch.hpp>
 
 #include "config/config.hpp"
+#include "tests/generated_file.hpp"
 #include "tests/temporary_folder.hpp"
 
 using namespace hive;
 using namespace hive::config;
 
-namespace {
-
-void check_generated(const std::string& path, const std::string& expected) {
-  const std::string full_path = HIVE_SOURCE_DIR "/" + path;
-  if (std::getenv("HIVE_UPDATE_GENERATED") != nullptr) std::ofstream(full_path, std::ios::binary) << expected;
-  INFO(path + " is generated: run build/tests/config_tests with HIVE_UPDATE_GENERATED=1 to rewrite it");
-  CHECK(test::read_text(full_path) == expected);
+TEST_CASE("generated docs: the configuration page says what the table of settings says") {
+  test::check_generated(HIVE_SOURCE_DIR "/docs/reference/configuration.md", configuration_reference());
 }
 
-}  // namespace
-
-TEST_CASE("docs/configuration.md says what the table of settings says") {
-  check_generated("docs/configuration.md", configuration_reference());
-}
-
-TEST_CASE("deploy/hive.toml is the sample that the table of settings gives") {
-  check_generated("deploy/hive.toml", sample_node_config());
+TEST_CASE("generated docs: deploy/hive.toml is the sample that the table of settings gives") {
+  test::check_generated(HIVE_SOURCE_DIR "/deploy/hive.toml", sample_node_config());
 }
 
 TEST_CASE("the sample changes nothing, and neither does the sample with every comment mark taken off") {

@@ -1,25 +1,15 @@
 // What is said of the API in other places follows the schema.
 #include <algorithm>
 #include <catch2/catch.hpp>
-#include <cstdlib>
-#include <fstream>
 #include <set>
-#include <sstream>
 
 #include "http_api/openapi/openapi.hpp"
+#include "tests/generated_file.hpp"
 #include "wire/schema/access.hpp"
 
 using namespace hive;
 
 namespace {
-
-std::string operation_table() {
-  std::string rows = "\n| request | |\n|---|---|\n";
-  for (const auto& one : schema::operations()) {
-    if (!one.rules.http().empty()) rows += "| `" + gateway::shown_route(one) + "` | " + one.rules.summary() + " |\n";
-  }
-  return rows + "\n";
-}
 
 /// The operations that the same roles may do, together; in the order of the schema.
 std::string role_table() {
@@ -30,30 +20,9 @@ std::string role_table() {
     if (row == rows.end()) row = rows.insert(rows.end(), {roles, {}});
     row->second += (row->second.empty() ? "" : ", ") + one.name;
   }
-  std::string text = "\n| roles | operations |\n|---|---|\n";
+  std::string text = "\n| Roles | Operations |\n|---|---|\n";
   for (const auto& [roles, names] : rows) text += "| " + roles + " | " + names + " |\n";
   return text + "\n";
-}
-
-/// The part of a document that is made by these tests; HIVE_UPDATE_GENERATED writes it anew.
-void check_generated(const std::string& document, const std::string& wanted) {
-  const std::string path = std::string(HIVE_SOURCE_FOLDER) + "/" + document;
-  std::ifstream file(path);
-  std::ostringstream read;
-  read << file.rdbuf();
-  std::string text = read.str();
-  const std::string begin = "build/tests/gateway_tests -->\n";
-  const auto from = text.find(begin);
-  const auto to = text.find("<!-- end -->", from);
-  REQUIRE(from != std::string::npos);
-  REQUIRE(to != std::string::npos);
-  const auto start = from + begin.size();
-  if (std::getenv("HIVE_UPDATE_GENERATED") != nullptr) {
-    text.replace(start, to - start, wanted);
-    std::ofstream(path) << text;
-    return;
-  }
-  CHECK(text.substr(start, to - start) == wanted);
 }
 
 void check_references(const nlohmann::ordered_json& value, const nlohmann::ordered_json& schemas) {
@@ -68,10 +37,14 @@ void check_references(const nlohmann::ordered_json& value, const nlohmann::order
 
 }  // namespace
 
-TEST_CASE("docs/http.md lists every operation of the schema") { check_generated("docs/http.md", operation_table()); }
-
-TEST_CASE("docs/operations.md says which roles may do which operations") {
-  check_generated("docs/operations.md", role_table());
+TEST_CASE("generated docs: the security page says which roles may do which operations") {
+  const std::string path = HIVE_SOURCE_FOLDER "/docs/operate/security.md";
+  const std::string begin = "<!-- generated from proto/hive/v1/services/ -->\n";
+  const std::string page = test::read_text(path);
+  const auto from = page.find(begin);
+  const auto to = page.find("<!-- end generated -->", from);
+  REQUIRE(to != std::string::npos);
+  test::check_generated(path, page.substr(0, from) + begin + role_table() + page.substr(to));
 }
 
 TEST_CASE("the description of the API says that a token may be shown, and need not") {

@@ -12,3 +12,5 @@ add_test(NAME "layering: a violation of each kind is found"
 add_test(NAME "layering: a message without an explanation, and one of another form, are found"
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/check_log_messages_test.py
                  ${PROJECT_SOURCE_DIR}/scripts/dev/check-log-messages)
+add_test(NAME "generated docs: the CLI, HTTP routes and events pages are current"
+         COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/dev/generate-reference $<TARGET_FILE_DIR:hived>)

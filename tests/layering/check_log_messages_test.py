@@ -6,7 +6,7 @@ import sys
 import tempfile
 
 FILES = {
-    "docs/log_messages.md": "| message | what it means |\n|---|---|\n| `peer lost` | - |\n| `the disk is full` | - |\n"
+    "docs/reference/log-messages.md": "| message | what it means |\n|---|---|\n| `peer lost` | - |\n| `the disk is full` | - |\n"
     "| `one of several lines` | - |\n| `nobody says this` | - |\n\nOf `another text` nothing is said.\n",
     "actors/good.cpp": 'void f() {\n  log->warn("peer lost node={} by=\\"{}\\" ahead_s={:.1f}: {}; trying on", 1, who, 0.5, why);\n'
     '  log\n      ->error("the disk is full");\n  log->info("anything {} goes", 1);\n'
@@ -22,13 +22,13 @@ FILES = {
 
 FORM = 'the message must be "fixed beginning name={} name={}: text"'
 EXPECTED = {
-    "actors/missing.cpp:2: docs/log_messages.md does not explain `another text`",
+    "actors/missing.cpp:2: docs/reference/log-messages.md does not explain `another text`",
     f"actors/value_first.hpp:1: {FORM}",
     f"actors/value_within.cpp:1: {FORM}",
     f"actors/field_of_each_line.cpp:1: {FORM}",
     "apps/made_up.cpp:1: the message must be a literal",
     "apps/made_up.cpp:2: the message must be a literal",
-    "docs/log_messages.md:6: nothing logs `nobody says this`",
+    "docs/reference/log-messages.md:6: nothing logs `nobody says this`",
 }
 
 

@@ -57,6 +57,11 @@ inline void fill_every_metric(node_probe& probe) {
     counts->set_type("resize");
     for (const unsigned count : {0U, 0U, 0U, 5U, 0U, 1U, 0U, 0U, 0U, 0U}) counts->add_by_state(count);
     for (const unsigned count : {0U, 0U, 2U, 0U, 0U, 0U, 7U, 0U, 0U}) seen.status.add_plans_by_state(count);
+    auto* queue = seen.status.add_queues();
+    queue->set_name("mail");
+    queue->set_oldest_queued_unix_ms(1'000);
+    seen.status.add_limits()->set_name("database");
+    seen.status.set_next_schedule_unix_ms(2'000);
     seen.status.set_workers_active(4);
     seen.status.set_workers_lost(1);
     seen.status.set_slots_total(16);

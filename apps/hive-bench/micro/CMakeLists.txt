@@ -1,4 +1,4 @@
-# hive_micro: Google Benchmark micro-benchmarks, so that a regression shows where it is. docs/benchmarks.md says more.
+# hive_micro: Google Benchmark micro-benchmarks, so that a regression shows where it is. docs/internals/benchmark-tool.md says more.
 option(HIVE_BENCH "Offer the micro-benchmarks (target hive_micro)" ON)
 find_package(benchmark QUIET)
 if(NOT HIVE_BENCH OR NOT benchmark_FOUND)

@@ -371,7 +371,7 @@ int recover_member(const session& context, const cluster_arguments& told) {
       case errc::invalid_argument:
         return "--node-id is cluster.node_id of the node's hive.toml, --endpoint its cluster.endpoint";
       default:
-        return "restore a backup instead: docs/operations.md";
+        return "restore a backup instead: docs/operate/backup.md";
     }
   };
   if (!found) return fail(found.failure(), next(found.failure()));

@@ -106,7 +106,7 @@ void add_cluster_commands(CLI::App& app, session& context) {
       "  hivectl cluster remove 3                               a dead one; its id is not to be used again\n"
       "  hivectl cluster replace 3                              one that runs again, with an empty folder\n"
       "  hivectl cluster transfer                               before the restart of the leader\n"
-      "docs/cluster.md leads through it.");
+      "docs/operate/cluster.md leads through it.");
 
   auto* status =
       group->add_subcommand("status",

@@ -319,7 +319,7 @@ void add_tls_commands(CLI::App& app, session& context) {
       "  hivectl tls issue node n1 --host n1.example.org        for hived; clients connect to that name\n"
       "  hivectl tls issue worker w1                            for hive-worker\n"
       "  hivectl tls issue client me                            for hivectl and the SDK\n"
-      "No command of this group talks to a node. docs/operations.md leads through it.");
+      "No command of this group talks to a node. docs/operate/security.md leads through it.");
   const auto add = [&](const std::string& name, const std::string& about,
                        int (*run)(const session&, const tls_arguments&)) {
     auto* command = tls->add_subcommand(name, about);

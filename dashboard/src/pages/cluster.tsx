@@ -31,7 +31,7 @@ export function ClusterPage() {
       {trouble && <p class="problem">{trouble}</p>}
       {isAlone ? (
         <p>
-          It stands alone. What it acknowledges is on its disk; <code>docs/cluster.md</code> says how to make a cluster of it, which goes on when a node dies.
+          It stands alone. What it acknowledges is on its disk; <code>docs/operate/cluster.md</code> says how to make a cluster of it, which goes on when a node dies.
         </p>
       ) : (
         <>

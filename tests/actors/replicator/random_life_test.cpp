@@ -179,7 +179,7 @@ class random_life : cluster_fixture {
     emptied_ = id;
   }
 
-  /// The next step of docs/cluster.md, by what the leader shows.
+  /// The next step of docs/operate/cluster.md, by what the leader shows.
   void replace_emptied() {
     for (const std::uint64_t leader : leaders()) {
       const auto shown = status(leader);

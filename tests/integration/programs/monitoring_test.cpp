@@ -110,7 +110,7 @@ TEST_CASE("each alert has a case that proves it, a paragraph that says what to d
   CHECK(tried.status == 0);
   const std::string rules = read(rules_folder / "hive.rules.yml");
   const std::string cases = read(rules_folder / "hive.rules.test.yml");
-  const std::string paragraphs = read(source_folder / "docs/alerts.md");
+  const std::string paragraphs = read(source_folder / "docs/operate/monitoring.md");
   const auto alerts = all_of(rules, "alert: (\\w+)");
   CHECK(alerts.size() >= 17);
   for (const std::string& alert : alerts) {
@@ -118,9 +118,9 @@ TEST_CASE("each alert has a case that proves it, a paragraph that says what to d
     std::string anchor = alert;
     std::transform(anchor.begin(), anchor.end(), anchor.begin(),
                    [](unsigned char letter) { return std::tolower(letter); });
-    CHECK(has(rules, "runbook: docs/alerts.md#" + anchor + "\n"));
+    CHECK(has(rules, "runbook: docs/operate/monitoring.md#" + anchor + "\n"));
     CHECK(has(cases, "alertname: " + alert + "\n        exp_alerts:\n          - "));
-    CHECK(has(paragraphs, "\n## " + alert + "\n\n"));
+    CHECK(has(paragraphs, "\n### " + alert + "\n\n"));
   }
   const std::string names = read(source_folder / "metrics/names.hpp");
   std::string used = rules;
