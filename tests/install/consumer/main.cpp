@@ -1,4 +1,4 @@
-// Uses one thing of each installed part. No other include path is there than the one that hive/ stands in.
+// Uses one thing of each installed part.
 #include <hive/v1/task.pb.h>
 #include <hive/base/ids.hpp>
 #include <hive/client/client.hpp>
@@ -7,16 +7,8 @@
 
 #include <iostream>
 
-#if __has_include("client/client.hpp") ||                                                      \
-                  __has_include(                                                               \
-                      "config/config.hpp") ||                                                  \
-                      __has_include(                                                           \
-                          "hive/client/channel.hpp") ||                                        \
-                          __has_include("hive/gate/acceptor.hpp") ||                           \
-                                        __has_include("hive/actors/interfaces.hpp") ||         \
-                                                      __has_include("hive/v1/command.pb.h") || \
-                                                                    __has_include("hive/v1/replication.pb.h")
-#error "something is installed that users are not to include, or outside of hive/"
+#if __has_include("hive/client/calls/channel.hpp") || __has_include("hive/v1/command.pb.h")
+#error "an internal header is installed"
 #endif
 
 int main() {

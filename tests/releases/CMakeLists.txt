@@ -1,0 +1,9 @@
+# See README.md. The install_package test builds the releases' C++ programs.
+add_test(NAME release_version COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/set-version --check)
+# Debian's Python, because it has the packages that `scripts/bootstrap --tests` installs.
+add_test(NAME release_surface
+         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/surface/main.py --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+add_test(NAME release_surface_can_fail
+         COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/surface)
+set_tests_properties(release_surface_can_fail PROPERTIES ENVIRONMENT HIVE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(release_surface release_surface_can_fail PROPERTIES TIMEOUT 300)

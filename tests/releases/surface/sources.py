@@ -1,0 +1,94 @@
+"""Reads the public surface of hive's libraries: the Python package, the protobuf messages and the C++ client."""
+
+import enum
+import importlib
+import inspect
+import pathlib
+import re
+import sys
+from collections.abc import Callable, Iterator
+
+PACKAGE = "hive_orchestration"
+MODULES = (PACKAGE, f"{PACKAGE}.testing")
+# Messages between nodes and in storage. The recorded logs and data folders guard those.
+INTERNAL_PROTOS = {"array", "command", "operation", "replication", "services"}
+REQUIRES = " requires:"
+
+
+def signature(name: str, function: Callable[..., object]) -> Iterator[str]:
+    """Every way to pass each parameter, and one line with the parameters that have no default."""
+    required = []
+    for position, parameter in enumerate(inspect.signature(function).parameters.values()):
+        if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
+            yield f"python {name}({'*' if parameter.kind == parameter.VAR_POSITIONAL else '**'})"
+            continue
+        is_positional = parameter.kind != parameter.KEYWORD_ONLY
+        if parameter.name not in ("self", "cls"):
+            yield f"python {name}({parameter.name}{f' at {position}' if is_positional else '='})"
+            if parameter.kind == parameter.POSITIONAL_OR_KEYWORD:
+                yield f"python {name}({parameter.name}=)"
+            if parameter.default is parameter.empty:
+                required.append(parameter.name)
+    yield " ".join([f"python {name}{REQUIRES}", *required])
+
+
+def class_members(name: str, value: type) -> Iterator[str]:
+    own = [base for base in value.__mro__ if base.__module__.startswith(PACKAGE)]
+    yield from (f"python {name} is {base.__name__}" for base in value.__mro__[1:] if issubclass(base, Exception))
+    members = {member for base in own for member in (*vars(base), *vars(base).get("__annotations__", ()))}
+    if issubclass(value, enum.Enum):
+        members = set(value.__members__)
+    for member in members:
+        if not member.startswith("_") or member in ("__init__", "__call__", "__enter__", "__aenter__", "__await__"):
+            yield from python_item(f"{name}.{member}", getattr(value, member, None))
+
+
+def python_item(name: str, value: object) -> Iterator[str]:
+    if inspect.isfunction(value) or inspect.ismethod(value):
+        yield from signature(name, value)
+        return
+    yield f"python {name}"
+    if inspect.isclass(value) and value.__module__.startswith(PACKAGE):
+        yield from class_members(name, value)
+
+
+def python(source: pathlib.Path) -> Iterator[str]:
+    if not (source / "python/src").exists():
+        return
+    sys.dont_write_bytecode = True
+    sys.path.insert(0, str(source / "python/src"))
+    for module in map(importlib.import_module, MODULES):
+        prefix = module.__name__.removeprefix(PACKAGE).removeprefix(".")
+        defined = [name for name, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__]
+        for name in getattr(module, "__all__", [name for name in defined if not name.startswith("_")]):
+            yield from python_item(f"{prefix}.{name}".removeprefix("."), getattr(module, name))
+
+
+def protobuf(source: pathlib.Path) -> Iterator[str]:
+    """The name, number and type of every field and enum value."""
+    token = re.compile(r"(message|enum|oneof)\s+(\w+)\s*\{|\}|([^;{}]*?\w+)\s*=\s*(\d+)\s*(?:\[[^\]]*\])?;")
+    for file in (source / "proto/hive/v1").glob("*.proto"):
+        if file.stem in INTERNAL_PROTOS:
+            continue
+        scopes: list[str] = []
+        for kind, scope, field, number in token.findall(re.sub(r"//.*", "", file.read_text())):
+            if kind:
+                scopes.append("" if kind == "oneof" else scope)
+            elif field:
+                yield f"proto {'.'.join(filter(None, scopes))} {number} {' '.join(field.split())}"
+            else:
+                scopes.pop()
+
+
+def cpp_calls(source: pathlib.Path) -> Iterator[str]:
+    """C++ statements that call every method of the clients, with all arguments and with the required ones."""
+    header = re.sub(r"//.*", "", (source / "client/client.hpp").read_text())
+    for owner, body in re.findall(r"^class (client|async_client)\b[^;]*?\{(.*?)^ private:", header, re.M | re.S):
+        for returned, method, text in re.findall(r"^  ((?:future|\w*result)<[^(;]*>) (\w+)\(([^;]*)\);", body, re.M):
+            parameters = [" ".join(one.split()) for one in re.findall(r"(?:[^,<(]|<[^>]*>|\([^)]*\))+", text)]
+            types = [one.split(" = ")[0].rsplit(" ", 1)[0].removeprefix("const ").rstrip("&") for one in parameters]
+            required = sum(" = " not in one for one in parameters)
+            kind = returned.replace("future<", "async_client::future<")
+            for count in sorted({required, len(types)}):
+                arguments = ", ".join(f"any<{one}>()" for one in types[:count])
+                yield f"use<{kind}>(any<{owner}&>().{method}({arguments}));"
