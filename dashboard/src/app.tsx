@@ -38,7 +38,7 @@ function Banner() {
   void now.value; // moves it on
   if (state === "live") return <span class="link live">live</span>;
   if (state === "connecting") return <span class="link">connecting…</span>;
-  if (state === "silent") return <span class="link silent">last word {duration(Math.floor(wait / 1_000) * 1_000)} ago</span>;
+  if (state === "silent") return <span class="link silent">updated {duration(Math.floor(wait / 1_000) * 1_000)} ago</span>;
   return (
     <span class="link offline" role="alert" title={why}>
       offline since {new Date(since).toLocaleTimeString()}
@@ -80,13 +80,13 @@ function Guarded({ children }: { children: ComponentChildren }) {
   const [fault] = useErrorBoundary(console.error);
   if (!fault) return <>{children}</>;
   return (
-    <Page title="This page cannot be shown" name="Fault">
+    <Page title="This page cannot be shown" name="Error">
       <p class="problem" role="alert">
         {String(fault)}
       </p>
       <p>
         <a href="/" target="_self">
-          To the overview
+          Go to the overview
         </a>
       </p>
     </Page>
@@ -99,17 +99,17 @@ export function App() {
   return (
     <>
       <a class="skip" href="#main">
-        To the content
+        Skip to content
       </a>
       <Navigation />
       {link.value.state === "offline" && (
         <p class="stale" role="alert">
-          What you see is of {new Date(link.value.since).toLocaleTimeString()}: {link.value.why}. It goes on by itself as soon as the node answers.
+          This data is stale: it was last updated at {new Date(link.value.since).toLocaleTimeString()} ({link.value.why}). Reconnecting…
         </p>
       )}
       {status.value?.is_storage_full && (
         <p class="stale" role="alert">
-          The storage is full: new work is refused. See the view Cluster.
+          Storage is full, so the node rejects new work. See the Cluster page.
         </p>
       )}
       <main id="main">
@@ -128,9 +128,9 @@ export function App() {
             <Route path="/events" component={EventsPage} />
             <Route path="/cluster" component={ClusterPage} />
             <Route>
-              <Page title="There is no such page" name="Not found">
+              <Page title="Page not found" name="Not found">
                 <p>
-                  <a href="/">To the overview</a>
+                  <a href="/">Go to the overview</a>
                 </p>
               </Page>
             </Route>

@@ -39,9 +39,9 @@ function ReportPage({ report }: { report: Report }) {
         facts={[
           ["Plan", <code>{plan.id}</code>],
           ["Created", new Date(plan.status.created_at).toLocaleString() + (plan.status.created_by ? ` by ${plan.status.created_by}` : "")],
-          [plan.status.finished_at ? "Took" : "So far", duration(end - Date.parse(plan.status.created_at))],
+          [plan.status.finished_at ? "Duration" : "Elapsed", duration(end - Date.parse(plan.status.created_at))],
           ["Critical path", plan.status.critical_path_ms > 0 && duration(plan.status.critical_path_ms)],
-          ["This report", new Date(report.made_at).toLocaleString()],
+          ["Report generated", new Date(report.made_at).toLocaleString()],
         ]}
       />
       {plan.status.reason_text && <p class="problem">{plan.status.reason_text}</p>}
@@ -59,7 +59,7 @@ function ReportPage({ report }: { report: Report }) {
           )}
         </section>
       ))}
-      {report.failures_left_out > 0 && <p class="quiet">{count(report.failures_left_out)} more failed; the tab Steps names them.</p>}
+      {report.failures_left_out > 0 && <p class="quiet">{count(report.failures_left_out)} more steps failed. See the Steps tab.</p>}
       <Tabs names={tabs} open={tab} onOpen={setTab} />
       {tab === "graph" && <GraphView outline={outline} nodeTime={end} />}
       {tab === "timeline" && <Timeline outline={outline} nodeTime={end} />}

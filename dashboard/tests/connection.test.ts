@@ -41,7 +41,7 @@ test("a page whose node is silent does not claim to be live", async () => {
     const { page } = await open(browser, system.node.http);
     await banner(page, "live");
     system.node.process.kill("SIGSTOP");
-    await banner(page, "last word");
+    await banner(page, /updated .* ago/);
     await banner(page, "offline since");
     system.node.process.kill("SIGCONT");
     await banner(page, "live");
@@ -59,9 +59,9 @@ test("after a loss, what could not be read is read, and a task's output goes on 
     await banner(plans, "live");
     await plans.context().setOffline(true);
     await plans.getByRole("link", { name: "Plans", exact: true }).click();
-    await plans.getByText("The node does not answer.").waitFor();
+    await plans.getByText("The node is not responding.").waitFor();
     await plans.context().setOffline(false); // nothing happens at the node
-    await plans.getByText("There is no plan yet.").waitFor();
+    await plans.getByText("No plans yet.").waitFor();
     await plans.close();
     system.startWorker("writer", 1);
     const { task_id } = await system.node.api("POST", "/tasks", { type: "process", payload: { script: "for i in $(seq 600); do echo line $i; sleep 0.2; done" } });
@@ -109,10 +109,10 @@ test("a page at a follower goes on when the node that leads is killed", async ()
     const leader = await system.leader();
     const follower = (leader + 1) % 3;
     const { page } = await open(browser, `${system.nodes[follower].http}/cluster`);
-    await page.getByText(`Node ${leader + 1} leads`).waitFor();
+    await page.getByText(`Node ${leader + 1} is the leader`).waitFor();
     await system.nodes[leader].stop("SIGKILL");
     const next = await system.leader(leader);
-    await page.getByText(`Node ${next + 1} leads`).waitFor();
+    await page.getByText(`Node ${next + 1} is the leader`).waitFor();
     await system.nodes[next].api("POST", "/tasks", { type: "after", title: "after the failover" });
     await page.getByRole("link", { name: "Tasks" }).click();
     await page.getByRole("link", { name: "after the failover" }).waitFor();

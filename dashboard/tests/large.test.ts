@@ -18,7 +18,7 @@ test("a plan of very many steps can be looked at while it runs", async () => {
   const steps = Array.from({ length: count }, (_, at) => ({ name: `part-${at}`, needs: at < 100 ? [] : [`part-${at - 100}`], ...(at % 100 === 99 ? { wait: { is_approval: true } } : {}) }));
   const { plan_id } = await system.node.api<{ plan_id: string }>("POST", "/plans", { document: { name: "large", steps } });
   const { page, faults } = await open(browser, `${system.node.http}/plans/${plan_id}`);
-  await page.getByText("those alike are one box").waitFor({ timeout: 60_000 });
+  await page.getByText("Similar steps are grouped").waitFor({ timeout: 60_000 });
   const boxes = await page.locator(".node").count();
   expect(boxes).toBeGreaterThan(0);
   expect(boxes).toBeLessThanOrEqual(500);
@@ -26,7 +26,7 @@ test("a plan of very many steps can be looked at while it runs", async () => {
   await page.locator(".node").first().click();
   await page.locator(".cells canvas").waitFor();
   await page.getByRole("tab", { name: "Steps" }).click();
-  await page.getByPlaceholder("part of it").fill(`part-${count - 1}`);
+  await page.getByPlaceholder("contains…").fill(`part-${count - 1}`);
   await page.getByRole("link", { name: `part-${count - 1}`, exact: true }).click();
   await page.getByRole("heading", { name: `part-${count - 1}` }).waitFor();
   // Only what is in view is in the document, however long the list is.

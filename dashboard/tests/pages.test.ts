@@ -22,22 +22,22 @@ const stateOf = async (id: string) => (await system.node.api<{ status: { state: 
 
 /** Each view by its address, and a text that is there once it has its data. */
 const views = (): [string, string][] => [
-  ["/", "To look at"],
+  ["/", "Needs attention"],
   ["/tasks?title_contains=reindex", "reindex the shop"],
   ["/tasks?view=errors", "that failed with this"],
   [`/tasks/${example.waiting}`, "database"],
   [`/tasks/${example.failed}`, "mail server refused"],
   ["/plans", "monthly report"],
-  [`/plans/${example.report}`, "waits for somebody's approval"],
+  [`/plans/${example.report}`, "is waiting for approval"],
   [`/plans/${example.report}?tab=timeline`, "steps in"],
   ["/workers", "anna"],
   ["/queues", "database"],
   ["/limits/database", "waiting"],
   ["/schedules", "cleanup"],
-  ["/schedules/heartbeat", "Next times"],
+  ["/schedules/heartbeat", "Upcoming runs"],
   ["/events", "task.created"],
   ["/events?view=webhooks", "chat"],
-  ["/cluster", "It stands alone"],
+  ["/cluster", "This is a standalone node"],
 ];
 
 for (const [name, options] of [
@@ -64,13 +64,13 @@ const tell = (page: Page, text: string | RegExp) => page.locator(".notices").get
 
 test("a task says why it waits, and can be canceled", async () => {
   const { page } = await show("/tasks");
-  await page.getByPlaceholder("part of it").fill("reindex");
-  await page.getByPlaceholder("part of it").press("Enter");
+  await page.getByPlaceholder("contains…").fill("reindex");
+  await page.getByPlaceholder("contains…").press("Enter");
   await page.getByRole("link", { name: "reindex the shop" }).click();
   await page.locator(".why").getByText(/limit.*database|database.*limit/i).first().waitFor();
   await page.getByRole("button", { name: "Cancel" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
-  await tell(page, "It is being canceled");
+  await tell(page, "Cancellation requested");
   expect(await until("the end", async () => (await stateOf(example.waiting)) === "canceled")).toBe(true);
   await page.getByRole("button", { name: "Retry" }).waitFor();
   await page.close();
@@ -96,7 +96,7 @@ test("tasks that failed alike are one group, and retried together", async () => 
   const dialog = page.getByRole("dialog");
   await dialog.getByText("7 tasks").waitFor();
   await dialog.getByRole("button", { name: "Retry 7" }).click();
-  await tell(page, "7 tasks queued again");
+  await tell(page, "7 tasks requeued");
   await page.close();
 });
 
@@ -113,8 +113,8 @@ test("a change of many tasks that ends closes no other dialog", async () => {
   await page.getByRole("button", { name: "Cancel all" }).click();
   await dialog.getByRole("button", { name: "Cancel 1" }).click();
   await page.keyboard.press("Escape");
-  await page.getByRole("button", { name: "Remove all" }).click();
-  await dialog.getByText("the node finds").waitFor();
+  await page.getByRole("button", { name: "Purge all" }).click();
+  await dialog.getByText("This will permanently delete").waitFor();
   goOn();
   await tell(page, "1 task canceled");
   await dialog.getByRole("button", { name: "Back" }).click();
@@ -133,8 +133,8 @@ test("a name with a % opens what it names, and a broken address says so", async 
   }
   await page.goto(`${system.node.http}/limits/a%b`);
   await page.getByText("This page cannot be shown").waitFor();
-  await page.getByRole("link", { name: "To the overview" }).click();
-  await page.getByText("To look at").waitFor();
+  await page.getByRole("link", { name: "Go to the overview" }).click();
+  await page.getByText("Needs attention").waitFor();
   await page.close();
 });
 
@@ -173,12 +173,12 @@ test("items are approved each by itself", async () => {
 
 test("a failed plan says which step, and can be retried", async () => {
   const { page } = await show(`/plans/${example.broken}`);
-  await page.getByText("The step that failed").waitFor();
+  await page.getByText("1 step failed").waitFor();
   await page.getByRole("link", { name: "test", exact: true }).waitFor();
   const before = await system.node.api<{ status: { attempt: number } }>("GET", `/tasks/${example.broken}`);
-  await page.getByRole("button", { name: "Retry what failed" }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Retry what failed" }).click();
-  await tell(page, "What failed runs again");
+  await page.getByRole("button", { name: "Retry failed steps" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Retry failed steps" }).click();
+  await tell(page, "Retrying failed steps");
   await until("another end", async () => {
     const now = await system.node.api<{ status: { attempt: number; state: string } }>("GET", `/tasks/${example.broken}`);
     return now.status.attempt > before.status.attempt && now.status.state === "failed";
@@ -193,7 +193,7 @@ test("the steps of a plan are boxes, bars and rows, each the way to its task", a
   await page.getByRole("tab", { name: "Timeline" }).click();
   await page.locator(".timeline canvas").waitFor();
   await page.getByRole("tab", { name: "By worker" }).click();
-  await page.getByText(/slots that were busy/).waitFor();
+  await page.getByText(/slots, \d+% utilization/).waitFor();
   await page.getByRole("tab", { name: "Steps" }).click();
   await page.getByRole("row", { name: /^sum up north/ }).getByRole("link").click();
   await page.getByRole("heading", { name: /sum up north/ }).waitFor();
@@ -204,28 +204,28 @@ test("a worker is drained, and gets work again", async () => {
   const { page } = await show("/workers");
   await page.getByRole("button", { name: "bert" }).click();
   await page.getByRole("button", { name: "Drain" }).click();
-  await tell(page, "bert finishes what it has");
-  await page.getByRole("button", { name: "Give it work again" }).click();
-  await tell(page, "bert gets work again");
+  await tell(page, "bert is draining");
+  await page.getByRole("button", { name: "Stop draining" }).click();
+  await tell(page, "bert is accepting tasks again");
   await page.close();
 });
 
 test("a queue goes on, and a schedule fires, when somebody says so", async () => {
   const { page } = await show("/queues");
   await page.getByRole("row", { name: /^night/ }).getByRole("button", { name: "Resume" }).click();
-  await tell(page, "night goes on");
+  await tell(page, "Queue night resumed");
   await page.getByRole("link", { name: "Schedules" }).click();
   await page.getByRole("link", { name: "cleanup" }).click();
-  await page.getByText("It has not fired yet").waitFor();
+  await page.getByText("No runs yet").waitFor();
   await page.getByRole("button", { name: "Run now" }).click();
-  await tell(page, "It has fired");
+  await tell(page, "Run triggered");
   await page.locator("ol.plain a").first().waitFor();
   await page.close();
 });
 
 test("events come by themselves, pass the filter, and wait while the list is paused", async () => {
   const { page } = await show("/events?name=task.created&task_type=ping");
-  await page.getByText("Nothing has happened yet").waitFor();
+  await page.getByText("No events match the filter yet").waitFor();
   const create = () => system.node.api("POST", "/tasks", { type: "ping" });
   await until("the first event", async () => {
     await create(); // the stream may not have begun yet
@@ -234,18 +234,18 @@ test("events come by themselves, pass the filter, and wait while the list is pau
   await page.getByRole("button", { name: "Pause" }).click();
   const shown = await page.getByRole("table").getAttribute("aria-rowcount");
   await create();
-  await page.getByText(/[1-9] new ones wait/).waitFor();
+  await page.getByText(/[1-9] new event/).waitFor();
   expect(await page.getByRole("table").getAttribute("aria-rowcount")).toBe(shown);
-  await page.getByRole("button", { name: "Go on" }).click();
+  await page.getByRole("button", { name: "Resume" }).click();
   await until("the paused one", async () => (await page.getByRole("table").getAttribute("aria-rowcount")) !== shown);
   await page.close();
 });
 
 test("the keyboard is enough", async () => {
   const { page } = await show("/");
-  await page.getByText("To look at").waitFor();
+  await page.getByText("Needs attention").waitFor();
   await page.keyboard.press("Tab");
-  expect(await page.evaluate(() => document.activeElement?.textContent)).toBe("To the content");
+  expect(await page.evaluate(() => document.activeElement?.textContent)).toBe("Skip to content");
   await page.goto(`${system.node.http}/plans/${example.report}`);
   await page.getByRole("tab", { name: "Graph" }).focus();
   await page.keyboard.press("ArrowRight");

@@ -18,8 +18,8 @@ try {
     await new Promise((next) => setTimeout(next, 1_500 + 1_500 * Math.random()));
   }
   const views: [string, string, string][] = [
-    ["overview", "/", "Tasks a second"],
-    ["plan", `/plans/${example.report}`, "waits for somebody's approval"],
+    ["overview", "/", "Throughput"],
+    ["plan", `/plans/${example.report}`, "is waiting for approval"],
   ];
   const { page } = await open(browser, system.node.http, { colorScheme: "light", viewport: { width: 1200, height: 760 } });
   for (const [name, path, text] of views) {

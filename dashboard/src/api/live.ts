@@ -71,7 +71,7 @@ async function run(own: AbortController) {
       if (Date.now() - lastWord > deadAfter) attempt.abort();
     }, 1_000);
     lastWord = Date.now();
-    let why = "the stream has ended";
+    let why = "the event stream ended";
     try {
       // The stream's first word may take two seconds, and leaves out a quarter of an hour of history.
       const [told, members] = await Promise.all([get<Status>(`/status?activity_periods=${periodsKept}`, attempt.signal), get<Cluster>("/cluster", attempt.signal)]);
@@ -102,7 +102,7 @@ async function run(own: AbortController) {
       );
     } catch (failure) {
       if (failure instanceof Problem) why = failure.message;
-      else if (!own.signal.aborted) why = "the connection broke";
+      else if (!own.signal.aborted) why = "the connection was lost";
     } finally {
       clearInterval(watch);
       own.signal.removeEventListener("abort", stop);

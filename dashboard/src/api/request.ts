@@ -38,11 +38,11 @@ export async function send(method: string, path: string, options: { body?: unkno
     });
   } catch (failure) {
     if (options.signal?.aborted) throw failure;
-    throw new Problem(0, "unreachable", "The node does not answer.");
+    throw new Problem(0, "unreachable", "The node is not responding.");
   }
   if (response.ok) return response;
   const told = await response.json().catch(() => ({}));
-  if (response.status === 401) loginNeeded.value = told.detail ?? "Nobody knows who you are.";
+  if (response.status === 401) loginNeeded.value = told.detail ?? "Authentication is required.";
   throw new Problem(response.status, told.code ?? "", told.detail ?? response.statusText, told.field, told.next);
 }
 

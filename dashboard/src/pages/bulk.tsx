@@ -7,8 +7,8 @@ import { Dialog, tell } from "../parts/actions";
 import { count, plural } from "../parts/text";
 
 type Kind = "cancel" | "retry" | "purge";
-const names: Record<Kind, string> = { cancel: "Cancel", retry: "Retry", purge: "Remove" };
-const past: Record<Kind, string> = { cancel: "canceled", retry: "queued again", purge: "removed" };
+const names: Record<Kind, string> = { cancel: "Cancel", retry: "Retry", purge: "Purge" };
+const past: Record<Kind, string> = { cancel: "canceled", retry: "requeued", purge: "purged" };
 
 /** The API's filter out of what stands in the address. */
 function filterOf(fields: Record<string, string>) {
@@ -45,7 +45,7 @@ function Work({ action, filter, what, onClose }: { action: Kind; filter: Record<
     setFound(null);
     try {
       const done = await run(action, filter, false, setProgress);
-      const refused = done.refused ? `, ${count(done.refused)} could not: ${done.refusals[0]?.message ?? ""}` : "";
+      const refused = done.refused ? `, ${count(done.refused)} could not be changed: ${done.refusals[0]?.message ?? ""}` : "";
       tell(`${plural(done.changed, "task")} ${past[action]}${refused}`, done.refused > 0);
       if (isOpen.current) onClose();
     } catch (problem) {
@@ -53,11 +53,11 @@ function Work({ action, filter, what, onClose }: { action: Kind; filter: Record<
     }
   };
   if (failure) return <p class="problem">{failure}</p>;
-  if (!found) return <p aria-live="polite">{progress ? `Looked at ${plural(progress.looked_at, "task")}…` : "Counting…"}</p>;
+  if (!found) return <p aria-live="polite">{progress ? `Checked ${plural(progress.looked_at, "task")}…` : "Counting…"}</p>;
   return (
     <>
       <p>
-        {names[action]} {what}: the node finds <b>{plural(found.changed, "task")}</b> to {action === "purge" ? "remove" : action}.
+        {names[action]} {what}? This will {action === "purge" ? "permanently delete" : action} <b>{plural(found.changed, "task")}</b>.
       </p>
       <footer>
         <button type="button" onClick={onClose}>
@@ -83,8 +83,8 @@ export function BulkActions({ filter, actions, what, isOne }: { filter: Record<s
           {names[action]}{isOne ? "" : " all"}…
         </button>
       ))}
-      {!isNarrow && <span class="quiet">To change many tasks, choose a type, queue or time first.</span>}
-      <Dialog title={open ? `${names[open]} many tasks` : ""} isOpen={open !== null} onClose={() => setOpen(null)}>
+      {!isNarrow && <span class="quiet">Filter by type, queue or time to enable bulk actions.</span>}
+      <Dialog title={open ? `${names[open]} tasks` : ""} isOpen={open !== null} onClose={() => setOpen(null)}>
         {open && <Work action={open} filter={filter} what={what} onClose={() => setOpen(null)} />}
       </Dialog>
     </span>

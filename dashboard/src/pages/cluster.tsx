@@ -9,10 +9,10 @@ const columns: Column<Member>[] = [
   { name: "Node", width: "5rem", cell: (one) => one.node_id, isNumber: true },
   { name: "Role", width: "8rem", cell: (one) => <State state={one.is_leader ? "leader" : one.role} /> },
   { name: "Address", width: "minmax(9rem, 1fr)", cell: (one) => one.endpoint },
-  { name: "Behind", width: "8rem", cell: (one) => (one.is_leader || cluster.value?.leader_id !== cluster.value?.node_id ? "" : `${count(one.lag)} entries`), isExtra: true },
-  { name: "Clock", width: "6rem", cell: (one) => (Math.abs(one.clock_skew_ms) < 50 ? "" : duration(one.clock_skew_ms)), isExtra: true },
+  { name: "Lag", width: "8rem", cell: (one) => (one.is_leader || cluster.value?.leader_id !== cluster.value?.node_id ? "" : `${count(one.lag)} entries`), isExtra: true },
+  { name: "Clock skew", width: "7rem", cell: (one) => (Math.abs(one.clock_skew_ms) < 50 ? "" : duration(one.clock_skew_ms)), isExtra: true },
   { name: "Version", width: "5rem", cell: (one) => one.version ?? "", isExtra: true },
-  { name: "", width: "minmax(9rem, 2fr)", cell: (one) => (one.refusal || one.trouble ? <span class="bad">{one.refusal ?? one.trouble}</span> : one.is_linked ? "reachable" : <span class="bad">not reachable</span>) },
+  { name: "", width: "minmax(9rem, 2fr)", cell: (one) => (one.refusal || one.trouble ? <span class="bad">{one.refusal ?? one.trouble}</span> : one.is_linked ? "reachable" : <span class="bad">unreachable</span>) },
 ];
 
 export function ClusterPage() {
@@ -25,36 +25,36 @@ export function ClusterPage() {
       </Page>
     );
   const isAlone = node.role === "standalone";
-  const trouble = node.failure ?? node.exclusion ?? node.waits_for;
+  const trouble = node.failure ?? node.exclusion ?? (node.waits_for && `Waiting for: ${node.waits_for}`);
   return (
     <Page title={isAlone ? "This node" : `Cluster ${node.cluster ?? ""}`} name="Cluster">
       {trouble && <p class="problem">{trouble}</p>}
       {isAlone ? (
         <p>
-          It stands alone. What it acknowledges is on its disk; <code>docs/operate/cluster.md</code> says how to make a cluster of it, which goes on when a node dies.
+          This is a standalone node. Every acknowledged write is on its disk. To survive the loss of a node, set up a cluster: see <code>docs/operate/cluster.md</code>.
         </p>
       ) : (
         <>
           <p>
             {node.leader_id ? (
               <>
-                Node <b>{node.leader_id}</b> leads ({node.leader_endpoint}). You look at node {node.node_id}, a {words(node.role)}.
+                Node <b>{node.leader_id}</b> is the leader ({node.leader_endpoint}). You are connected to node {node.node_id} ({words(node.role)}).
               </>
             ) : (
-              <span class="bad">No node leads: nothing can change until more than half of them reach each other.</span>
+              <span class="bad">The cluster has no leader. Writes stop until a majority of the nodes can reach each other.</span>
             )}
           </p>
-          <Table label="Members" columns={columns} rows={node.members} keyOf={(one) => String(one.node_id)} empty="No members are known." />
+          <Table label="Members" columns={columns} rows={node.members} keyOf={(one) => String(one.node_id)} empty="No members." />
         </>
       )}
       <Facts
         facts={[
           ["Version", told.version],
-          ["Up for", duration(told.uptime_ms)],
-          ["Data", <code>{told.data_dir}</code>],
-          ["Storage", `${bytes(told.storage_used_bytes)} of ${bytes(told.storage_map_bytes)}${told.is_storage_full ? ": full, new work is refused" : ""}`],
-          ["Events so far", count(told.event_seq_last)],
-          ["Log", !isAlone && `${count(node.applied_index)} of ${count(node.log_last)} entries applied, term ${node.term}`],
+          ["Uptime", duration(told.uptime_ms)],
+          ["Data directory", <code>{told.data_dir}</code>],
+          ["Storage", `${bytes(told.storage_used_bytes)} of ${bytes(told.storage_map_bytes)}${told.is_storage_full ? " (full: new work is rejected)" : ""}`],
+          ["Total events", count(told.event_seq_last)],
+          ["Raft log", !isAlone && `${count(node.applied_index)} of ${count(node.log_last)} entries applied, term ${node.term}`],
         ]}
       />
       <p>
@@ -63,7 +63,7 @@ export function ClusterPage() {
         </a>{" "}
         ·{" "}
         <a href="/metrics" target="_self">
-          Metrics for Prometheus
+          Prometheus metrics
         </a>
       </p>
     </Page>

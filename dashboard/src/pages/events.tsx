@@ -7,7 +7,7 @@ import { useFields } from "../parts/address";
 import { Page, Tabs } from "../parts/page";
 import { TaskLink } from "../parts/links";
 import { Table, type Column } from "../parts/table";
-import { count, words } from "../parts/text";
+import { count, plural, words } from "../parts/text";
 import { Webhooks } from "./webhooks";
 
 const keptMax = 5_000;
@@ -30,9 +30,9 @@ function About({ event }: { event: HiveEvent }) {
 const columns: Column<HiveEvent>[] = [
   { name: "Time", width: "7.5rem", cell: (one) => <time dateTime={one.time_at}>{new Date(one.time_at).toLocaleTimeString()}</time> },
   { name: "Event", width: "minmax(9rem, 1fr)", cell: (one) => bodyOf(one).name },
-  { name: "About", width: "minmax(9rem, 1fr)", cell: (one) => <About event={one} /> },
+  { name: "Subject", width: "minmax(9rem, 1fr)", cell: (one) => <About event={one} /> },
   { name: "Type", width: "minmax(6rem, 1fr)", cell: (one) => bodyOf(one).type ?? "", isExtra: true },
-  { name: "Why", width: "minmax(10rem, 2fr)", cell: (one) => bodyOf(one).message || words(bodyOf(one).reason), isExtra: true },
+  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => bodyOf(one).message || words(bodyOf(one).reason), isExtra: true },
   { name: "By", width: "8rem", cell: (one) => one.by ?? "", isExtra: true },
 ];
 
@@ -87,13 +87,13 @@ function Log() {
     <>
       <div class="filters" role="search">
         <button type="button" aria-pressed={isPaused} onClick={() => setPaused(!isPaused)}>
-          {isPaused ? "Go on" : "Pause"}
+          {isPaused ? "Resume" : "Pause"}
         </button>
         <button type="button" onClick={() => change({ after: after ? null : "e0" })}>
-          {after ? "Only what is new" : "From the beginning"}
+          {after ? "Show latest" : "Show from the beginning"}
         </button>
         {field("name", "Event", "task.failed or plan.*")}
-        {field("task_type", "Type of task", "name")}
+        {field("task_type", "Task type", "name")}
         {field("plan_id", "Plan", "task-…")}
         {field("task_id", "Task", "task-…")}
         {field("worker_id", "Worker", "worker-…")}
@@ -103,9 +103,9 @@ function Log() {
           {end.problem.message}
         </p>
       )}
-      <Table label="Events" columns={columns} rows={events} keyOf={(one) => one.cursor} height="calc(100vh - 14rem)" empty="Nothing has happened yet that passes the filter. New events appear by themselves." />
+      <Table label="Events" columns={columns} rows={events} keyOf={(one) => one.cursor} height="calc(100vh - 14rem)" empty="No events match the filter yet. New events appear automatically." />
       <p class="quiet" aria-live="off">
-        {isPaused ? `Paused; ${count(waiting)} new ones wait.` : `${count(total.current)} events, the newest first; ${count(keptMax)} are kept here.`}
+        {isPaused ? `Paused: ${plural(waiting, "new event")}.` : `${plural(total.current, "event")}, newest first. This page keeps the latest ${count(keptMax)}.`}
       </p>
     </>
   );

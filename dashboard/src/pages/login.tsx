@@ -32,7 +32,7 @@ export function LoginPage({ why }: { why: string }) {
         )}
         <button class="main">Log in</button>
       </form>
-      <p>An administrator makes one that may only look:</p>
+      <p>An administrator can create a read-only token with:</p>
       <pre>hivectl token create NAME --role reader</pre>
       <p class="quiet">{why}</p>
     </main>

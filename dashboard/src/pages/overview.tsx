@@ -20,21 +20,21 @@ function Charts() {
     const wait = (name: string, color: string, key: "wait_p50_ms" | "wait_p99_ms"): Line => ({ name, color, values: periods.map((one) => (one.started ? one[key] : null)) });
     return [
       periods.map((one) => Date.parse(one.begin_at) / 1_000),
-      [rate("in", "--queued", "created"), rate("completed", "--completed", "completed"), rate("failed", "--failed", "failed")],
-      [wait("half of them", "--running", "wait_p50_ms"), wait("99 of 100", "--scheduled", "wait_p99_ms")],
+      [rate("created", "--queued", "created"), rate("completed", "--completed", "completed"), rate("failed", "--failed", "failed")],
+      [wait("p50", "--running", "wait_p50_ms"), wait("p99", "--scheduled", "wait_p99_ms")],
     ];
   }, [periods.length && periods[periods.length - 1].begin_at, periods.length]);
-  if (periods.length < 2) return <p class="empty">Nothing has happened since this node started. Rates appear here as soon as there are tasks.</p>;
+  if (periods.length < 2) return <p class="empty">No activity since this node started. Charts appear once there are tasks.</p>;
   const last = periods[periods.length - 1];
   return (
     <div class="columns">
       <section>
-        <h2>Tasks a second</h2>
-        <Chart times={times} lines={rates} unit={perSecond} least={1} summary={`In the last 5 s: ${perSecond(last.created / periodSeconds)} in, ${perSecond(last.completed / periodSeconds)} completed, ${perSecond(last.failed / periodSeconds)} failed`} />
+        <h2>Throughput</h2>
+        <Chart times={times} lines={rates} unit={perSecond} least={1} summary={`In the last 5 s: ${perSecond(last.created / periodSeconds)} created, ${perSecond(last.completed / periodSeconds)} completed, ${perSecond(last.failed / periodSeconds)} failed`} />
       </section>
       <section>
-        <h2>How long they wait for a worker</h2>
-        <Chart times={times} lines={waits} unit={duration} least={20} summary={`Half of the last tasks waited at most ${duration(last.wait_p50_ms)}, 99 of 100 at most ${duration(last.wait_p99_ms)}`} />
+        <h2>Queue wait time</h2>
+        <Chart times={times} lines={waits} unit={duration} least={20} summary={`Wait time of recent tasks: p50 ${duration(last.wait_p50_ms)}, p99 ${duration(last.wait_p99_ms)}`} />
       </section>
     </div>
   );
@@ -53,21 +53,21 @@ function Trouble() {
   const isFine = groups.length === 0 && holds.length === 0 && told.workers_lost === 0 && told.workers_active > 0 && !isLeaderless;
   return (
     <section>
-      <h2>To look at</h2>
+      <h2>Needs attention</h2>
       {!failed.data || !held.data ? (
         <Missing problem={failed.problem ?? held.problem} />
       ) : (
-        isFine && <p class="empty">Nothing: no task has failed in the last hour, nothing is held, no worker is lost.</p>
+        isFine && <p class="empty">All clear: no failed tasks in the last hour, no holds and no lost workers.</p>
       )}
       <ul class="trouble">
         {isLeaderless && (
           <li>
-            <a href="/cluster">No node leads</a>: nothing can change until one does.
+            <a href="/cluster">No leader</a>: writes stop until one is elected.
           </li>
         )}
         {told.workers_active === 0 && (
           <li>
-            <a href="/workers">{["There is no worker", "1 worker, draining"][told.workers_draining] ?? `All ${count(told.workers_draining)} workers are draining`}</a>: tasks wait until one takes them.
+            <a href="/workers">{["No workers", "The only worker is draining"][told.workers_draining] ?? `All ${count(told.workers_draining)} workers are draining`}</a>: tasks stay queued until a worker is available.
           </li>
         )}
         {told.workers_lost > 0 && (
@@ -77,12 +77,12 @@ function Trouble() {
         )}
         {holds.map((one) => (
           <li key={one.name}>
-            <a href="/queues">{one.name}</a> is held{one.reason && `: ${one.reason}`}
+            <a href="/queues">{one.name}</a> is on hold{one.reason && `: ${one.reason}`}
           </li>
         ))}
         {groups.slice(0, 5).map((one) => (
           <li key={one.id}>
-            <a href={`/tasks?state=failed&error_group=${one.id}`}>{plural(one.count, `${one.type} task`)} failed</a>: {one.message || words(one.reason)} <Ago at={one.last_at} />
+            <a href={`/tasks?state=failed&error_group=${one.id}`}>{plural(one.count, `${one.type} task`)} failed</a>: {one.message || words(one.reason)} (<Ago at={one.last_at} />)
           </li>
         ))}
       </ul>
@@ -102,6 +102,7 @@ export function OverviewPage() {
   const all: Record<string, number> = {};
   for (const { by_state } of told.tasks) for (const [state, value] of Object.entries(by_state)) all[state] = (all[state] ?? 0) + value;
   const heldUp = told.tasks.reduce((sum, one) => sum + one.held_up, 0);
+  const activePlans = ["running", "paused", "failing", "canceling", "waiting"].reduce((sum, state) => sum + (told.plans_by_state[state] ?? 0), 0);
   return (
     <Page title="Overview" name="Overview">
       <ul class="cards">
@@ -110,7 +111,7 @@ export function OverviewPage() {
             <a href={`/tasks?state=${state}`}>
               <b>{short((all[state] ?? 0) + (state === "running" ? (all.leased ?? 0) : 0))}</b>
               <State state={state} />
-              {state === "queued" && heldUp > 0 && <small>{short(heldUp)} held up</small>}
+              {state === "queued" && heldUp > 0 && <small>{short(heldUp)} held by limits</small>}
             </a>
           </li>
         ))}
@@ -124,16 +125,16 @@ export function OverviewPage() {
         </li>
         <li>
           <a href="/plans">
-            <b>{short(["running", "paused", "failing", "canceling", "waiting"].reduce((sum, state) => sum + (told.plans_by_state[state] ?? 0), 0))}</b>
-            <span>plans under way</span>
+            <b>{short(activePlans)}</b>
+            <span>{activePlans === 1 ? "active plan" : "active plans"}</span>
           </a>
         </li>
         {cluster.value && cluster.value.role !== "standalone" && (
           <li>
             <a href="/cluster">
               <b>{cluster.value.leader_id ? `Node ${cluster.value.leader_id}` : "None"}</b>
-              <span>leads</span>
-              {cluster.value.leader_id === cluster.value.node_id && <small>{short(Math.max(...cluster.value.members.map((one) => one.lag)))} entries ahead</small>}
+              <span>leader</span>
+              {cluster.value.leader_id === cluster.value.node_id && <small>max lag: {short(Math.max(...cluster.value.members.map((one) => one.lag)))} entries</small>}
             </a>
           </li>
         )}
@@ -152,7 +153,7 @@ export function OverviewPage() {
               ))}
               {recent.data.tasks.length === 0 && (
                 <li class="quiet">
-                  None yet. <code>hivectl task create -- echo hello</code> makes one.
+                  No tasks yet. Create one with <code>hivectl task create -- echo hello</code>.
                 </li>
               )}
             </ul>
@@ -163,7 +164,7 @@ export function OverviewPage() {
       </div>
       {told.tasks.length > 1 && (
         <section>
-          <h2>By type</h2>
+          <h2>Tasks by type</h2>
           <ul class="types">
             {told.tasks
               .filter((one) => Object.values(one.by_state).some((value) => value > 0))

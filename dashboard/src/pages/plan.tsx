@@ -10,7 +10,7 @@ import { useFields } from "../parts/address";
 import { Missing, Page, Tabs } from "../parts/page";
 import { TaskLink } from "../parts/links";
 import { State, StepCounts } from "../parts/state";
-import { count, duration, words } from "../parts/text";
+import { count, duration, plural, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
 import { GraphView } from "../plan/graph_view";
 import { readOutline, stateOf, stepTask, type Outline } from "../plan/outline";
@@ -25,7 +25,7 @@ function Failures({ id, countFailed }: { id: string; countFailed: number }) {
   if (failed.length === 0) return null;
   return (
     <section>
-      <h2>{countFailed === 1 ? "The step that failed" : `${count(countFailed)} steps failed`}</h2>
+      <h2>{countFailed === 1 ? "1 step failed" : `${count(countFailed)} steps failed`}</h2>
       <ul class="trouble">
         {failed.map((one) => (
           <li key={one.id}>
@@ -45,10 +45,10 @@ function Failures({ id, countFailed }: { id: string; countFailed: number }) {
 function Approval({ id, name, onDone }: { id: string; name: string; onDone: () => void }) {
   return (
     <p class="ask">
-      <TaskLink id={id}>{name}</TaskLink> waits for somebody's approval.
+      <TaskLink id={id}>{name}</TaskLink> is waiting for approval.
       <span class="actions">
         <Action isMain label="Approve" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "completed" }} done="Approved" onDone={onDone} />
-        <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={onDone} ask="The step fails, and so may the plan." />
+        <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={onDone} ask="The step will fail, which may fail the plan." />
       </span>
     </p>
   );
@@ -108,17 +108,17 @@ export function PlanPage({ id }: { id: string }) {
       }
       name={name}
       actions={[
-        state === "running" && control("Pause", "pause", "Nothing new of it starts"),
-        plan.status.is_paused && !isOver && control("Resume", "resume", "It goes on", { isMain: true }),
-        !isOver && control("Cancel", "cancel", "It is being canceled", { ask: "What waits will not run, and workers are asked to stop what runs." }),
-        (state === "failed" || state === "canceled") && control("Retry what failed", "retry", "What failed runs again", { isMain: true, ask: `${count((plan.steps_by_state.failed ?? 0) + (plan.steps_by_state.canceled ?? 0) + (plan.steps_by_state.skipped ?? 0))} steps that failed, were canceled or skipped run again. What completed stays.` }),
+        state === "running" && control("Pause", "pause", "Plan paused: no new steps will start"),
+        plan.status.is_paused && !isOver && control("Resume", "resume", "Plan resumed", { isMain: true }),
+        !isOver && control("Cancel", "cancel", "Cancellation requested", { ask: "Waiting steps will not run. Workers will be asked to stop the running steps." }),
+        (state === "failed" || state === "canceled") && control("Retry failed steps", "retry", "Retrying failed steps", { isMain: true, ask: `${plural((plan.steps_by_state.failed ?? 0) + (plan.steps_by_state.canceled ?? 0) + (plan.steps_by_state.skipped ?? 0), "failed, canceled or skipped step")} will run again. Completed steps keep their results.` }),
       ]}
     >
       <p class="crumbs">
         <a href={`/tasks/${id}`}>
           <code>{id}</code>
         </a>{" "}
-        · created <Ago at={plan.status.created_at} /> {plan.status.created_by && `by ${plan.status.created_by}`} · {isOver ? "took" : "for"} <Span from={plan.status.created_at} to={plan.status.finished_at} />
+        · created <Ago at={plan.status.created_at} /> {plan.status.created_by && `by ${plan.status.created_by}`} · {isOver ? "took" : "elapsed"} <Span from={plan.status.created_at} to={plan.status.finished_at} />
         {plan.status.critical_path_ms > 0 && ` · critical path ${duration(plan.status.critical_path_ms)}`}
       </p>
       {plan.status.reason_text && <p class={state === "failed" ? "problem" : ""}>{plan.status.reason_text}</p>}

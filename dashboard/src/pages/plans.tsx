@@ -17,7 +17,7 @@ const columns: Column<Plan>[] = [
   { name: "State", width: "7.5rem", cell: (one) => <State state={one.status.state} /> },
   { name: "Steps", width: "minmax(8rem, 2fr)", cell: (one) => <StateBar counts={one.steps_by_state} total={one.spec.step_count} label="Steps" /> },
   { name: "", width: "5rem", cell: (one) => count(one.spec.step_count), isNumber: true, isExtra: true },
-  { name: "Took", width: "6rem", cell: (one) => <Span from={one.status.created_at} to={one.status.finished_at} />, isExtra: true },
+  { name: "Duration", width: "6rem", cell: (one) => <Span from={one.status.created_at} to={one.status.finished_at} />, isExtra: true },
   { name: "Created", width: "8.5rem", cell: (one) => <Ago at={one.status.created_at} />, isExtra: true },
 ];
 
@@ -55,11 +55,11 @@ export function PlansPage() {
         </label>
         <label>
           Name
-          <input defaultValue={name} key={name} placeholder="part of it" onChange={(event) => change({ name_contains: event.currentTarget.value.trim() })} />
+          <input defaultValue={name} key={name} placeholder="contains…" onChange={(event) => change({ name_contains: event.currentTarget.value.trim() })} />
         </label>
       </div>
       {list.data ? (
-        <Table label="Plans" columns={columns} rows={[...list.data.plans, ...more.plans]} keyOf={(one) => one.id} onEnd={loadMore} height="calc(100vh - 12rem)" empty={filter ? "No plan passes the filter." : "There is no plan yet. hivectl plan submit FILE makes one."} />
+        <Table label="Plans" columns={columns} rows={[...list.data.plans, ...more.plans]} keyOf={(one) => one.id} onEnd={loadMore} height="calc(100vh - 12rem)" empty={filter ? "No plans match the filter." : <>No plans yet. Submit one with <code>hivectl plan submit FILE</code>.</>} />
       ) : (
         <Missing problem={list.problem} />
       )}

@@ -8,7 +8,7 @@ import { Table, type Column } from "../parts/table";
 import { count, duration, plural } from "../parts/text";
 import { Ago } from "../parts/time";
 
-const rateText = (rate?: Rate) => (rate ? `${count(rate.count)} in ${duration(rate.per_ms)}` : "");
+const rateText = (rate?: Rate) => (rate ? `${count(rate.count)} per ${duration(rate.per_ms)}` : "");
 
 export function QueuesPage() {
   const queues = useQuery<{ queues: QueueView[] }>("/queues?limit=1000");
@@ -18,39 +18,39 @@ export function QueuesPage() {
   const queueColumns: Column<QueueView>[] = [
     { name: "Queue", width: "minmax(8rem, 1fr)", cell: (one) => <a href={`/tasks?queue=${encodeURIComponent(one.queue.name)}`}>{one.queue.name}</a> },
     { name: "Waiting", width: "6rem", cell: (one) => count(one.waiting), isNumber: true },
-    { name: "Running", width: "minmax(7rem, 1fr)", cell: (one) => <Meter used={one.running} of={one.queue.max_running} label={`Running of ${one.queue.name}`} /> },
+    { name: "Running", width: "minmax(7rem, 1fr)", cell: (one) => <Meter used={one.running} of={one.queue.max_running} label={`Running tasks in ${one.queue.name}`} /> },
     { name: "Oldest", width: "8.5rem", cell: (one) => (one.oldest_queued_at ? <Ago at={one.oldest_queued_at} /> : ""), isExtra: true },
     { name: "Workers", width: "5rem", cell: (one) => count(one.workers), isNumber: true, isExtra: true },
-    { name: "Rate", width: "8rem", cell: (one) => rateText(one.queue.rate), isExtra: true },
+    { name: "Rate limit", width: "8rem", cell: (one) => rateText(one.queue.rate), isExtra: true },
     {
       name: "",
       width: "7rem",
       cell: ({ queue }) =>
         queue.is_paused ? (
-          <Action isMain label="Resume" operation="ResumeQueue" path={`/queues/${encodeURIComponent(queue.name)}/resume`} done={`${queue.name} goes on`} onDone={reload} />
+          <Action isMain label="Resume" operation="ResumeQueue" path={`/queues/${encodeURIComponent(queue.name)}/resume`} done={`Queue ${queue.name} resumed`} onDone={reload} />
         ) : (
-          <Action label="Pause" operation="PauseQueue" path={`/queues/${encodeURIComponent(queue.name)}/pause`} body={{ message: "in the dashboard" }} done={`Nothing of ${queue.name} starts`} onDone={reload} />
+          <Action label="Pause" operation="PauseQueue" path={`/queues/${encodeURIComponent(queue.name)}/pause`} body={{ message: "requested in the dashboard" }} done={`Queue ${queue.name} paused`} onDone={reload} />
         ),
     },
   ];
   const limitColumns: Column<LimitView>[] = [
     { name: "Limit", width: "minmax(8rem, 1fr)", cell: (one) => <a href={`/limits/${encodeURIComponent(one.limit.name)}`}>{one.limit.name}</a> },
-    { name: "At a time", width: "minmax(8rem, 1fr)", cell: (one) => <Meter used={one.used} of={one.limit.total || (one.keys_in_use <= 1 ? one.limit.max_running : 0)} label={`Used of ${one.limit.name}`} /> },
+    { name: "In use", width: "minmax(8rem, 1fr)", cell: (one) => <Meter used={one.used} of={one.limit.total || (one.keys_in_use <= 1 ? one.limit.max_running : 0)} label={`Usage of ${one.limit.name}`} /> },
     { name: "Waiting", width: "6rem", cell: (one) => count(one.waiting), isNumber: true },
     { name: "Keys", width: "5rem", cell: (one) => count(one.keys_in_use), isNumber: true, isExtra: true },
-    { name: "Rule", width: "minmax(9rem, 1fr)", cell: (one) => (one.is_set ? [one.limit.max_running && `${count(one.limit.max_running)} a key`, one.limit.total && `${count(one.limit.total)} in all`, rateText(one.limit.rate)].filter(Boolean).join(", ") : "not set: holds up nothing"), isExtra: true },
+    { name: "Maximum", width: "minmax(9rem, 1fr)", cell: (one) => (one.is_set ? [one.limit.max_running && `${count(one.limit.max_running)} per key`, one.limit.total && `${count(one.limit.total)} in total`, rateText(one.limit.rate)].filter(Boolean).join(", ") : "not set (unlimited)"), isExtra: true },
   ];
   const held = holds.data?.holds ?? [];
   return (
     <Page title="Queues and limits" name="Queues and limits">
       {held.length > 0 && (
         <section>
-          <h2>Held</h2>
+          <h2>Holds</h2>
           <ul class="trouble">
             {held.map((one) => (
               <li key={one.name}>
-                <b>{one.name}</b> {one.reason && `: ${one.reason}`} <span class="quiet">{one.created_by && `by ${one.created_by}`} <Ago at={one.created_at} /></span>{" "}
-                <Action label="Release" operation="ReleaseHold" method="DELETE" path={`/holds/${encodeURIComponent(one.name)}`} done={`${one.name} goes on`} onDone={reload} />
+                <b>{one.name}</b>{one.reason && `: ${one.reason}`} <span class="quiet">{one.created_by && `by ${one.created_by}`} <Ago at={one.created_at} /></span>{" "}
+                <Action label="Release" operation="ReleaseHold" method="DELETE" path={`/holds/${encodeURIComponent(one.name)}`} done={`Hold ${one.name} released`} onDone={reload} />
               </li>
             ))}
           </ul>
@@ -58,11 +58,11 @@ export function QueuesPage() {
       )}
       <section>
         <h2>Queues</h2>
-        {queues.data ? <Table label="Queues" columns={queueColumns} rows={queues.data.queues} keyOf={(one) => one.queue.name} height="60vh" empty="There is no task in any queue." /> : <Missing problem={queues.problem} />}
+        {queues.data ? <Table label="Queues" columns={queueColumns} rows={queues.data.queues} keyOf={(one) => one.queue.name} height="60vh" empty="All queues are empty." /> : <Missing problem={queues.problem} />}
       </section>
       <section>
         <h2>Limits</h2>
-        {limits.data ? <Table label="Limits" columns={limitColumns} rows={limits.data.limits} keyOf={(one) => one.limit.name} height="60vh" empty={<>No limit is set. <code>hivectl limit set NAME --max-running N</code> makes one.</>} /> : <Missing problem={limits.problem} />}
+        {limits.data ? <Table label="Limits" columns={limitColumns} rows={limits.data.limits} keyOf={(one) => one.limit.name} height="60vh" empty={<>No limits. Set one with <code>hivectl limit set NAME --max-running N</code>.</>} /> : <Missing problem={limits.problem} />}
       </section>
     </Page>
   );
@@ -81,16 +81,16 @@ export function LimitPage({ name }: { name: string }) {
   return (
     <Page title={`Limit ${name}`} name={name}>
       <p>
-        {is_set ? [limit.max_running && `At most ${count(limit.max_running)} at a time${told.limit.keys_in_use > 1 ? " of each key" : ""}`, limit.total && `${count(limit.total)} in all`, rateText(limit.rate)].filter(Boolean).join(", ") : "It is not set, and holds up nothing"}
-        . {count(used)} used, {plural(waiting, "task")} waiting.
+        {is_set ? [limit.max_running && `At most ${count(limit.max_running)} at a time${told.limit.keys_in_use > 1 ? " per key" : ""}`, limit.total && `${count(limit.total)} in total`, rateText(limit.rate)].filter(Boolean).join(", ") : "This limit is not set, so it delays no tasks"}
+        . {count(used)} in use, {plural(waiting, "task")} waiting.
       </p>
       {told.keys.map((key) => (
         <section key={key.key ?? ""}>
-          <h2>{key.key || (told.keys.length > 1 ? "Without a key" : "Who has it")}</h2>
+          <h2>{key.key || (told.keys.length > 1 ? "No key" : "Holders")}</h2>
           <Meter used={key.used} of={key.max_running} label="Used" /> <span class="quiet">{plural(key.waiting, "task")} waiting</span>
           {key.state?.held_until_at && (
             <p class="problem">
-              Held by {key.state.held_by} until {new Date(key.state.held_until_at).toLocaleTimeString()}: {key.state.hold_text}
+              Put on hold by {key.state.held_by} until {new Date(key.state.held_until_at).toLocaleTimeString()}: {key.state.hold_text}
             </p>
           )}
           <ul class="plain">
@@ -99,11 +99,11 @@ export function LimitPage({ name }: { name: string }) {
                 <TaskLink id={one.task_id} /> {one.units > 1 && plural(one.units, "unit")} <Ago at={one.since_at} />
               </li>
             ))}
-            {key.holders.length === 0 && <li class="quiet">Nobody holds it.</li>}
+            {key.holders.length === 0 && <li class="quiet">No task holds this limit.</li>}
           </ul>
         </section>
       ))}
-      {told.next_after_key && <p class="quiet">These are the first 1,000 keys.</p>}
+      {told.next_after_key && <p class="quiet">Showing the first 1,000 keys.</p>}
     </Page>
   );
 }

@@ -6,7 +6,7 @@ import { Facts, Missing, Page } from "../parts/page";
 import { TaskLink } from "../parts/links";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
-import { count, duration, plural, words } from "../parts/text";
+import { count, duration, words } from "../parts/text";
 import { Ago } from "../parts/time";
 
 const whenOf = ({ spec }: Schedule) => (spec.cron.length ? spec.cron.join("; ") + (spec.time_zone ? ` (${spec.time_zone})` : "") : `every ${duration(spec.every_ms)}`);
@@ -17,9 +17,9 @@ const whatOf = ({ spec }: Schedule) => (spec.plan ? `plan ${spec.plan.name ?? ""
 const columns: Column<Schedule>[] = [
   { name: "Schedule", width: "minmax(9rem, 1fr)", cell: (one) => <a href={`/schedules/${encodeURIComponent(one.spec.name)}`}>{one.spec.name}</a> },
   { name: "When", width: "minmax(9rem, 1fr)", cell: whenOf, isExtra: true },
-  { name: "Next", width: "8.5rem", cell: (one) => (one.status.is_paused ? <State state="paused" /> : one.status.next_fire_at ? <Ago at={one.status.next_fire_at} /> : "ended") },
-  { name: "Last", width: "8.5rem", cell: (one) => (one.status.last_fire_at ? <Ago at={one.status.last_fire_at} /> : "") },
-  { name: "Makes", width: "minmax(8rem, 2fr)", cell: whatOf, isExtra: true },
+  { name: "Next run", width: "8.5rem", cell: (one) => (one.status.is_paused ? <State state="paused" /> : one.status.next_fire_at ? <Ago at={one.status.next_fire_at} /> : "ended") },
+  { name: "Last run", width: "8.5rem", cell: (one) => (one.status.last_fire_at ? <Ago at={one.status.last_fire_at} /> : "") },
+  { name: "Creates", width: "minmax(8rem, 2fr)", cell: whatOf, isExtra: true },
   { name: "Skipped", width: "5rem", cell: (one) => count(one.status.skipped), isNumber: true, isExtra: true },
 ];
 
@@ -27,8 +27,8 @@ export function SchedulesPage() {
   const list = useQuery<{ schedules: Schedule[]; next_after_name?: string }>("/schedules?limit=1000");
   return (
     <Page title="Schedules" name="Schedules">
-      {list.data ? <Table label="Schedules" columns={columns} rows={list.data.schedules} keyOf={(one) => one.spec.name} height="calc(100vh - 12rem)" empty={<>There is no schedule. <code>hivectl schedule create NAME --every 10m -- COMMAND</code> makes one.</>} /> : <Missing problem={list.problem} />}
-      {list.data?.next_after_name && <p class="quiet">These are the first 1,000.</p>}
+      {list.data ? <Table label="Schedules" columns={columns} rows={list.data.schedules} keyOf={(one) => one.spec.name} height="calc(100vh - 12rem)" empty={<>No schedules. Create one with <code>hivectl schedule create NAME --every 10m -- COMMAND</code>.</>} /> : <Missing problem={list.problem} />}
+      {list.data?.next_after_name && <p class="quiet">Showing the first 1,000.</p>}
     </Page>
   );
 }
@@ -37,11 +37,11 @@ export function SchedulesPage() {
 const Outcome = ({ one }: { one: Firing }) =>
   one.task_id ? (
     <>
-      <TaskLink id={one.task_id} /> {one.state ? <State state={one.state} /> : <span class="quiet">removed since</span>}
+      <TaskLink id={one.task_id} /> {one.state ? <State state={one.state} /> : <span class="quiet">purged</span>}
     </>
   ) : (
     <span>
-      {one.skipped > 1 ? `${count(one.skipped)} times skipped` : "skipped"}: {one.message}
+      {one.skipped > 1 ? `skipped ${count(one.skipped)} times` : "skipped"}: {one.message}
     </span>
   );
 
@@ -68,47 +68,47 @@ export function SchedulePage({ name }: { name: string }) {
       name={name}
       actions={
         <>
-          <Action label="Run now" operation="TriggerSchedule" path={`${path}/trigger`} done="It has fired" onDone={query.reload} />
+          <Action label="Run now" operation="TriggerSchedule" path={`${path}/trigger`} done="Run triggered" onDone={query.reload} />
           {status.is_paused ? (
-            <Action isMain label="Resume" operation="ResumeSchedule" path={`${path}/resume`} done="It fires again" onDone={query.reload} />
+            <Action isMain label="Resume" operation="ResumeSchedule" path={`${path}/resume`} done="Schedule resumed" onDone={query.reload} />
           ) : (
-            <Action label="Pause" operation="PauseSchedule" path={`${path}/pause`} body={{ message: "in the dashboard" }} done="It does not fire until it is resumed" onDone={query.reload} />
+            <Action label="Pause" operation="PauseSchedule" path={`${path}/pause`} body={{ message: "requested in the dashboard" }} done="Schedule paused" onDone={query.reload} />
           )}
-          <Action label="Delete" operation="DeleteSchedule" method="DELETE" path={path} done={`${name} is deleted`} onDone={() => go("/schedules")} ask="What it has made stays." />
+          <Action label="Delete" operation="DeleteSchedule" method="DELETE" path={path} done={`Schedule ${name} deleted`} onDone={() => go("/schedules")} ask="The schedule will be deleted. The tasks and plans that it created are kept." />
         </>
       }
     >
       <Facts
         facts={[
           ["When", whenOf(schedule)],
-          ["Makes", whatOf(schedule)],
-          ["While the last one runs", words(spec.overlap) || "skip"],
-          ["Fired", `${plural(status.firings, "time")}, ${count(status.skipped)} skipped`],
-          ["Under way", status.under_way || undefined],
+          ["Creates", whatOf(schedule)],
+          ["Overlap policy", words(spec.overlap) || "skip"],
+          ["Runs", `${count(status.firings)} started, ${count(status.skipped)} skipped`],
+          ["Active runs", status.under_way || undefined],
           ["Paused", status.is_paused && status.pause_text],
         ]}
       />
       <div class="columns">
         <section>
-          <h2>Last times</h2>
+          <h2>Recent runs</h2>
           <ol class="plain">
             {[...status.recent].reverse().map((one) => (
               <li key={one.fire_at}>
                 <time dateTime={one.fire_at}>{one.fire_time ? readable(one.fire_time) : new Date(one.fire_at).toLocaleString()}</time> <Outcome one={one} />
               </li>
             ))}
-            {status.recent.length === 0 && <li class="quiet">It has not fired yet.</li>}
+            {status.recent.length === 0 && <li class="quiet">No runs yet.</li>}
           </ol>
         </section>
         <section>
-          <h2>Next times</h2>
+          <h2>Upcoming runs</h2>
           <ol class="plain">
             {next.map((one) => (
               <li key={one.unix_ms}>
                 <time dateTime={one.local}>{readable(one.local)}</time> <Ago at={one.local} />
               </li>
             ))}
-            {next.length === 0 && <li class="quiet">{status.is_paused ? "None while it is paused." : "It has ended."}</li>}
+            {next.length === 0 && <li class="quiet">{status.is_paused ? "None: the schedule is paused." : "None: the schedule has ended."}</li>}
           </ol>
         </section>
       </div>

@@ -65,7 +65,7 @@ function Log({ id, status }: { id: string; status: TaskStatus }) {
   return (
     <>
       <pre ref={box} class="log" tabIndex={0} aria-label="Output" onScroll={onScroll}>
-        {plainText(text) || <span class="quiet">It has written nothing{isFinal(status.state) ? "" : " so far"}.</span>}
+        {plainText(text) || <span class="quiet">No output{isFinal(status.state) ? "" : " yet"}.</span>}
       </pre>
       {failure && <p class="problem">{failure}</p>}
     </>
@@ -107,7 +107,7 @@ function Attempts({ task }: { task: Task }) {
       <ol class="attempts">
         {rows.map((one) => {
           const parts = stretches(one, one.ended_at ? Date.parse(one.ended_at) : end);
-          const text = parts.map((part) => `${{ queued: "waited", leased: "was on its way", running: "ran" }[part.kind]} ${duration(part.to - part.from)}`).join(", ");
+          const text = parts.map((part) => `${{ queued: "waited", leased: "leased for", running: "ran" }[part.kind]} ${duration(part.to - part.from)}`).join(", ");
           return (
             <li key={one.attempt}>
               <span>{one.attempt}</span>
@@ -143,7 +143,7 @@ function Why({ id }: { id: string }) {
   const why = useQuery<Explanation>(`/tasks/${id}/explain`).data;
   if (!why) return null;
   return (
-    <section class="why" aria-label="Why it is there">
+    <section class="why" aria-label="Explanation">
       <p>
         <Sentence text={why.summary} />
       </p>
@@ -158,7 +158,7 @@ function Why({ id }: { id: string }) {
       )}
       {why.expressions.map((one) => (
         <p key={one.field}>
-          {one.field}: <code>{one.expression}</code> {one.value ? `is ${one.value}` : `has no value: ${one.failure}`}
+          {one.field}: <code>{one.expression}</code> {one.value ? `is ${one.value}` : `cannot be evaluated: ${one.failure}`}
         </p>
       ))}
     </section>
@@ -188,9 +188,9 @@ export function TaskPage({ id }: { id: string }) {
   const actions = (
     <>
       {isAsked && <Action isMain label="Approve" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "completed" }} done="Approved" onDone={query.reload} />}
-      {isAsked && <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={query.reload} ask="The step fails, and so may its plan." />}
-      {(status.state === "failed" || status.state === "canceled") && !status.plan_id && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Queued again" onDone={query.reload} />}
-      {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="It is being canceled" onDone={query.reload} ask={status.worker_id ? "Its worker is asked to stop it." : "It will not run."} />}
+      {isAsked && <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={query.reload} ask="The step will fail, which may fail the plan." />}
+      {(status.state === "failed" || status.state === "canceled") && !status.plan_id && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={query.reload} />}
+      {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="Cancellation requested" onDone={query.reload} ask={status.worker_id ? "The worker will be asked to stop the task." : "The task will not run."} />}
     </>
   );
   return (
@@ -233,16 +233,16 @@ export function TaskPage({ id }: { id: string }) {
       )}
       <div class="columns">
         <section>
-          <h2>Facts</h2>
+          <h2>Details</h2>
           <Facts
             facts={[
               ["Type", spec.type],
               ["Queue", spec.queue ?? "default"],
               ["Priority", spec.priority || undefined],
               ["Created", <><Ago at={status.created_at} /> {status.created_by && `by ${status.created_by}`}</>],
-              ["Ran", !status.is_array && status.started_at && <Span from={status.started_at} to={status.finished_at} />],
+              ["Duration", !status.is_array && status.started_at && <Span from={status.started_at} to={status.finished_at} />],
               ["Worker", status.worker_id && <WorkerLink id={status.worker_id} />],
-              ["Needs", spec.required_capabilities.join(", ")],
+              ["Required capabilities", spec.required_capabilities.join(", ")],
               ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={`/limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
               ["Labels", Object.entries(spec.labels).map(([key, value]) => `${key}=${value}`).join(", ")],
               ["Attempts", !status.is_array && spec.retry && `${status.attempt} of ${spec.retry.max_attempts}`],

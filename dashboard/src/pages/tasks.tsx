@@ -15,8 +15,8 @@ export const taskColumns: Column<Task>[] = [
   { name: "Task", width: "minmax(12rem, 2fr)", cell: (one) => <TaskLink id={one.id}>{one.spec.title || one.step_name || one.id}</TaskLink> },
   { name: "State", width: "7.5rem", cell: (one) => <State state={one.status.state} /> },
   { name: "Type", width: "minmax(6rem, 1fr)", cell: (one) => one.spec.type, isExtra: true },
-  { name: "Why", width: "minmax(10rem, 2fr)", cell: (one) => one.status.reason_text || words(one.status.reason), isExtra: true },
-  { name: "Took", width: "6rem", cell: (one) => <Span from={one.status.started_at} to={one.status.finished_at} />, isExtra: true },
+  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => one.status.reason_text || words(one.status.reason), isExtra: true },
+  { name: "Duration", width: "6rem", cell: (one) => <Span from={one.status.started_at} to={one.status.finished_at} />, isExtra: true },
   { name: "Created", width: "8.5rem", cell: (one) => <Ago at={one.status.created_at} />, isExtra: true },
 ];
 
@@ -27,10 +27,10 @@ function Errors({ fields }: { fields: Record<string, string> }) {
   const groups = useQuery<TaskList>("/tasks" + queryOf({ ...fields, with_error_groups: true, limit: 1 }));
   if (!groups.data) return <Missing problem={groups.problem} />;
   const list = groups.data.error_groups ?? [];
-  if (list.length === 0) return <p class="empty">No task that passes the filter has failed.</p>;
+  if (list.length === 0) return <p class="empty">No failed tasks match the filter.</p>;
   return (
     <>
-      {groups.data.are_error_groups_partial && <p class="quiet">Of the newest 100,000 that failed.</p>}
+      {groups.data.are_error_groups_partial && <p class="quiet">These groups cover the newest 100,000 failed tasks.</p>}
       <ul class="errors">
         {list.map((one) => {
           const own = { ...fields, error_group: one.id };
@@ -40,12 +40,12 @@ function Errors({ fields }: { fields: Record<string, string> }) {
               <div>
                 <p class="message">{one.message || words(one.reason)}</p>
                 <p class="quiet">
-                  {one.type} · {words(one.reason)} · last <Ago at={one.last_at} /> · first <Ago at={one.first_at} />
+                  {one.type} · {words(one.reason)} · last seen <Ago at={one.last_at} /> · first seen <Ago at={one.first_at} />
                 </p>
                 <p class="actions">
-                  <a href={"/tasks" + queryOf({ ...own, state: "failed" })}>Show {one.count === 1 ? "it" : `all ${count(one.count)}`}</a>
+                  <a href={"/tasks" + queryOf({ ...own, state: "failed" })}>Show {one.count === 1 ? "task" : `all ${count(one.count)}`}</a>
                   <TaskLink id={one.task_id}>Newest</TaskLink>
-                  <BulkActions filter={own} actions={["retry", "purge"]} isOne={one.count === 1} what={`${plural(one.count, "task")} that failed with this`} />
+                  <BulkActions filter={own} actions={["retry", "purge"]} isOne={one.count === 1} what={`${plural(one.count, "task")} with this error`} />
                 </p>
               </div>
             </li>
@@ -92,7 +92,7 @@ export function TasksPage() {
             ))}
           </select>
         </label>
-        {field("title_contains", "Title", "part of it")}
+        {field("title_contains", "Title", "contains…")}
         {field("queue", "Queue", "name")}
         {field("label", "Label", "key=value")}
         {field("created_after", "Created within", "1h")}
@@ -107,7 +107,7 @@ export function TasksPage() {
         )}
         {filter.error_group && (
           <button type="button" onClick={() => change({ error_group: null })}>
-            Failed with the same error ✕
+            Same error ✕
           </button>
         )}
       </div>
@@ -122,21 +122,21 @@ export function TasksPage() {
               </button>
             ))}
           </div>
-          <BulkActions filter={{ ...filter, ...(states.length ? { state: states.join(",") } : {}) }} actions={["cancel", "retry", "purge"]} what="all tasks that pass the filter" />
+          <BulkActions filter={{ ...filter, ...(states.length ? { state: states.join(",") } : {}) }} actions={["cancel", "retry", "purge"]} what="all tasks that match the filter" />
           {list.isFrozen && (
             <p class="quiet">
-              This list no longer follows what happens.{" "}
+              Live updates are off because the list is long.{" "}
               <button type="button" onClick={list.restart}>
-                Read it again
+                Reload
               </button>
             </p>
           )}
           {list.isLoading || list.problem ? (
             <Missing problem={list.problem} />
           ) : (
-            <Table label="Tasks" columns={taskColumns} rows={list.tasks} keyOf={(one) => one.id} onEnd={list.hasMore ? list.loadMore : undefined} height="calc(100vh - 12rem)" empty="No task passes the filter." />
+            <Table label="Tasks" columns={taskColumns} rows={list.tasks} keyOf={(one) => one.id} onEnd={list.hasMore ? list.loadMore : undefined} height="calc(100vh - 12rem)" empty="No tasks match the filter." />
           )}
-          {list.data && <p class="quiet">{`${plural(list.tasks.length, "task")} read${list.hasMore ? "; more come as you scroll" : ""}`}</p>}
+          {list.data && <p class="quiet">{`${plural(list.tasks.length, "task")} loaded${list.hasMore ? "; scroll for more" : ""}`}</p>}
         </>
       )}
     </Page>

@@ -12,7 +12,7 @@ const Posts = ({ posts }: { posts: WebhookPost[] }) => (
   <ul class="plain">
     {[...posts].reverse().map((one) => (
       <li key={`${one.time_at} ${one.first_seq}`}>
-        <Ago at={one.time_at} />: {plural(one.events, "event")} from {count(one.first_seq)}, {one.status ? `status ${one.status}` : one.error} <span class="quiet">in {duration(one.took_ms)}</span>
+        <Ago at={one.time_at} />: {plural(one.events, "event")} starting at #{count(one.first_seq)}, {one.status ? `status ${one.status}` : one.error} <span class="quiet">in {duration(one.took_ms)}</span>
       </li>
     ))}
   </ul>
@@ -25,7 +25,7 @@ export function Webhooks() {
   if (list.data.webhooks.length === 0)
     return (
       <p class="empty">
-        There is none. <code>hivectl webhook create NAME https://…</code> has events posted to an address.
+        No webhooks. To post events to a URL, run <code>hivectl webhook create NAME https://…</code>.
       </p>
     );
   return (
@@ -39,11 +39,11 @@ export function Webhooks() {
               {one.name} <State state={stateOf(one)} />{" "}
               <span class="actions">
                 {one.is_paused ? (
-                  <Action isMain label="Resume" operation="ResumeWebhook" path={`${path}/resume`} done={`${one.name} goes on`} onDone={list.reload} />
+                  <Action isMain label="Resume" operation="ResumeWebhook" path={`${path}/resume`} done={`Webhook ${one.name} resumed`} onDone={list.reload} />
                 ) : (
-                  <Action label="Pause" operation="PauseWebhook" path={`${path}/pause`} body={{ message: "in the dashboard" }} done={`Nothing is posted to ${one.name}`} onDone={list.reload} />
+                  <Action label="Pause" operation="PauseWebhook" path={`${path}/pause`} body={{ message: "requested in the dashboard" }} done={`Webhook ${one.name} paused`} onDone={list.reload} />
                 )}
-                {lost && <Action label="Post again what was given up" operation="ResumeWebhook" path={`${path}/resume`} body={{ after_seq: one.given_up[0].first_seq - 1 }} done="It begins again there" onDone={list.reload} ask="All events from the first one that was given up are posted again." />}
+                {lost && <Action label="Redeliver failed events" operation="ResumeWebhook" path={`${path}/resume`} body={{ after_seq: one.given_up[0].first_seq - 1 }} done="Redelivery started" onDone={list.reload} ask="Every event since the first failed delivery will be posted again." />}
               </span>
             </h2>
             <p>
@@ -59,7 +59,7 @@ export function Webhooks() {
             <Posts posts={one.recent} />
             {one.given_up.length > 0 && (
               <>
-                <h3>Given up</h3>
+                <h3>Failed deliveries</h3>
                 <Posts posts={one.given_up} />
               </>
             )}

@@ -19,24 +19,24 @@ function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void 
       <h2>
         {spec.name} <State state={worker.state} />
         <span class="actions">
-          {worker.state === "active" && <Action label="Drain" operation="DrainWorker" path={`/workers/${worker.id}/drain`} done={`${spec.name} finishes what it has, and gets nothing new`} onDone={onDone} />}
-          {worker.state === "draining" && <Action label="Give it work again" operation="DrainWorker" path={`/workers/${worker.id}/drain`} body={{ undrain: true }} done={`${spec.name} gets work again`} onDone={onDone} />}
-          {isThere && <Action label="Remove" operation="DeregisterWorker" method="DELETE" path={`/workers/${worker.id}`} done={`${spec.name} is removed`} onDone={onDone} ask="Its tasks are queued again at once. If it still lives, it comes back by itself." />}
+          {worker.state === "active" && <Action label="Drain" operation="DrainWorker" path={`/workers/${worker.id}/drain`} done={`${spec.name} is draining: it will finish its tasks and get no new ones`} onDone={onDone} />}
+          {worker.state === "draining" && <Action label="Stop draining" operation="DrainWorker" path={`/workers/${worker.id}/drain`} body={{ undrain: true }} done={`${spec.name} is accepting tasks again`} onDone={onDone} />}
+          {isThere && <Action label="Remove" operation="DeregisterWorker" method="DELETE" path={`/workers/${worker.id}`} done={`Worker ${spec.name} removed`} onDone={onDone} ask="The worker's tasks will be requeued immediately. A worker that is still running will register again." />}
         </span>
       </h2>
       <Facts
         facts={[
-          ["Id", <code>{worker.id}</code>],
+          ["ID", <code>{worker.id}</code>],
           ["Last heartbeat", <Ago at={worker.last_heartbeat_at} />],
-          ["Since", <Ago at={worker.registered_at} />],
-          ["Takes", spec.task_types.join(", ") || "any type"],
+          ["Registered", <Ago at={worker.registered_at} />],
+          ["Task types", spec.task_types.join(", ") || "any type"],
           ["Queues", spec.queues.join(", ") || "all"],
           ["Capabilities", spec.capabilities.join(", ")],
           ["Labels", Object.entries(spec.labels).map(([key, value]) => `${key}=${value}`).join(", ")],
-          ["Clock", Math.abs(worker.clock_skew_ms) > 1_000 && `${duration(Math.abs(worker.clock_skew_ms))} ${worker.clock_skew_ms > 0 ? "ahead" : "behind"}`],
+          ["Clock skew", Math.abs(worker.clock_skew_ms) > 1_000 && `${duration(Math.abs(worker.clock_skew_ms))} ${worker.clock_skew_ms > 0 ? "ahead" : "behind"}`],
         ]}
       />
-      {tasks.data ? <Table label={`Tasks of ${spec.name}`} columns={taskColumns} rows={tasks.data.tasks} keyOf={(one) => one.id} height="50vh" empty="It has nothing to do." /> : <Missing problem={tasks.problem} />}
+      {tasks.data ? <Table label={`Tasks of ${spec.name}`} columns={taskColumns} rows={tasks.data.tasks} keyOf={(one) => one.id} height="50vh" empty="This worker is idle." /> : <Missing problem={tasks.problem} />}
     </section>
   );
 }
@@ -61,8 +61,8 @@ export function WorkersPage() {
     },
     { name: "State", width: "7.5rem", cell: (one) => <State state={one.state} /> },
     { name: "Slots", width: "minmax(8rem, 1fr)", cell: (one) => <Meter used={one.slots_used} of={one.spec.slots} label={`Slots of ${one.spec.name}`} /> },
-    { name: "In line", width: "5rem", cell: (one) => count(one.tasks_ahead), isNumber: true, isExtra: true },
-    { name: "Takes", width: "minmax(8rem, 2fr)", cell: (one) => one.spec.task_types.join(", ") || "any type", isExtra: true },
+    { name: "Prefetched", width: "6.5rem", cell: (one) => count(one.tasks_ahead), isNumber: true, isExtra: true },
+    { name: "Task types", width: "minmax(8rem, 2fr)", cell: (one) => one.spec.task_types.join(", ") || "any type", isExtra: true },
     { name: "Last heartbeat", width: "9rem", cell: (one) => (one.ended_at ? <Ago at={one.ended_at} /> : <Ago at={one.last_heartbeat_at} />), isExtra: true },
   ];
   const active = workers.filter((one) => one.state === "active");
@@ -76,13 +76,13 @@ export function WorkersPage() {
             {plural(active.length, "active worker")} with {plural(slots, "slot")}.{" "}
             {gone > 0 && (
               <label class="check">
-                <input type="checkbox" checked={isAll} onChange={(event) => change({ all: event.currentTarget.checked ? "true" : null })} /> Also {plural(gone, "worker")} that left
+                <input type="checkbox" checked={isAll} onChange={(event) => change({ all: event.currentTarget.checked ? "true" : null })} /> Show {plural(gone, "worker")} that left
               </label>
             )}
           </p>
           {chosen && <WorkerDetails key={chosen.id} worker={chosen} onDone={list.reload} />}
-          <Table label="Workers" columns={columns} rows={workers} keyOf={(one) => one.id} height="calc(100vh - 12rem)" empty={<>There is no worker, so that nothing runs. <code>hive-worker</code> starts one for processes.</>} />
-          {list.data.next_after_id && <p class="quiet">These are the first 1,000.</p>}
+          <Table label="Workers" columns={columns} rows={workers} keyOf={(one) => one.id} height="calc(100vh - 12rem)" empty={<>No workers are connected, so no tasks can run. Start one with <code>hive-worker</code>.</>} />
+          {list.data.next_after_id && <p class="quiet">Showing the first 1,000.</p>}
         </>
       ) : (
         <Missing problem={list.problem} />

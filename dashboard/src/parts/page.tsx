@@ -29,12 +29,12 @@ export function Missing({ problem }: { problem?: Problem }) {
   if (problem)
     return (
       <p class="problem" role="alert">
-        {problem.status === 404 ? "There is nothing here (any more): " : ""}
+        {problem.status === 404 ? "Not found: " : ""}
         {problem.message}
         {problem.next && <small>{problem.next}</small>}
       </p>
     );
-  return <p class="empty">{isLate ? "Reading…" : ""}</p>;
+  return <p class="empty">{isLate ? "Loading…" : ""}</p>;
 }
 
 export const Facts = ({ facts }: { facts: [string, ComponentChildren][] }) => (

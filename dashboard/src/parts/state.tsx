@@ -17,7 +17,7 @@ export function StateBar({ counts, total, label }: { counts: Counts; total?: num
     .filter(([, value]) => value > 0)
     .sort(([left], [right]) => order.indexOf(left) - order.indexOf(right));
   const whole = total ?? parts.reduce((sum, [, value]) => sum + value, 0);
-  const text = parts.map(([state, value]) => `${count(value)} ${words(state)}`).join(", ") || "nothing";
+  const text = parts.map(([state, value]) => `${count(value)} ${words(state)}`).join(", ") || "none";
   return (
     <div class="bar" role="img" aria-label={`${label}: ${text}`} title={text}>
       {whole > 0 && parts.map(([state, value]) => <i key={state} class={state} style={{ width: `${(100 * value) / whole}%` }} />)}

@@ -59,11 +59,11 @@ export function GraphView({ outline, nodeTime, open }: { outline: Outline; nodeT
   return (
     <>
       <p class="tools">
-        {isGrouped && <span class="quiet">{count(outline.shape.names.length)} steps; those alike are one box. </span>}
-        <button type="button" aria-label="Smaller" onClick={() => setZoom(zoom / 1.25)}>
+        {isGrouped && <span class="quiet">{count(outline.shape.names.length)} steps. Similar steps are grouped. </span>}
+        <button type="button" aria-label="Zoom out" onClick={() => setZoom(zoom / 1.25)}>
           −
         </button>
-        <button type="button" aria-label="Larger" onClick={() => setZoom(zoom * 1.25)}>
+        <button type="button" aria-label="Zoom in" onClick={() => setZoom(zoom * 1.25)}>
           +
         </button>
       </p>

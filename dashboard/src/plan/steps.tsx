@@ -27,15 +27,15 @@ export function Steps({ outline, nodeTime, linkOf }: { outline: Outline; nodeTim
     { name: "State", width: "7.5rem", cell: (step) => <State state={stateOf(progress.states[step])} /> },
     { name: "Type", width: "minmax(6rem, 1fr)", cell: (step) => shape.typeNames[shape.types[step]], isExtra: true },
     { name: "Needs", width: "minmax(8rem, 2fr)", cell: needsOf, isExtra: true },
-    { name: "Began", width: "7rem", cell: (step) => (progress.started[step] < 0 ? "" : `+${duration(progress.started[step])}`), isNumber: true, isExtra: true },
-    { name: "Took", width: "6rem", cell: (step) => (progress.started[step] < 0 ? "" : duration(runTime(outline, step, nodeTime))), isNumber: true },
+    { name: "Started", width: "7rem", cell: (step) => (progress.started[step] < 0 ? "" : `+${duration(progress.started[step])}`), isNumber: true, isExtra: true },
+    { name: "Duration", width: "6rem", cell: (step) => (progress.started[step] < 0 ? "" : duration(runTime(outline, step, nodeTime))), isNumber: true },
   ];
   return (
     <>
       <div class="filters" role="search">
         <label>
           Name
-          <input placeholder="part of it" onInput={(event) => setName(event.currentTarget.value)} />
+          <input placeholder="contains…" onInput={(event) => setName(event.currentTarget.value)} />
         </label>
         <label>
           State
@@ -47,7 +47,7 @@ export function Steps({ outline, nodeTime, linkOf }: { outline: Outline; nodeTim
           </select>
         </label>
       </div>
-      <Table label="Steps" columns={columns} rows={rows} keyOf={String} height="70vh" empty="No step passes the filter." />
+      <Table label="Steps" columns={columns} rows={rows} keyOf={String} height="70vh" empty="No steps match the filter." />
     </>
   );
 }

@@ -71,14 +71,14 @@ export function Timeline({ outline, nodeTime, open }: { outline: Outline; nodeTi
   return (
     <figure class="timeline">
       <label class="check">
-        <input type="checkbox" checked={isCriticalOnly} onChange={(event) => (setCriticalOnly(event.currentTarget.checked), setTop(0))} /> Only the critical path: the chain that decides how long it takes
+        <input type="checkbox" checked={isCriticalOnly} onChange={(event) => (setCriticalOnly(event.currentTarget.checked), setTop(0))} /> Show only the critical path (the longest chain of steps)
       </label>
       <div ref={box} class="scroll" style={{ height: `${height}px` }} onScroll={() => setTop(box.current!.scrollTop)} tabIndex={0} role="group" aria-label="Timeline of the steps">
         <div style={{ height: `${Math.min(steps.length * rowHeight + 20, 30_000_000)}px` }}>
-          <canvas ref={canvas} role="img" aria-label={`${count(steps.length)} steps in ${duration(end)}. The tab Steps has them as a table.`} class={open ? "open" : ""} onMouseMove={(event) => setPointed(stepAt(event))} onClick={press} />
+          <canvas ref={canvas} role="img" aria-label={`${count(steps.length)} steps in ${duration(end)}. The Steps tab lists them in a table.`} class={open ? "open" : ""} onMouseMove={(event) => setPointed(stepAt(event))} onClick={press} />
         </div>
       </div>
-      <figcaption>{pointed === undefined ? `${count(steps.length)} steps in ${duration(end)}` : `${shape.names[pointed]}: ${stateOf(progress.states[pointed])}, began after ${duration(progress.started[pointed])}, ${duration(runTime(outline, pointed, nodeTime))}`}</figcaption>
+      <figcaption>{pointed === undefined ? `${count(steps.length)} steps in ${duration(end)}` : `${shape.names[pointed]}: ${stateOf(progress.states[pointed])}, started at +${duration(progress.started[pointed])}, ran for ${duration(runTime(outline, pointed, nodeTime))}`}</figcaption>
     </figure>
   );
 }

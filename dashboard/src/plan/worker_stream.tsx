@@ -81,7 +81,7 @@ export function WorkerStream({ outline, nodeTime, nameOf, open }: { outline: Out
   };
   if (bars.length === 0) return <p class="empty">No worker has taken a step yet.</p>;
   const busy = bars.reduce((sum, one) => sum + one.to - one.from, 0) / (end * lanes.length);
-  const summary = `${count(bars.length)} steps in ${count(lanes.length)} slots that were busy ${Math.round(100 * busy)} % of the time`;
+  const summary = `${count(bars.length)} steps in ${count(lanes.length)} slots, ${Math.round(100 * busy)}% utilization`;
   return (
     <figure class="timeline">
       <canvas ref={canvas} role="img" aria-label={summary} class={open ? "open" : ""} onMouseMove={(event) => setPointed(stepAt(event))} onMouseLeave={() => setPointed(undefined)} onClick={press} />
