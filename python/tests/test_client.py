@@ -243,7 +243,7 @@ def test_a_forgotten_await_is_named() -> None:
         client = Client()
         forgotten = client.create_task("a")
         try:
-            with pytest.raises(InvalidArgumentError, match="await the call that it comes from"):
+            with pytest.raises(InvalidArgumentError, match="await the call that returned it"):
                 await client.get_task(forgotten)
         finally:
             forgotten.close()  # type: ignore[attr-defined]

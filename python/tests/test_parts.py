@@ -43,7 +43,7 @@ def test_a_task_is_a_dict_with_attributes() -> None:
     assert task["status"] == task.status == "running"
     assert (task.state, task.attempt, task.progress, task.title, task.is_final) == ("leased", 3, 0.25, "", False)
     assert json.loads(json.dumps(task))["payload"] == {"x": 1}
-    with pytest.raises(AttributeError, match="Task has no 'colour'"):
+    with pytest.raises(AttributeError, match="Task has no attribute 'colour'"):
         task.colour  # type: ignore[attr-defined]  # noqa: B018
 
 
@@ -60,7 +60,7 @@ def test_states_become_the_words_of_the_platform() -> None:
     for word in words:
         assert all(status_of(state) == word or word == "pending" for state in states_of(word))
     assert states_of("cancelled") == states_of("canceled")
-    with pytest.raises(InvalidArgumentError, match="there is no status 'done'"):
+    with pytest.raises(InvalidArgumentError, match="unknown status 'done'"):
         states_of("done")
 
 
@@ -201,7 +201,7 @@ def test_a_lone_payload_is_the_whole_of_it() -> None:
 
 
 def test_functions_that_cannot_be_called_by_name_are_refused() -> None:
-    with pytest.raises(InvalidArgumentError, match="cannot be given by name"):
+    with pytest.raises(InvalidArgumentError, match="cannot be passed as a keyword argument"):
         Signature(lambda *paths: paths)
 
 

@@ -130,7 +130,7 @@ def test_a_matrix_leaves_out_and_adds_combinations_and_a_step_without_work_joins
     with worker:
         assert client.get_execution_plan_status(created.plan_id, wait=SECONDS).status == "completed"
     assert sorted(tested) == ["${{ text }}", "beos 2.7", "linux 3.9"]
-    with pytest.raises(InvalidArgumentError, match="is for arrays"):
+    with pytest.raises(InvalidArgumentError, match="only applies to arrays"):
         client.submit_plan([{**plain, "exclude": {"os": "mac"}}])
 
 

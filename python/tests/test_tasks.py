@@ -108,7 +108,7 @@ def test_the_first_to_end_is_found(worker: Worker) -> None:
     MAY_END["b"].set()
     assert wait_first([slow, fast], SECONDS) is fast
     assert fast.result() == "b"
-    with pytest.raises(DeadlineExceededError, match="not done within"):
+    with pytest.raises(DeadlineExceededError, match="not finished within"):
         slow.result(timeout=0.05)
     MAY_END["a"].set()
     assert slow.result(SECONDS) == "a"

@@ -78,9 +78,9 @@ def test_a_node_whose_certificate_does_not_hold_is_not_trusted(server: Server, m
     async def ask() -> Any:
         return await Client(server.url).get_task("task-0000000zzzzzz")
 
-    with pytest.raises(PermissionDeniedError, match=r"cannot be trusted.*HIVE_CLIENT_TLS_SERVER_NAME"):
+    with pytest.raises(PermissionDeniedError, match=r"cannot verify the certificate.*HIVE_CLIENT_TLS_SERVER_NAME"):
         Client(server.url).get_task("task-0000000zzzzzz")
-    with pytest.raises(PermissionDeniedError, match=r"cannot be trusted.*HIVE_CLIENT_TLS_SERVER_NAME"):
+    with pytest.raises(PermissionDeniedError, match=r"cannot verify the certificate.*HIVE_CLIENT_TLS_SERVER_NAME"):
         asyncio.run(ask())
 
 

@@ -123,7 +123,7 @@ def test_a_failure_is_tried_again_and_told_with_its_traceback(hive_server: Serve
     ("payload", "told"),
     [
         ({}, "payload.path: is missing"),
-        ({"path": "a", "colour": 1}, "payload.colour: is no parameter"),
+        ({"path": "a", "colour": 1}, "payload.colour: is not a parameter"),
         ([1], "must be an object with the fields path, width"),
     ],
 )
@@ -192,7 +192,10 @@ def test_a_result_that_is_no_json_fails_for_good(hive_server: Server) -> None:
     def strange() -> Any:
         return {1, 2}
 
-    with worker, pytest.raises(TaskFailedError, match="the result cannot be written as JSON: a set is no JSON value"):
+    with (
+        worker,
+        pytest.raises(TaskFailedError, match="the result cannot be serialized as JSON: a set is not JSON serializable"),
+    ):
         strange.submit().result(SECONDS)
 
 
@@ -207,7 +210,7 @@ def test_texts_that_are_no_unicode_do_no_harm(hive_server: Server) -> None:
         return "caf\udce9"
 
     with worker:
-        for fails, told in ((True, r"ValueError: caf\\udce9"), (False, "the result cannot be written as JSON")):
+        for fails, told in ((True, r"ValueError: caf\\udce9"), (False, "the result cannot be serialized as JSON")):
             handle = name_of_file.submit(fails)
             with pytest.raises(TaskFailedError, match=told):
                 handle.result(SECONDS)

@@ -147,7 +147,7 @@ def test_calls_of_coroutines_have_the_same_options(hive_server: Server) -> None:
 
     async def main() -> List[int]:
         handles = await patient.map_async([1, 2, 3])
-        with pytest.raises(DeadlineExceededError, match="has not ended within"):
+        with pytest.raises(DeadlineExceededError, match="did not finish within"):
             await handles[0].result_async(timeout=0.05)
         may_end.set()
         results: List[int] = await asyncio.gather(*handles)

@@ -107,7 +107,7 @@ def test_a_result_that_the_node_refuses_fails_its_task_alone(size: int, hive_ser
 
     with worker:
         small, large, other = repeat.map([10, size, 20])
-        with pytest.raises(TaskFailedError, match="the node does not take the result") as failure:
+        with pytest.raises(TaskFailedError, match="the node rejected the result") as failure:
             large.result(SECONDS)
         assert failure.value.task["attempt"] == 1
         assert (small.result(SECONDS), len(other.result(SECONDS))) == ("x" * 10, 20)

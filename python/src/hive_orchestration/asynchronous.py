@@ -101,13 +101,17 @@ class AsyncConnections:
                 opened(functools.partial(asyncio.get_running_loop().call_soon_threadsafe, response.close))
                 if response.status != 200:
                     outcome = reply_or_error(response.status, response.headers, await response.read())
-                    raise outcome if isinstance(outcome, HiveError) else UnavailableError(f"{url} sends no events")
+                    raise (
+                        outcome
+                        if isinstance(outcome, HiveError)
+                        else UnavailableError(f"{url} did not return an event stream")
+                    )
                 async for data in response.content.iter_any():
                     for event in parser.feed(data):
                         yield event
         except (aiohttp.ClientError, asyncio.TimeoutError) as failure:
-            raise UnavailableError(f"lost the stream of events: {failure or type(failure).__name__}") from None
-        raise UnavailableError("the node ended the stream")
+            raise UnavailableError(f"lost the event stream: {failure or type(failure).__name__}") from None
+        raise UnavailableError("the node closed the event stream")
 
     async def session(self) -> aiohttp.ClientSession:
         """The connections, opened at the first call."""

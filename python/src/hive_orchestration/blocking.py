@@ -91,7 +91,7 @@ class BlockingConnections:
             connection.close()
             raise UnavailableError(f"no events from {url}: {failure}") from None
         connection.close()
-        raise outcome if isinstance(outcome, HiveError) else UnavailableError(f"{url} sends no events")
+        raise outcome if isinstance(outcome, HiveError) else UnavailableError(f"{url} did not return an event stream")
 
     def interrupt(self) -> None:
         """Ends the requests that other threads wait for here, as if their connections were lost."""

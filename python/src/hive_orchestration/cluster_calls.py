@@ -44,13 +44,13 @@ class ClusterCalls(Calls):
         """
         if action not in _CHANGES:
             raise InvalidArgumentError(
-                f"there is no change {action!r}", field="action", next_step=f"use one of {', '.join(_CHANGES)}"
+                f"unknown action {action!r}", field="action", next_step=f"use one of {', '.join(_CHANGES)}"
             )
         if not isinstance(node_id, int):
             raise InvalidArgumentError(
-                f"must be a number, and is {node_id!r}",
+                f"must be a number, got {node_id!r}",
                 field="node_id",
-                next_step="get_cluster() has those of all members",
+                next_step="get_cluster() lists the node ids",
             )
         member: Dict[str, Any] = {"node_id": node_id}
         if endpoint:

@@ -90,7 +90,9 @@ def published(event: Union[TaskEvent, WorkflowEvent]) -> Dict[str, Any]:
             next_step='write TaskEvent(task_id, "started")',
         )
     if not event.event_type:
-        raise InvalidArgumentError("must not be empty", field="event_type", next_step="say what happened: started")
+        raise InvalidArgumentError(
+            "must not be empty", field="event_type", next_step="pass an event type, such as 'started'"
+        )
     name = event.event_type if "." in event.event_type else f"{kind}.{event.event_type}"
     body: Dict[str, Any] = {"name": name, **subject}
     if event.payload is not None:

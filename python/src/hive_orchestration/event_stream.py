@@ -55,9 +55,9 @@ class EventConnection:
                 try:
                     piece = next(self._pieces, b"")
                 except OSError as failure:
-                    raise UnavailableError(f"lost the stream of events: {failure}") from None
+                    raise UnavailableError(f"lost the event stream: {failure}") from None
                 if not piece:
-                    raise UnavailableError("the node ended the stream of events")
+                    raise UnavailableError("the node closed the event stream")
                 yield from parser.feed(piece)
         finally:
             self._connection.close()

@@ -190,7 +190,7 @@ class Subscription:
                     try:
                         await called
                     except Exception:
-                        _log.exception("a subscriber failed at %s", event.event_type)
+                        _log.exception("a subscriber failed while handling %s", event.event_type)
 
     def _path(self) -> str:
         return f"{API}/events" + query_text({**self._query, "after": self._cursor or ""})
@@ -209,7 +209,7 @@ def _call(callback: Callback, event: Event) -> Any:
     try:
         return callback(event)
     except Exception:
-        _log.exception("a subscriber failed at %s", event.event_type)
+        _log.exception("a subscriber failed while handling %s", event.event_type)
 
 
 def _last_cursor() -> Steps[str]:

@@ -51,8 +51,8 @@ class Reply:
             return json.loads(self.body)
         except ValueError:
             raise InternalError(
-                "the answer is no JSON",
-                next_step="check that the URL is that of a node's HTTP API, not of something else",
+                "the response is not valid JSON",
+                next_step="check that the URL points to a node's HTTP API",
             ) from None
 
 
@@ -84,9 +84,9 @@ def encode(value: Any) -> bytes:
         return _encoder.encode(value).encode()
     except (TypeError, ValueError, RecursionError) as failure:
         raise InvalidArgumentError(
-            f"cannot be written as JSON: {failure}",
+            f"cannot be serialized as JSON: {failure}",
             field="payload",
-            next_step="use dicts, lists, texts, numbers, bools, None",
+            next_step="use only dict, list, str, int, float, bool and None",
         ) from None
 
 
@@ -104,8 +104,8 @@ def query_text(query: Mapping[str, QueryValue]) -> str:
 def text_of(text: str, field: str) -> str:
     """``text``. Refuses what is none, such as a call whose ``await`` was forgotten, and an empty one."""
     if not isinstance(text, str) or not text:
-        hint = "await the call that it comes from" if hasattr(text, "__await__") else "give an id or name"
-        raise InvalidArgumentError(f"must be a text, and is {text!r}", field=field, next_step=hint)
+        hint = "await the call that returned it" if hasattr(text, "__await__") else "pass an id or a name"
+        raise InvalidArgumentError(f"must be a string, got {text!r}", field=field, next_step=hint)
     return text
 
 
@@ -138,9 +138,9 @@ def milliseconds(seconds: float, field: str) -> int:
     """A duration for a node. What is more than nothing does not become nothing, which has a meaning of its own."""
     if not isinstance(seconds, (int, float)) or not math.isfinite(seconds):
         raise InvalidArgumentError(
-            f"must be a number of seconds, and is {seconds!r}",
+            f"must be a number of seconds, got {seconds!r}",
             field=field,
-            next_step="a timedelta has total_seconds(); leave the argument out for no limit",
+            next_step="for a timedelta, pass total_seconds(); for no limit, omit the argument",
         )
     return math.ceil(seconds * 1000 - _ROUNDING)
 

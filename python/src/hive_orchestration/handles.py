@@ -44,7 +44,7 @@ class Handle(Generic[T]):
             try:
                 self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
             except asyncio.TimeoutError:
-                raise DeadlineExceededError(f"{self.task_id} has not ended within {timeout:g} s") from None
+                raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
         return self._value(self.ended)
 
     def __await__(self) -> Generator[Any, None, T]:
@@ -110,7 +110,7 @@ def wait_all(handles: Iterable[Handle[T]], timeout: Optional[float] = None) -> L
 
 def _client_of(handles: Sequence[Handle[Any]]) -> Client:
     if not handles:
-        raise InvalidArgumentError("there is nothing to wait for", field="handles")
+        raise InvalidArgumentError("must not be empty", field="handles")
     return handles[0].client
 
 

@@ -76,7 +76,7 @@ class HttpConnection:
             lines = self._receive_until(b"\r\n\r\n", _HEAD_BYTES_MAX).decode("latin-1").split("\r\n")
             version, _, rest = lines[0].partition(" ")
             if not version.startswith("HTTP/1.") or not rest[:3].isdigit():
-                raise HttpError(f"no HTTP answer: {lines[0][:80]!r}")
+                raise HttpError(f"not an HTTP response: {lines[0][:80]!r}")
             status = int(rest[:3])
         headers = {}
         for line in lines[1:]:
@@ -123,13 +123,13 @@ class HttpConnection:
 
     def _receive_more(self) -> None:
         if not self._receive():
-            raise HttpError("the other side closed the connection")
+            raise HttpError("the server closed the connection")
 
     def _receive_until(self, end: bytes, most: int) -> bytes:
         """What comes before ``end``, which is taken too."""
         while (place := self._received.find(end)) < 0:
             if len(self._received) > most:
-                raise HttpError("a line or head without an end")
+                raise HttpError("a response line or header is too long")
             self._receive_more()
         found = self._received[:place]
         self._received = self._received[place + len(end) :]
@@ -148,4 +148,4 @@ def _number(text: Union[str, bytes], base: int) -> int:
     try:
         return int(text, base)
     except ValueError:
-        raise HttpError(f"no length: {text[:80]!r}") from None
+        raise HttpError(f"invalid length: {text[:80]!r}") from None

@@ -25,6 +25,6 @@ def _text(name: str, bound: Time) -> str:
         return bound.astimezone().isoformat(timespec="milliseconds")
     if not isinstance(bound, str):
         raise InvalidArgumentError(
-            f"must be a time, and is {bound!r}", field=name, next_step="give a datetime, a timedelta, or a text"
+            f"must be a time, got {bound!r}", field=name, next_step="pass a datetime, a timedelta or a string"
         )
     return bound

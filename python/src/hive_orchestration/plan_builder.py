@@ -57,7 +57,7 @@ class PlanBuilder:
     ) -> StepRef:
         """Adds a step. ``needs``: what must complete before it. ``options``: as for ``create_task``."""
         if name in self._names:
-            raise InvalidArgumentError(f"there are two steps {name!r}", field="name")
+            raise InvalidArgumentError(f"duplicate step name {name!r}", field="name")
         self._names[name] = 1
         needed = [needs] if isinstance(needs, str) else list(needs)
         self._steps.append({"name": name, "task_type": task_type, "payload": payload, "needs": needed, **options})

@@ -84,15 +84,15 @@ def plan_document(plan: PlanLike) -> Document:
 
 def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:
     if not isinstance(step, Mapping):
-        raise InvalidArgumentError(f"must be a dict, and is {step!r}", field=path)
+        raise InvalidArgumentError(f"must be a dict, got {step!r}", field=path)
     unknown = [key for key in step if key not in _STEP_KEYS]
     if unknown:
         raise InvalidArgumentError(
-            "is not known", field=f"{path}.{unknown[0]}", next_step=f"known are {', '.join(sorted(_STEP_KEYS))}"
+            "unknown key", field=f"{path}.{unknown[0]}", next_step=f"valid keys are {', '.join(sorted(_STEP_KEYS))}"
         )
     name = _first(step, _NAMES)
     if name in (None, ""):
-        raise InvalidArgumentError("is missing", field=f"{path}.name", next_step="give each step a name of its own")
+        raise InvalidArgumentError("is missing", field=f"{path}.name", next_step="give each step a unique name")
     rules = {key: step[key] for key in _RULE_KEYS if key in step}
     task = _task(step, path)
     if any(key in step for key in _NO_WORK_KEYS):
@@ -115,7 +115,7 @@ def _task(step: Mapping[str, Any], path: str) -> Mapping[str, Any]:
         if key not in step:
             continue
         if "fan_out" not in spec:
-            raise InvalidArgumentError("is for arrays", field=f"{path}.{key}", next_step="give items, too")
+            raise InvalidArgumentError("only applies to arrays", field=f"{path}.{key}", next_step="also pass items")
         spec["fan_out"][key] = [step[key]] if isinstance(step[key], Mapping) else step[key]
     return spec
 

@@ -52,7 +52,7 @@ class Record(Dict[str, Any], Awaited):
             try:
                 return self[name]
             except KeyError:
-                raise AttributeError(f"{type(self).__name__} has no {name!r}") from None
+                raise AttributeError(f"{type(self).__name__} has no attribute {name!r}") from None
 
     def __repr__(self) -> str:
         told = ", ".join(f"{key}={value!r}" for key, value in self.items() if value not in ("", None, [], {}))

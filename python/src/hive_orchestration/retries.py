@@ -37,9 +37,9 @@ class NotReachedError(UnavailableError):
 def untrusted_node(url: str, failure: Exception) -> HiveError:
     """For a node whose certificate does not hold: another try would find the same one."""
     return PermissionDeniedError(
-        f"{url} cannot be trusted: {failure}",
-        next_step="HIVE_CLIENT_TLS_AUTHORITY names the authority of its certificate, HIVE_CLIENT_TLS_SERVER_NAME a "
-        "name in it that is not the host of its URL",
+        f"cannot verify the certificate of {url}: {failure}",
+        next_step="set HIVE_CLIENT_TLS_AUTHORITY to the CA certificate; if the node's certificate does not list "
+        "the URL's host, set HIVE_CLIENT_TLS_SERVER_NAME to a name that it does list",
     )
 
 
@@ -97,12 +97,12 @@ class Tries:
         pause = max(pause, failure.retry_after)
         if time.monotonic() + pause >= self._ends_at:
             if self._ends_at > self._request.ends_at:
-                raise DeadlineExceededError(f"not done within the time that was given: {failure}") from failure
+                raise DeadlineExceededError(f"not finished within the timeout: {failure}") from failure
             failure.next_step = failure.next_step or f"tried for {self._timeout:g} s; is a node running at HIVE_URL?"
             raise failure
         if time.monotonic() >= self._warns_at:
             self._warns_at = self._ends_at
-            _log.warning("%s; trying on for %.0f s", failure, self._ends_at - time.monotonic())
+            _log.warning("%s; retrying for up to %.0f s", failure, self._ends_at - time.monotonic())
         return pause
 
     def _may_repeat(self, failure: HiveError) -> bool:

@@ -40,7 +40,7 @@ def read_settings(
     urls = tuple(_checked(one) for one in (named.split(",") if isinstance(named, str) else named) if one.strip())
     if not urls:
         raise InvalidArgumentError(
-            "names no node", field="url", next_step=f"set HIVE_URL, for example to {DEFAULT_URL}"
+            "must contain at least one node URL", field="url", next_step=f"set HIVE_URL, for example to {DEFAULT_URL}"
         )
     if timeout <= 0:
         raise InvalidArgumentError("must be more than 0 seconds", field="timeout")
@@ -73,7 +73,7 @@ def _checked(url: str) -> str:
     url = url.strip().rstrip("/")
     scheme, separator, rest = url.partition("://")
     if not separator or scheme not in ("http", "https") or not rest or "/" in rest:
-        raise InvalidArgumentError(f"{url!r} is no address of a node", field="url", next_step="write http://HOST:PORT")
+        raise InvalidArgumentError(f"{url!r} is not a valid node URL", field="url", next_step="write http://HOST:PORT")
     return url
 
 

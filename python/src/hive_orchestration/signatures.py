@@ -43,9 +43,9 @@ class Signature:
         for name, kind in kinds.items():
             if kind not in (*_BY_NAME, inspect.Parameter.VAR_KEYWORD):
                 raise InvalidArgumentError(
-                    "cannot be given by name",
+                    "cannot be passed as a keyword argument",
                     field=name,
-                    next_step="a task function takes plain parameters, and **fields",
+                    next_step="a task function cannot have positional-only parameters or *args",
                 )
 
     def payload_of(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any:
@@ -78,7 +78,9 @@ class Signature:
         if not self._required <= fields.keys():
             raise InvalidArgumentError("is missing", field=f"payload.{min(self._required - fields.keys())}")
         if not self._takes_any and not fields.keys() <= self._names:
-            raise InvalidArgumentError("is no parameter", field=f"payload.{min(fields.keys() - self._names)}")
+            raise InvalidArgumentError(
+                "is not a parameter of the task function", field=f"payload.{min(fields.keys() - self._names)}"
+            )
         return fields
 
 

@@ -46,9 +46,9 @@ def task_spec(
     """A TaskSpec. Times are seconds; what is 0 or empty takes the node's default."""
     if not isinstance(task_type, str) or not task_type:
         raise InvalidArgumentError(
-            "must be a text that names a handler",
+            "must be a string that names a handler",
             field="task_type",
-            next_step="give the name of a function that a worker has",
+            next_step="pass the name of a task function that a worker has registered",
         )
     spec: Spec = {"type": task_type, "idempotency_key": idempotency_key or unique_key()}
     if payload is not None:
@@ -83,7 +83,7 @@ def task_spec(
     if items is not None:
         spec["fan_out"] = _fan_out(items, max_parallel, max_failures)
     elif max_parallel or max_failures is not None:
-        raise InvalidArgumentError("is for arrays", field="max_parallel", next_step="give items, too")
+        raise InvalidArgumentError("only applies to arrays", field="max_parallel", next_step="also pass items")
     return spec
 
 
@@ -97,7 +97,7 @@ def _limit_use(limit: Union[str, Mapping[str, Any]]) -> Mapping[str, Any]:
         return limit
     names, equals, units = limit.rpartition("=")
     if equals and not units.isdigit():
-        raise InvalidArgumentError(f"{limit!r} must end with a number of units behind the =", field="limits")
+        raise InvalidArgumentError(f"{limit!r} must have a number of units after the '='", field="limits")
     name, _, key = (names if equals else limit).partition(":")
     return {"name": name, "key": key, "units": int(units) if equals else 1}
 
@@ -105,7 +105,7 @@ def _limit_use(limit: Union[str, Mapping[str, Any]]) -> Mapping[str, Any]:
 def _fan_out(items: ArrayItems, max_parallel: int, max_failures: Union[int, str, None]) -> Dict[str, Any]:
     if isinstance(items, range):
         if items.step != 1 or not items:
-            raise InvalidArgumentError("must count up by one, and not be empty", field="items")
+            raise InvalidArgumentError("must be a non-empty range with step 1", field="items")
         fan_out: Dict[str, Any] = {"range_first": items.start, "range_last": items.stop - 1}
     elif isinstance(items, Mapping):
         fan_out = {"axes": [{"name": name, "values": _values(values)} for name, values in items.items()]}
@@ -117,7 +117,7 @@ def _fan_out(items: ArrayItems, max_parallel: int, max_failures: Union[int, str,
         fan_out["max_failures_percent"] = int(max_failures[:-1])
     elif isinstance(max_failures, str):
         raise InvalidArgumentError(
-            f"must be a number, or a percentage such as '5%', and is {max_failures!r}", field="max_failures"
+            f"must be a number, or a percentage such as '5%', got {max_failures!r}", field="max_failures"
         )
     elif max_failures is not None:
         fan_out["max_failures"] = max_failures
@@ -140,7 +140,7 @@ def _put_payload(spec: Spec, payload: Any) -> None:
 def _names(names: Sequence[Any], field: str) -> Sequence[Any]:
     if isinstance(names, str):
         raise InvalidArgumentError(
-            f"must be a list, not the text {names!r}", field=field, next_step=f"write [{names!r}]"
+            f"must be a list, not the string {names!r}", field=field, next_step=f"write [{names!r}]"
         )
     return list(names)
 

@@ -45,7 +45,7 @@ def states_of(status: str) -> Tuple[str, ...]:
     states = _STATES_BY_WORD.get(status.lower())
     if states is None:
         known = ", ".join(sorted(_STATES_BY_WORD))
-        raise InvalidArgumentError(f"there is no status {status!r}", field="status", next_step=f"use one of {known}")
+        raise InvalidArgumentError(f"unknown status {status!r}", field="status", next_step=f"use one of {known}")
     return states
 
 

@@ -264,7 +264,7 @@ def _get_or_none(path: str, query: Mapping[str, QueryValue], wait: float) -> Ste
 
 def _list_tasks(query: Mapping[str, QueryValue], limit: int, page_token: str, with_counts: bool) -> Steps[Items[Task]]:
     if limit < 1:
-        raise InvalidArgumentError("must be at least 1", field="limit", next_step="leave it out for 1,000")
+        raise InvalidArgumentError("must be at least 1", field="limit", next_step="omit it for the default of 1,000")
     found: Items[Task] = Items(next_page_token=page_token)
     while len(found) < limit:
         page: Dict[str, QueryValue] = {

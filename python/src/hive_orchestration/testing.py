@@ -139,6 +139,6 @@ def find_program() -> str:
     program = os.environ.get("HIVED") or shutil.which("hived")
     if not program or not os.access(program, os.X_OK):
         raise NotFoundError(
-            f"there is no program {program or 'hived'}", next_step="put hived on the PATH, or its path into HIVED"
+            f"cannot find the program {program or 'hived'}", next_step="put hived on the PATH, or set HIVED to its path"
         )
     return os.path.abspath(program)

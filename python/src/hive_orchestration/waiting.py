@@ -36,7 +36,7 @@ class Deadline:
     def check(self) -> None:
         """Raises DeadlineExceededError once it has passed."""
         if self.seconds_left() == 0.0:
-            raise DeadlineExceededError(f"not done within {self._timeout:g} s; it goes on all the same")
+            raise DeadlineExceededError(f"not finished within {self._timeout:g} s; the work itself continues")
 
 
 def end_of(task_id: str, timeout: Optional[float] = None) -> Steps[Task]:
@@ -80,7 +80,7 @@ def _ask_for_ends(task_ids: Sequence[str], wait: float, ends_at: float) -> Steps
         else:
             ends[item["task_id"]] = error_of(item["status"])
     if not ends.keys() <= set(task_ids):
-        raise InvalidArgumentError("must be written as the node writes it: task- and 13 digits", field="task_id")
+        raise InvalidArgumentError("must be a full task id: 'task-' and 13 base32 digits", field="task_id")
     return ends
 
 

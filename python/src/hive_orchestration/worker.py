@@ -77,14 +77,14 @@ class Worker:
         for function in functions:
             known = function if isinstance(function, TaskFunction) else TaskFunction(function)
             if known.task_type in self._functions:
-                raise InvalidArgumentError(f"there are two functions for {known.task_type!r}", field="tasks")
+                raise InvalidArgumentError(f"two functions are registered for {known.task_type!r}", field="tasks")
             self._functions[known.task_type] = known
 
     def task(self, task_type: str = "", /, **options: Any) -> TaskMaker:
         """Makes a function a task function of this worker: ``@worker.task("resize")``. ``options``: as for
         :func:`hive_orchestration.task`."""
         if not isinstance(task_type, str):
-            raise InvalidArgumentError("must be a text", field="task_type", next_step="write @worker.task()")
+            raise InvalidArgumentError("must be a string", field="task_type", next_step="write @worker.task()")
         return TaskMaker(task_type, options, self.add)
 
     def run(self) -> None:
@@ -97,9 +97,11 @@ class Worker:
     def start(self) -> None:
         """Begins to connect and to work; does not wait."""
         if self._engine is not None:
-            raise InvalidArgumentError("has been started before", field="worker", next_step="make a new one")
+            raise InvalidArgumentError("has already been started", field="worker", next_step="create a new Worker")
         if not self._functions:
-            raise InvalidArgumentError("has no functions", field="tasks", next_step="write @worker.task(...) over one")
+            raise InvalidArgumentError(
+                "the worker has no task functions", field="tasks", next_step="decorate one with @worker.task(...)"
+            )
         self.name = (
             self.name or f"{own_name()}-{secrets.token_hex(4)}"
         )  # not before: a forked process starts another one

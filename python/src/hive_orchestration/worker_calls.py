@@ -36,7 +36,7 @@ class WorkerCalls(Calls):
         ``role``. ``slots``: for people to see.
         """
         if isinstance(capabilities, str) or not isinstance(role, str):
-            raise InvalidArgumentError("must be a list of texts", field="capabilities", next_step='write ["python"]')
+            raise InvalidArgumentError("must be a list of strings", field="capabilities", next_step='write ["python"]')
         spec: Dict[str, Any] = {"name": name or own_name(), "role": role or worker_type, "slots": slots}
         spec["capabilities"] = list(capabilities)
         spec["labels"] = dict(labels or {})
@@ -52,9 +52,9 @@ class WorkerCalls(Calls):
         """
         if status not in _STATUSES:
             raise InvalidArgumentError(
-                f"a heartbeat cannot say {status!r}",
+                f"invalid heartbeat status {status!r}",
                 field="status",
-                next_step="use active, idle, busy or draining, or unregister_worker for one that ends",
+                next_step="use active, idle, busy or draining; to remove the worker, call unregister_worker",
             )
         return self.run(_beat(f"/workers/{in_path(worker_id, 'worker_id')}", status))
 

@@ -91,7 +91,7 @@ class Engine:
         try:
             work()
         except Exception as fault:
-            self.failure = InternalError(f"a fault of this package: {type(fault).__name__}: {fault}")
+            self.failure = InternalError(f"internal error in hive_orchestration: {type(fault).__name__}: {fault}")
             self.failure.__cause__ = fault
             self._registration.close()
             self.done.set()
@@ -164,7 +164,7 @@ class Engine:
             self._outbox.wait(_START_SECONDS if self._slots.begun else _LOOK_SECONDS if has_work else None)
             if self.is_ending:
                 self._registration.drain()
-                self._give_back(self._slots.take_waiting(), "the worker ends")
+                self._give_back(self._slots.take_waiting(), "the worker is stopping")
             self._look_after_tasks()
             self._send_reports()
         self._registration.end()
@@ -194,7 +194,7 @@ class Engine:
         late = self._slots.take_waiting(_IN_LINE_SECONDS)
         if late:
             self._slots.pace.slow_down()
-            self._give_back(late, "waited in the worker's line")
+            self._give_back(late, "the task was prefetched, but no slot became free in time")
         if now < self._looks_at:
             return
         self._looks_at = now + _LOOK_SECONDS
@@ -233,7 +233,7 @@ class Engine:
     def _heed_answer(self, report: Report, refusal: Optional[Mapping[str, Any]]) -> None:
         run = report.run
         if report.kind == "end" and refusal and refusal.get("code") in _RESULT_REFUSED:
-            message = f"the node does not take the result: {refusal.get('message')}"
+            message = f"the node rejected the result: {refusal.get('message')}"
             self._outbox.put(run, "last", run.report("failed", {"message": message, "is_retryable": False}))
         elif report.kind in ("end", "last") or (report.kind == "confirm" and refusal):
             self._held.pop(run.name, None)

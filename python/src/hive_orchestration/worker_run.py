@@ -47,7 +47,7 @@ Tell = Callable[["Run", str, bytes], None]
 def _plain(value: Any) -> Any:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return dataclasses.asdict(value)
-    raise TypeError(f"a {type(value).__name__} is no JSON value")
+    raise TypeError(f"a {type(value).__name__} is not JSON serializable")
 
 
 _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_plain).encode
@@ -150,7 +150,7 @@ class Run(Context):
         try:
             return self.report("completed", {"result": value})
         except (TypeError, ValueError, RecursionError) as failure:
-            raise TaskError(f"the result cannot be written as JSON: {failure}", is_retryable=False) from None
+            raise TaskError(f"the result cannot be serialized as JSON: {failure}", is_retryable=False) from None
 
     def failed(self, failure: BaseException) -> bytes:
         """The report of an end by ``failure``; its traceback goes into the task's log."""
@@ -158,7 +158,7 @@ class Run(Context):
         if is_stop and self.is_canceled and not self.is_time_over:
             return self.report("canceled", {})
         if self.is_time_over:
-            message, is_retryable = "its run time is over", True
+            message, is_retryable = "the task exceeded its run timeout", True
         elif isinstance(failure, TaskError):
             message, is_retryable = _text_of(failure), failure.is_retryable
         else:

@@ -127,7 +127,7 @@ class Registration:
         if not isinstance(failure, NotFoundError):
             self._nodes.leave(session.url)
         self._connections.interrupt()  # the claim, which may wait for seconds yet
-        _log.info("the worker registers anew: %s", failure)
+        _log.info("the worker is registering again: %s", failure)
 
     def read_inputs(self, run: Context) -> List[Mapping[str, Any]]:
         """The results of all steps that ``run`` needs, whole."""
@@ -156,7 +156,7 @@ class Registration:
             if session is not None:
                 session.end()
         except HiveError as failure:
-            _log.warning("the worker ended without telling its node: %s", failure)
+            _log.warning("the worker stopped, but could not unregister: %s", failure)
         self._connections.close()
 
     def close(self) -> None:
@@ -182,19 +182,17 @@ class Registration:
                 pause = min(max(pause * 2, _PAUSE_FIRST), _PAUSE_MAX)
                 if not is_warned and time.monotonic() - began > _WARN_AFTER_SECONDS:
                     is_warned = True
-                    _log.warning("no node takes this worker; it tries on: %s", failure)
+                    _log.warning("the worker cannot register with any node; retrying: %s", failure)
             with self._changed:
                 self._changed.wait_for(lambda: self.is_closed, pause)
-        raise UnavailableError("the worker has ended")
+        raise UnavailableError("the worker has stopped")
 
 
 def _inputs_of(task_id: str, attempt: int) -> Steps[List[Mapping[str, Any]]]:
     inputs: List[Any] = []
     place = {"first": 0, "first_item": 0}
     while True:
-        answer = yield from once(
-            get(f"/tasks/{in_path(task_id, 'task_id')}/inputs", {**place, "attempt": attempt})
-        )
+        answer = yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}/inputs", {**place, "attempt": attempt}))
         more = answer["inputs"]
         if place["first_item"]:  # of an array, which did not fit one answer
             inputs[-1]["result"]["payload"] += more.pop(0)["result"]["payload"]
