@@ -95,7 +95,7 @@ result<std::int64_t> parse_time_bound(std::string_view text) {
   if (const auto ago_ms = parse_duration_ms(text)) return -std::max<std::int64_t>(*ago_ms, 1);
   constexpr std::size_t shown_max = 64;
   return error{errc::invalid_argument,
-               "must be a time such as 2026-11-22T16:39:07Z, or so long ago as 90s, 1h or 7d, is '" +
+               "must be a time such as 2026-11-22T16:39:07Z, or an age such as 90s, 1h or 7d, got '" +
                    std::string(text.substr(0, shown_max)) + "'",
                {}};
 }

@@ -51,16 +51,17 @@ std::string_view host_of(std::string_view address) {
 result<void> check_site(const http::request& request, bool has_tls) {
   const auto host = request.header("Host");
   if (!has_tls && !host.empty() && !config::is_loopback(std::string(host_of(host))))
-    return error{errc::permission_denied, "this API is for this machine, not for " + std::string(host), "Host"};
+    return error{errc::permission_denied,
+                 "this API only accepts requests addressed to localhost, not to " + std::string(host), "Host"};
   const auto origin = request.header("Origin");
   if (origin.empty() || origin == (has_tls ? "https://" : "http://") + std::string(host)) return {};
-  return error{errc::permission_denied, "pages of other sites may not use this API", "Origin"};
+  return error{errc::permission_denied, "cross-origin requests are not allowed", "Origin"};
 }
 
 error too_fast(const gate::identity& who, std::uint32_t per_second_max) {
   return {errc::resource_exhausted,
-          who.subject() + " makes more than " + std::to_string(per_second_max) +
-              " requests a second (http.requests_per_second_max)",
+          who.subject() + " exceeded the rate limit of " + std::to_string(per_second_max) +
+              " requests per second (http.requests_per_second_max)",
           {}};
 }
 
@@ -134,8 +135,8 @@ result<gate::identity> gateway::admit(const http::request& request, const http::
   const auto certificate = exchange->certificate();
   if (!certificate)
     return error{errc::permission_denied,
-                 "your certificate is refused: " + certificate.failure().message +
-                     ". A good one is made with hivectl tls issue, or rotate",
+                 "your certificate was rejected: " + certificate.failure().message +
+                     ". Get a new one with hivectl tls issue or hivectl tls rotate",
                  {}};
   if (*certificate) return **certificate;
   const std::string shown = bearer_token(request);
@@ -183,7 +184,7 @@ void gateway::handle(http::request request, const http::exchange_ptr& exchange) 
   const std::size_t bytes = request.body.size();
   if (bytes <= short_body_bytes_max) return api_->handle(std::move(request), exchange, std::move(*who));
   if (waiting_bytes_ >= waiting_bytes_max)
-    return refuse(exchange, {errc::resource_exhausted, "too many long requests wait for their turn", {}});
+    return refuse(exchange, {errc::resource_exhausted, "too many long-running requests are waiting", {}});
   waiting_bytes_ += bytes;
   long_requests_.after(std::chrono::milliseconds{0},
                        [this, bytes, exchange, who = std::move(*who), request = std::move(request)]() mutable {

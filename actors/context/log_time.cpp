@@ -31,8 +31,8 @@ void log_time::lead(std::int64_t last_unix_ms, const reading& at) {
   const std::int64_t taken_ms = clock_.take_in({median_wall(at), at.steady_ms});
   if (!is_first && taken_ms >= gap_noted_ms) {
     config::logger("clock")->info(
-        "the time of the log goes ahead by {:.1f} s since its last command: a downtime, or a "
-        "clock that was set",
+        "the time of the log goes ahead by {:.1f} s since its last command: the node was down, or the clock was "
+        "changed",
         to_seconds(taken_ms));
     note(taken_ms);
   }
@@ -68,8 +68,8 @@ std::int64_t log_time::now_unix_ms(const reading& at) {
   const std::int64_t taken_ms = clock_.advance({median_wall(at), at.steady_ms});
   if (taken_ms > 0) {
     config::logger("clock")->warn(
-        "the log's time is set ahead to the wall clock ahead_s={:.1f}: it was ahead for {} s, which counts "
-        "as a downtime",
+        "the log's time is set ahead to the wall clock ahead_s={:.1f}: the wall clock stayed ahead for {} s, so the "
+        "gap counts as downtime",
         to_seconds(taken_ms), core::log_clock::belief_ms / 1000);
     note(taken_ms);
     warn(at);
@@ -133,8 +133,8 @@ void log_time::warn(const reading& at) {
   is_far_ = is_far;
   if (is_far) {
     config::logger("clock")->warn(
-        "the wall clock differs from the log's time ahead_s={:.1f}: timers keep their pace by the steady clock; "
-        "set the machine's clock right",
+        "the wall clock differs from the log's time ahead_s={:.1f}: timers follow the monotonic clock; correct the "
+        "system clock",
         to_seconds(ahead_ms));
   } else {
     config::logger("clock")->info("the wall clock agrees with the log's time again");

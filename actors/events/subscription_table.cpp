@@ -35,12 +35,13 @@ result<v1::SubscribeResponse> subscription_table::subscribe(const v1::SubscribeR
   if (!request.from_now() && request.after_seq() > newest) {
     std::string why =
         "after_seq " + std::to_string(request.after_seq()) + " is beyond the newest event, " + std::to_string(newest);
-    if (limits_.may_lag) return error{errc::unavailable, why + ", that has reached this node; try again", "after_seq"};
+    if (limits_.may_lag)
+      return error{errc::unavailable, why + ", on this node, which may be lagging; try again", "after_seq"};
     return error{errc::invalid_argument, std::move(why), "after_seq"};
   }
   if (subscriptions_.size() >= limits_.subscribers_max) {
     return error{errc::resource_exhausted,
-                 "this node has its limit of " + std::to_string(limits_.subscribers_max) + " subscribers", ""};
+                 "this node has reached its limit of " + std::to_string(limits_.subscribers_max) + " subscribers", ""};
   }
   subscription added;
   added.filter = request.filter();

@@ -27,7 +27,7 @@ result<void> admit(const service_context& context, ledger_request& request, std:
   }
   request.ticket = context.work_admission->admit(request.commands.size(), bytes, is_ending_work);
   if (!request.ticket.is_admitted()) {
-    return error{errc::resource_exhausted, "too many changes wait for the ledger: try again later", {}};
+    return error{errc::resource_exhausted, "too many writes are waiting: try again later", {}};
   }
   return {};
 }

@@ -32,7 +32,7 @@ std::size_t read_pool::job::run() const try {
   const bool is_remote = asker && asker->node() != asker->home_system->node();
   // Asked now, and not when the request came: thousands of requests come before the first answer is made.
   if (is_remote && !context->processes->takes_answers(wire_id_of(*asker->home_system, asker->node()))) {
-    const error why{errc::resource_exhausted, "too many answers wait to be read by this client: try again soon", {}};
+    const error why{errc::resource_exhausted, "this client has too many unread responses: try again soon", {}};
     reply(caf::make_message(refuse(*context, facade, why)));
     return 0;
   }

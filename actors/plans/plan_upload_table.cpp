@@ -10,8 +10,10 @@ result<std::optional<v1::CreatePlanRequest>> plan_upload_table::add(v1::UploadPl
   if (part.part() == 0) {
     uploads_.erase(part.upload_id());
     if (uploads_.size() >= limits_.uploads_max) {
-      return error{errc::resource_exhausted,
-                   "this node takes " + std::to_string(limits_.uploads_max) + " plan uploads at a time; try again", ""};
+      return error{
+          errc::resource_exhausted,
+          "this node accepts at most " + std::to_string(limits_.uploads_max) + " plan uploads at a time; try again",
+          ""};
     }
     uploads_[part.upload_id()].request = std::move(*part.mutable_head());
     uploads_[part.upload_id()].request.mutable_document()->clear_steps();
@@ -30,7 +32,7 @@ result<std::optional<v1::CreatePlanRequest>> plan_upload_table::add(v1::UploadPl
   target.touched = now;
   if (part.part() == target.next_part) {
     if (part.continues_last_step() && (part.steps().empty() || target.request.document().steps().empty())) {
-      return error{errc::invalid_argument, "there is no step to go on with", "continues_last_step"};
+      return error{errc::invalid_argument, "there is no previous step to continue", "continues_last_step"};
     }
     ++target.next_part;
     target.bytes += part.ByteSizeLong();

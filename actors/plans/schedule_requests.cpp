@@ -37,7 +37,8 @@ result<void> normalize_work(v1::ScheduleSpec& spec, v1::CreatePlan& plan, const 
   }
   if (!spec.has_plan()) return {};
   if (spec.plan().steps_size() > plan_steps_max)
-    return core::invalid("plan.steps", "a plan of a schedule has at most " + std::to_string(plan_steps_max) + " steps");
+    return core::invalid("plan.steps",
+                         "a scheduled plan can have at most " + std::to_string(plan_steps_max) + " steps");
   v1::CreatePlanRequest request;
   *request.mutable_document() = spec.plan();
   begin_trace(context, *request.mutable_parent_spec());
@@ -62,7 +63,7 @@ std::vector<std::string> notes_of(const v1::ScheduleSpec& spec, const cron::cale
   std::vector<std::string> notes = times.surprises(now_unix_ms);
   const bool skips = spec.overlap() == v1::OVERLAP_POLICY_SKIP || spec.overlap() == v1::OVERLAP_POLICY_UNSPECIFIED;
   if (spec.catch_up() == v1::CATCH_UP_ALL && skips)
-    notes.emplace_back("of several times that are made up for only the first starts, since overlap is skip");
+    notes.emplace_back("overlap is skip, so only the first of several missed runs will start");
   return notes;
 }
 
@@ -78,7 +79,7 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
   const auto times = cron::calendar::make(spec);
   if (!times) return core::within("spec.", times.failure());
   const auto next = times->next(now_unix_ms);
-  if (!next) return core::invalid("spec.end_unix_ms", "it would never fire: no time comes before that one");
+  if (!next) return core::invalid("spec.end_unix_ms", "the schedule would never fire: it ends before its first run");
   if (!spec.has_plan()) command.clear_plan();
   command.set_next_fire_unix_ms(*next);
   command.set_next_start_unix_ms(cron::start_of(spec, *times, *next));
@@ -133,17 +134,17 @@ result<std::vector<std::int64_t>> triggered_times(const v1::TriggerScheduleReque
   if (request.from_unix_ms() <= 0 || request.from_unix_ms() >= request.to_unix_ms())
     return core::invalid("from_unix_ms", "must be before to_unix_ms");
   if (request.to_unix_ms() > now_unix_ms)
-    return core::invalid("to_unix_ms", "lies ahead: times to come fire by themselves");
+    return core::invalid("to_unix_ms", "must not be in the future: only past runs can be backfilled");
   const std::size_t count_max = schedule.record.spec().has_plan() ? triggered_plans_max : triggered_tasks_max;
   std::vector<std::int64_t> found;
   for (auto at = schedule.times.next(request.from_unix_ms() - 1); at && *at < request.to_unix_ms();
        at = schedule.times.next(*at)) {
     if (found.size() == count_max)
-      return core::invalid("to_unix_ms", "there are more than " + std::to_string(count_max) +
-                                             " times in between: ask for a part of them");
+      return core::invalid(
+          "to_unix_ms", "the range contains more than " + std::to_string(count_max) + " runs: choose a shorter range");
     found.push_back(*at);
   }
-  if (found.empty()) return core::invalid("from_unix_ms", "the schedule has no time in between");
+  if (found.empty()) return core::invalid("from_unix_ms", "the schedule has no runs in this range");
   return found;
 }
 
@@ -156,7 +157,7 @@ caf::message answer_trigger(std::vector<v1::Outcome>&& outcomes) {
     }
     error why = to_error(outcome.status());
     if (response.task_ids_size() > 0)
-      why.message = "after " + std::to_string(response.task_ids_size()) + " times: " + why.message;
+      why.message = "after " + std::to_string(response.task_ids_size()) + " runs: " + why.message;
     return caf::make_message(make_error(why));
   }
   return caf::make_message(std::move(response));

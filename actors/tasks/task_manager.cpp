@@ -45,7 +45,7 @@ result<v1::GetTasksResponse> get_tasks(const core::table_reader& tables, const v
     auto& item = *response.add_items();
     if (bytes >= bytes_max) {
       *item.mutable_status() =
-          to_status({errc::resource_exhausted, "the answer is full: ask for fewer tasks at a time", {}});
+          to_status({errc::resource_exhausted, "the response is too large: request fewer tasks at a time", {}});
       continue;
     }
     auto task = core::get_task(tables, {id}, request.with_payload(), request.with_result());
@@ -71,7 +71,8 @@ caf::result<Response> change_by_id(task_manager_state& state, const Request& req
   }
   if (!request.expected_revision().empty() && request.task_ids_size() != 1) {
     return refuse(*state.context, state.name,
-                  {errc::invalid_argument, "is of a single task, not of " + std::to_string(request.task_ids_size()),
+                  {errc::invalid_argument,
+                   "applies to a single task, but the request has " + std::to_string(request.task_ids_size()),
                    "expected_revision"});
   }
   change_batch batch(request.task_ids_size(), {state.self, *state.context, request});

@@ -96,7 +96,7 @@ void purger_state::purge_next(std::uint64_t used_bytes) {
   } else {
     const auto last = std::exchange(purged_at, steady::now());
     if (!last || *purged_at - *last > told_again_after)
-      tell("what ended first is purged before its retention is over", used_bytes);
+      tell("the oldest finished tasks are being purged before their retention period ends", used_bytes);
   }
   when_answered(
       self, self->request(writer, caf::infinite, std::move(request)),
@@ -116,7 +116,8 @@ void purger_state::on_purged(const ledger_reply& reply) {
 void purger_state::on_nothing_left() {
   // At the first time there were events left.
   if (++futile_looks == 2)
-    tell("nothing is left to purge, what waits, runs or has just ended needs more", context->store->state_bytes());
+    tell("nothing is left to purge: waiting, running and just-finished tasks exceed the limit",
+         context->store->state_bytes());
   wake_after(futile_looks == 1 ? look_interval : futile_pause);
 }
 

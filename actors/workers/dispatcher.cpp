@@ -8,9 +8,9 @@ namespace {
 
 error session_over(const session_table& sessions, std::uint64_t worker, std::uint64_t session) {
   const auto current = sessions.find({worker});
-  std::string message = "session " + std::to_string(session) + " of " + to_string(worker_id{worker}) + " is over";
+  std::string message = "session " + std::to_string(session) + " of " + to_string(worker_id{worker}) + " has ended";
   if (current) message += ": session " + std::to_string(current->number.value) + " is open";
-  return {errc::failed_precondition, message + "; register anew", "session"};
+  return {errc::failed_precondition, message + "; register again", "session"};
 }
 
 }  // namespace
@@ -32,7 +32,7 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::on_report(v1::ReportTasks
     if (report.task_id() == 0 || report.attempt() == 0) {
       batch.refuse_item(i, {errc::invalid_argument, "task_id and attempt must be set", "task_id"});
     } else if (report.body_case() == v1::TaskReport::BODY_NOT_SET) {
-      batch.refuse_item(i, {errc::invalid_argument, "the report says nothing", "body"});
+      batch.refuse_item(i, {errc::invalid_argument, "the report is empty", "body"});
     } else {
       auto& command = batch.add_command(i);
       command.set_reporting_worker_id(request.worker_id());

@@ -72,7 +72,7 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::R
   }
   if (static_cast<std::uint32_t>(request.running_size()) > context->limits.slots_max) {
     return refuse(*context, name,
-                  {errc::invalid_argument, "more running tasks than a worker can have slots", "running"});
+                  {errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"});
   }
   auto work = change_asked_by({self, *context, request});
   auto& command = *work->commands.front().mutable_register_worker();
@@ -106,7 +106,7 @@ void worker_registry_state::on_opened(const session_opened& opened) {
     by_actor.erase(caf::actor_cast<caf::actor_addr>(older));
     if (older != opened.actor) {
       v1::SessionEnded ended;
-      ended.set_why("a newer session of this worker was opened; do two processes use its name?");
+      ended.set_why("a newer session of this worker was opened; are two processes using the same worker name?");
       config::logger(name)->warn("a connected worker is replaced by a newer session worker={} name=\"{}\" session={}",
                                  to_string(worker), opened.worker.spec().name(), opened.worker.session());
       self->send(caf::actor_cast<worker_session_actor>(older), std::move(ended));
@@ -151,7 +151,7 @@ void worker_registry_state::on_down(const caf::down_msg& down) {
 caf::error worker_registry_state::session_over(std::uint64_t worker, std::uint64_t session) {
   v1::SessionEnded ended;
   ended.set_why("session " + std::to_string(session) + " of " + to_string(worker_id{worker}) +
-                " is over: register anew");
+                " has ended: register again");
   const error failure{errc::failed_precondition, ended.why(), "session"};
   if (const auto& sender = self->current_sender(); sender && session != 0) {
     self->send(caf::actor_cast<worker_session_actor>(sender), std::move(ended));
@@ -174,7 +174,7 @@ caf::result<v1::HeartbeatResponse> worker_registry_state::on_heartbeat(const v1:
   }
   if (static_cast<std::uint32_t>(request.running_size()) > context->limits.slots_max) {
     return refuse(*context, name,
-                  {errc::invalid_argument, "more running tasks than a worker can have slots", "running"});
+                  {errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"});
   }
   live.is_restored = false;
   live.last_heartbeat_unix_ms = context->now_unix_ms();
@@ -361,7 +361,7 @@ void worker_registry_state::declare_lost(worker_id worker) {
         const auto& outcome = reply->outcomes.front();
         config::logger(name)->warn("worker lost worker={} session={} tasks_requeued={}", to_string(worker),
                                    session.value, outcome.count());
-        forget(worker, "nothing was heard of this worker for its grace period");
+        forget(worker, "the worker sent no heartbeat within its grace period");
       },
       [this, worker, session](caf::error& failure) {
         if (const std::string why = to_string(to_error(failure));
@@ -420,7 +420,7 @@ void worker_registry_state::on_leadership(leadership_changed changed) {
     return restore();
   }
   is_restore_due = false;
-  while (!workers.empty()) forget(workers.begin()->first, "this node leads the cluster no more");
+  while (!workers.empty()) forget(workers.begin()->first, "this node is no longer the leader");
 }
 
 void worker_registry_state::restore() {

@@ -73,7 +73,7 @@ std::future<result<task_change>> change_task(channel& owner, task_id id, std::st
   request.add_task_ids(id.value);
   request.set_expected_revision(std::move(expected_revision));
   const auto pick = [](const Response& reply) -> result<task_change> {
-    if (reply.items_size() != 1) return error{errc::internal, "no item", {}};
+    if (reply.items_size() != 1) return error{errc::internal, "the node's response has no item", {}};
     const auto& item = reply.items(0);
     if (!is_ok(item.status())) return to_error(item.status());
     return to_change(item);

@@ -48,8 +48,10 @@ result<void> check_target(const std::filesystem::path& target) {
     return cannot("create", target);
   }
   if (S_ISREG(facts.st_mode)) return {};
-  const std::string what = S_ISLNK(facts.st_mode) ? "a symbolic link" : S_ISDIR(facts.st_mode) ? "a folder" : "no file";
-  return error{errc::invalid_argument, target.string() + " is " + what + ": a backup replaces regular files only",
+  const std::string what = S_ISLNK(facts.st_mode)   ? "a symbolic link"
+                           : S_ISDIR(facts.st_mode) ? "a folder"
+                                                    : "a special file";
+  return error{errc::invalid_argument, target.string() + " is " + what + ": a backup can only replace a regular file",
                "file"};
 }
 
@@ -81,11 +83,10 @@ class part_file {
     if (opened < 0) {
       if (is_locked(part_))
         return error{errc::unavailable, "another backup is being written to " + part_.string(), "file"};
-      return error{errc::already_exists,
-                   part_.string() +
-                       " is there, of a backup that was interrupted or of something else: remove it, or "
-                       "name another file",
-                   "file"};
+      return error{
+          errc::already_exists,
+          part_.string() + " already exists, perhaps from an interrupted backup: delete it, or choose another file",
+          "file"};
     }
     descriptor_ = opened;  // from here on it is ours to remove
     // Tells others that it is being written; a file system without locks can do without.

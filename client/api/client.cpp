@@ -216,8 +216,9 @@ result<v1::HelloResponse> client::wait_connected(milliseconds timeout) {
     const auto trouble = connection.last_trouble();
     if (trouble.is_refused) return trouble.why;
     if (std::chrono::steady_clock::now() >= due) {
-      const std::string why =
-          trouble.why.code == errc::none || trouble.why.message.empty() ? "no answer in time" : trouble.why.message;
+      const std::string why = trouble.why.code == errc::none || trouble.why.message.empty()
+                                  ? "timed out waiting for a response"
+                                  : trouble.why.message;
       return error{errc::unavailable, "no connection to " + connection.endpoints() + ": " + why, {}};
     }
     watch->wait_until(due);

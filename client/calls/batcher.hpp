@@ -64,7 +64,7 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
       }
     }
     for (auto& one : entries)
-      one.done(error{errc::resource_exhausted, "too many calls of this kind wait in this client", {}});
+      one.done(error{errc::resource_exhausted, "this client has too many pending calls of this kind", {}});
     pump(*owner);
   }
 
@@ -187,7 +187,7 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
     const auto owner = owner_.lock();
     if (owner) pump(*owner);
     if (answer && static_cast<std::size_t>(answer->items_size()) != callers.size())
-      answer = error{errc::internal, "the node answered another number of items", {}};
+      answer = error{errc::internal, "the node's response has the wrong number of items", {}};
     std::vector<entry> again;
     for (std::size_t i = 0; i < callers.size(); ++i) {
       if (!answer) {

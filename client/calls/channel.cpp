@@ -94,7 +94,7 @@ void channel::start(call request) {
         return;
       }
       lock.unlock();
-      one->done(error{errc::resource_exhausted, "too many calls wait in this client", {}});
+      one->done(error{errc::resource_exhausted, "this client has too many pending calls", {}});
       return;
     }
     ++in_flight_;
@@ -238,8 +238,8 @@ void channel::on_failure(const call_ptr& one, std::uint64_t generation, const er
   if (!is_refused && !is_interruption(failure.code)) return finish(one, failure);
   if (!is_refused && one->may_repeat == repeat::never) {
     return finish(one, error{errc::unavailable,
-                             "sent, but the answer was lost (" + failure.message +
-                                 "): it may or may not have happened, and is not repeated",
+                             "the request was sent, but the response was lost (" + failure.message +
+                                 "): it may or may not have taken effect, so it was not retried",
                              {}});
   }
   if (!is_refused && one->was_answer_lost) *one->was_answer_lost = true;

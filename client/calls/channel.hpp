@@ -93,7 +93,7 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
   template <class Response>
   static result<Response> extract(result<caf::message> reply) {
     if (!reply) return reply.failure();
-    if (!reply->match_elements<Response>()) return error{errc::internal, "the node answered something else", {}};
+    if (!reply->match_elements<Response>()) return error{errc::internal, "the node sent an unexpected response", {}};
     return std::move(reply->get_mutable_as<Response>(0));
   }
 

@@ -58,8 +58,8 @@ void subscriber::start(outcome_callback on_first) {
       trouble = self->refusal_;
     }
     self->report_first(error{errc::unavailable,
-                             "no subscription to " + self->owner_->connection().endpoints() + ": " +
-                                 (trouble.code == errc::none ? "no answer in time" : trouble.message),
+                             "cannot subscribe at " + self->owner_->connection().endpoints() + ": " +
+                                 (trouble.code == errc::none ? "timed out waiting for a response" : trouble.message),
                              trouble.field});
   });
   owner_->connection().observe(weak_from_this());

@@ -48,7 +48,7 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
     deadline_ = steady_clock::now() + timeout;
     // Keeps the waiter alive.
     timer_ = owner->timers().at(deadline_, [self = this->shared_from_this()] {
-      self->finish(error{errc::deadline_exceeded, "it is not final yet", {}});
+      self->finish(error{errc::deadline_exceeded, "timed out: the task or plan has not finished yet", {}});
     });
     look(true);
   }

@@ -58,8 +58,9 @@ v1::Leadership leadership_in(const v1::HelloResponse& hello) {
 
 error describe_follower(const std::string& node, const std::string& leader) {
   return {errc::unavailable,
-          node + (leader.empty() ? " does not lead and knows of no leader: an election is on, or most nodes are missing"
-                                 : " does not lead, but says that " + leader + " does"),
+          node + (leader.empty() ? " does not lead the cluster and knows of no leader: an election is in progress, or "
+                                   "a majority of the nodes is unreachable"
+                                 : " does not lead the cluster; it reports that the leader is " + leader),
           {}};
 }
 
@@ -354,7 +355,7 @@ result<std::shared_ptr<link_session>> link::connect_and_greet(const endpoint_sea
   auto reply = ask(*node, caf::make_message(std::move(request)), within(hello_timeout));
   if (!reply) return reply.failure();
   if (!reply->match_elements<v1::HelloResponse, node_directory>())
-    return error{errc::failed_precondition, "the node's hello is of another protocol", {}};
+    return error{errc::failed_precondition, "the node's handshake uses a different protocol", {}};
   auto session = std::make_shared<link_session>();
   session->hello = reply->get_as<v1::HelloResponse>(0);
   session->directory = reply->get_as<node_directory>(1);
@@ -362,7 +363,7 @@ result<std::shared_ptr<link_session>> link::connect_and_greet(const endpoint_sea
   const auto& front = session->directory;
   if (session->hello.protocol_version() != protocol_version || !front.task_manager || !front.worker_registry ||
       !front.dispatcher || !front.plan_supervisor || !front.event_bus || !front.cluster_manager)
-    return error{errc::failed_precondition, "the node speaks another protocol version", {}};
+    return error{errc::failed_precondition, "the node uses a different protocol version", {}};
   if (how_.aim != link_aim::this_node && is_of_first_release(*session)) return gate::node_of_first_release();
   session->endpoint = config::to_string(step.to);
   return session;
@@ -425,13 +426,13 @@ result<caf::strong_actor_ptr> link::hand_over(int socket, std::uint16_t port, mi
                    caf::make_message(caf::connect_atom::value, std::move(scribe), port), timeout);
   if (!reply) return reply.failure();
   if (!reply->match_elements<caf::node_id, caf::strong_actor_ptr, std::set<std::string>>())
-    return error{errc::internal, "BASP answered something else", {}};
+    return error{errc::internal, "unexpected BASP response", {}};
   auto node = reply->get_as<caf::strong_actor_ptr>(1);
   if (!node) return error{errc::unavailable, "no node is published at this port", {}};
   auto interface = runtime_->system().message_types<node_actor>();
   auto offered = reply->get_as<std::set<std::string>>(2);
   if (!std::includes(offered.begin(), offered.end(), interface.begin(), interface.end()))
-    return error{errc::failed_precondition, "what listens there is not a hive node of this protocol", {}};
+    return error{errc::failed_precondition, "the server is not a compatible hive node", {}};
   return node;
 }
 
@@ -472,7 +473,7 @@ std::pair<error, std::optional<v1::Leadership>> link::watch(const link_session& 
           std::lock_guard lock(mutex_);
           if (!session_ || session_->generation != generation) return;
           if (!reply)
-            lost_ = error{errc::unavailable, "the node does not answer", {}};
+            lost_ = error{errc::unavailable, "the node is not responding", {}};
           else if (reply->match_elements<v1::PingResponse>() && reply->get_as<v1::PingResponse>(0).has_leadership())
             told_ = reply->get_as<v1::PingResponse>(0).leadership();
           changed_.notify_all();

@@ -129,7 +129,8 @@ requester::request_number requester::request(const caf::strong_actor_ptr& to, ca
     state_->requests.emplace(number, state::pending{std::move(done), 0});
   }
   auto timer = runtime_->timers().at(deadline, [weak = std::weak_ptr<state>(state_), number] {
-    if (auto self = weak.lock()) self->answer(number, error{errc::deadline_exceeded, "no answer in time", {}});
+    if (auto self = weak.lock())
+      self->answer(number, error{errc::deadline_exceeded, "timed out waiting for a response", {}});
   });
   bool is_pending = false;
   {

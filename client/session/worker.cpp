@@ -89,7 +89,7 @@ worker& worker::on_any(task_handler handler) {
 }
 
 result<void> worker::start() {
-  if (session_) return error{errc::failed_precondition, "the worker was started already", {}};
+  if (session_) return error{errc::failed_precondition, "the worker has already been started", {}};
   if (options_.name.empty()) return error{errc::invalid_argument, "a worker needs a name", "name"};
   if (options_.prefetch_max > slots_max)
     return error{errc::invalid_argument, "must be 0 to " + std::to_string(slots_max), "prefetch_max"};

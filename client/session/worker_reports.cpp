@@ -67,8 +67,8 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
   auto& failed = *body.mutable_failed();
   failed.set_is_time_over(cause == stop_cause::time_over);
   failed.set_is_retryable(true);
-  failed.set_message("the handler ended as canceled, which nobody had asked for");
-  if (failed.is_time_over()) failed.set_message("it was stopped when its time was over");
+  failed.set_message("the handler reported a cancellation that was not requested");
+  if (failed.is_time_over()) failed.set_message("the task was stopped because it timed out");
   if (auto* failure = std::get_if<task_failure>(&value)) {
     failed.set_message(as_utf8(std::move(failure->message)));
     failed.set_is_retryable(failure->is_retryable);
@@ -177,7 +177,8 @@ void worker_session::report_log(const running_task_ptr& task, v1::TaskLogChunk::
     }
     std::string data;
     if (const auto lost = std::exchange(task->log_bytes_lost, 0); lost > 0)
-      data = "\n[hive: " + std::to_string(lost) + " bytes were left out, the node took none for a while]\n";
+      data = "\n[hive: " + std::to_string(lost) +
+             " bytes of output were dropped because the node was not accepting them]\n";
     data += piece;
     auto body = make_report(*task);
     body.mutable_log()->set_stream(stream);
@@ -336,7 +337,7 @@ void worker_session::settle_report(lock_type& lock, const queued_report_ptr& rep
       failed.clear_result();
       failed.clear_content_type();
     } else {
-      failed.set_message("the node refused the result: " + item.status().message());
+      failed.set_message("the node rejected the result: " + item.status().message());
     }
     again.push_back(std::move(without));
     return;

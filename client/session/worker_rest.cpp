@@ -20,9 +20,9 @@ void worker_session::begin_rest(lock_type& lock, const std::string& why) {
   must_undrain_ = false;
   const milliseconds rest = rest_;
   rest_ = std::min(rest_ * 2, rest_max);
-  give_back_waiting(lock, "the worker rests");
+  give_back_waiting(lock, "the worker is backing off after failing to run a task");
   config::logger("worker")->warn(
-      "the worker takes no tasks for a while name=\"{}\" pause_ms={}: it could not run one: {}", options_.name,
+      "the worker takes no tasks for a while name=\"{}\" pause_ms={}: it failed to run a task: {}", options_.name,
       rest.count(), why);
   link_->shared().timers().after(milliseconds{0}, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->request_drain();

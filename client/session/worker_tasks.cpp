@@ -69,7 +69,7 @@ void worker_session::accept(lock_type& lock, const v1::TaskAssignment& assignmen
   held_.emplace(key, task);
   const char* refused = nullptr;
   if (is_drain_requested_) refused = "the worker is draining";
-  if (is_resting_) refused = "the worker rests";
+  if (is_resting_) refused = "the worker is backing off after failing to run a task";
   if (!any_handler_ && handlers_.find(assignment.spec().type()) == handlers_.end())
     refused = "the worker has no handler for this type";
   if (refused != nullptr) {
@@ -118,7 +118,7 @@ void worker_session::check_line() {
     const bool is_full = !is_waking_ && threads_.size() - idle_threads_ >= options_.slots;
     if (!is_full || steady_clock::now() - waiting_.front()->assigned_at < line_patience) return watch_line(lock);
     run_time_mean_ = std::max(run_time_mean_, std::chrono::nanoseconds{line_patience});
-    give_back_waiting(lock, "it waited behind longer tasks");
+    give_back_waiting(lock, "the task was prefetched, but no slot became free in time");
   }
   send_reports();
 }
@@ -277,7 +277,7 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
   } catch (const std::exception& failure) {
     return task_failure{failure.what(), true, {}, {}};
   } catch (...) {
-    return task_failure{"the handler threw something that is no exception", true, {}, {}};
+    return task_failure{"the handler threw a value that is not a std::exception", true, {}, {}};
   }
 }
 
@@ -290,7 +290,7 @@ result<void> worker_session::fetch_inputs(const running_task& task, std::uint32_
   request.set_first(first);
   v1::StepInput begun;  // an array, of which there is more
   do {
-    if (task.stop.stop_requested()) return error{errc::unavailable, "the task is to stop", {}};
+    if (task.stop.stop_requested()) return error{errc::unavailable, "the task has been asked to stop", {}};
     const auto promise = std::make_shared<std::promise<reply_type>>();
     auto answer = promise->get_future();
     calls_->start<v1::GetStepInputsResponse>(front::task_manager, request, repeat::always,

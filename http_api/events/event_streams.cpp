@@ -57,7 +57,7 @@ result<std::uint64_t> parse_cursor(const std::string& text, const std::string& f
   const char* const end = text.data() + text.size();
   const auto [stop, code] = std::from_chars(text.data() + (text.starts_with('e') ? 1 : 0), end, seq);
   if (code == std::errc{} && stop == end) return seq;
-  return error{errc::invalid_argument, "is not the cursor of an event: '" + text + "'", field};
+  return error{errc::invalid_argument, "is not an event cursor: '" + text + "'", field};
 }
 
 void event_streams::start() {

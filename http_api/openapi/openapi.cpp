@@ -50,12 +50,15 @@ void add_common_parameters(const schema::operation& what, bool has_body, json& l
   const auto& subject = subject_of(what);
   const json text{{"type", "string"}};
   if (has_body && subject.FindFieldByName("idempotency_key") != nullptr)
-    list.push_back(describe_parameter("Idempotency-Key", "header", text, "The same key does it once"));
+    list.push_back(
+        describe_parameter("Idempotency-Key", "header", text, "Requests with the same key take effect only once"));
   if (subject.FindFieldByName("expected_revision") != nullptr)
-    list.push_back(describe_parameter("If-Match", "header", text, "ETag: only if nothing has changed since"));
+    list.push_back(
+        describe_parameter("If-Match", "header", text, "An ETag. Apply the change only if the resource is unchanged"));
   if (has_tag(what))
-    list.push_back(describe_parameter("If-None-Match", "header", text, "ETag: status 304 if nothing has changed"));
-  list.push_back(describe_parameter("timeout", "query", text, "For the node's part, such as 10s; at most 10m"));
+    list.push_back(
+        describe_parameter("If-None-Match", "header", text, "An ETag. Return 304 if the resource is unchanged"));
+  list.push_back(describe_parameter("timeout", "query", text, "Server-side timeout, such as 10s; at most 10m"));
 }
 
 json parameters_of(const schema::operation& what, const std::string& path, bool has_body, type_describer& types) {
@@ -91,10 +94,10 @@ json operation_json(const schema::operation& what, const std::string& method, co
   json& answers = made["responses"];
   answers = describe_answers(is_created(what) ? 201 : 200, describe_content(types.message(answer_of(what))));
   if (takes_list(what)) {
-    answers["200"] = {{"description", "of a list: what became of each item"},
+    answers["200"] = {{"description", "For a batch request: the outcome of each item"},
                       {"content", describe_content(types.message(*what.response))}};
   }
-  if (has_tag(what)) answers["304"] = {{"description", "nothing has changed"}};
+  if (has_tag(what)) answers["304"] = {{"description", "Not modified"}};
   return made;
 }
 

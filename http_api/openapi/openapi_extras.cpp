@@ -20,7 +20,7 @@ json number(std::uint64_t least, std::uint64_t most) {
 }
 
 json wait_parameter(const std::string& longest = "10m") {
-  return describe_parameter("wait", "query", text, "For how long to wait for it, such as 10s; at most " + longest);
+  return describe_parameter("wait", "query", text, "How long to wait (long polling), such as 10s; at most " + longest);
 }
 
 json operation(const char* name, const char* summary, const char* group, json parameters, json answers) {
@@ -44,14 +44,14 @@ void describe_contents(json& paths) {
   const json range = describe_parameter("Range", "header", text, "bytes=0-99");
   const auto bytes = [&](const char* name, const char* summary) {
     json answers = describe_answers(200, {{"*/*", json::object()}});
-    answers["206"] = {{"description", "the range"}, {"content", {{"*/*", json::object()}}}};
+    answers["206"] = {{"description", "The requested range"}, {"content", {{"*/*", json::object()}}}};
     return operation(name, summary, "TaskManager", {id, range}, std::move(answers));
   };
-  paths["/tasks/{task_id}/payload"]["get"] = bytes("GetPayload", "The payload of a task, byte for byte.");
-  paths["/tasks/{task_id}/result"]["get"] = bytes("GetResult", "The result of a task, byte for byte.");
+  paths["/tasks/{task_id}/payload"]["get"] = bytes("GetPayload", "Get a task's raw payload.");
+  paths["/tasks/{task_id}/result"]["get"] = bytes("GetResult", "Get a task's raw result.");
   json& logs = paths["/tasks/{task_id}/logs"]["get"];
   logs["parameters"].push_back(
-      describe_parameter("follow", "query", flag, "Go on until the task has ended; of the text only"));
+      describe_parameter("follow", "query", flag, "Stream the log until the task ends (text/plain only)"));
   logs["responses"]["200"]["content"]["text/plain"] = {{"schema", text}};
 }
 
@@ -60,21 +60,22 @@ void describe_waits(json& paths, type_describer& types) {
     paths[path]["get"]["parameters"].push_back(wait_parameter());
   const json item = extended(types, *v1::GetTaskItem::descriptor(), {{"task_id", text}});
   paths["/whoami"]["get"] = operation(
-      "WhoAmI", "The caller's name, and the operations that it may do.", "Node", json::array(),
+      "WhoAmI", "Get the caller's name and permitted operations.", "Node", json::array(),
       describe_answers(200, describe_content(describe_object({{"name", text}, {"operations", list_of(text)}}))));
   json& wait = paths["/tasks/wait"]["post"];
-  wait = operation("WaitForTasks", "Answers as soon as one of many tasks has ended.", "TaskManager",
+  wait = operation("WaitForTasks", "Wait until any of the given tasks ends.", "TaskManager",
                    json::array({wait_parameter()}),
                    describe_answers(200, describe_content(describe_object({{"items", list_of(item)}}))));
   wait["requestBody"] = {{"content", describe_content(types.message(*v1::GetTasksRequest::descriptor()))}};
 }
 
 void describe_events(json& paths, type_describer& types) {
-  json parameters = json::array({describe_parameter("after", "query", text, "Cursor of the last event that is known"),
-                                 describe_parameter("Last-Event-ID", "header", text, "The same, as browsers send it"),
-                                 describe_parameter("limit", "query", number(0, 10'000)),
-                                 describe_parameter("with_status", "query", flag,
-                                                    "Also an event `status` every 2 s; of text/event-stream only")});
+  json parameters = json::array(
+      {describe_parameter("after", "query", text, "Return events after this cursor"),
+       describe_parameter("Last-Event-ID", "header", text, "Same as `after`; browsers send it when they reconnect"),
+       describe_parameter("limit", "query", number(0, 10'000)),
+       describe_parameter("with_status", "query", flag,
+                          "Also send a `status` event every 2 s (text/event-stream only)")});
   const auto& filter = *v1::EventFilter::descriptor();
   for (int i = 0; i < filter.field_count(); ++i)
     parameters.push_back(
@@ -99,27 +100,28 @@ void describe_sessions(json& paths, type_describer& types) {
   const json spec = extended(types, *v1::WorkerSpec::descriptor(),
                              {{"incarnation", number(0, ~std::uint64_t{0})}, {"running", attempts}});
   json& open = paths["/sessions"]["post"];
-  open = session("OpenSession", "A worker that executes tasks over HTTP begins.", spec, nothing);
+  open = session("OpenSession", "Open a session for a worker that runs tasks over HTTP.", spec, nothing);
   open["parameters"] = json::array();
   open["responses"] = describe_answers(
       201, describe_content(extended(types, *v1::RegisterWorkerResponse::descriptor(), {{"session_id", text}})));
   const std::string one = "/sessions/{session_id}";
   const json tasks = list_of(types.message(*v1::TaskAssignment::descriptor()));
   json& claim = paths[one + "/claim"]["post"];
-  claim = session("ClaimTasks", "Work, as soon as there is some.",
+  claim = session("ClaimTasks", "Claim tasks, waiting until some are available.",
                   describe_object({{"running", attempts}, {"max", number(1, 4'096)}}),
                   describe_object({{"tasks", tasks}, {"cancel", attempts}, {"is_draining", flag}}));
   claim["parameters"].push_back(wait_parameter("20s"));
   paths[one + "/reports"]["post"] =
-      session("ReportOverHttp", "What became of tasks; durable when answered.",
+      session("ReportOverHttp", "Report task progress and results. They are durable once this returns.",
               describe_object(
                   {{"reports", list_of(types.message(*v1::TaskReport::descriptor()))}, {"prefetch", number(0, 4'096)}}),
               types.message(*v1::ReportTasksResponse::descriptor()));
   paths[one + "/heartbeat"]["post"] =
-      session("HeartbeatOfSession", "The worker lives.", describe_object({{"running", attempts}}),
-              describe_object({{"cancel", attempts}, {"is_draining", flag}}));
-  paths[one + "/drain"]["post"] = session("DrainSession", "The worker gets nothing new.", nullptr, nothing);
-  paths[one]["delete"] = session("CloseSession", "The worker leaves; what it holds is queued again.", nullptr, nothing);
+      session("HeartbeatOfSession", "Send a heartbeat to keep the session alive.",
+              describe_object({{"running", attempts}}), describe_object({{"cancel", attempts}, {"is_draining", flag}}));
+  paths[one + "/drain"]["post"] =
+      session("DrainSession", "Drain the worker: assign it no new tasks.", nullptr, nothing);
+  paths[one]["delete"] = session("CloseSession", "Close the session and requeue the worker's tasks.", nullptr, nothing);
 }
 
 }  // namespace

@@ -76,13 +76,13 @@ json type_describer::single(const FieldDescriptor& one) {
       return {{"type", "boolean"}};
     case FieldDescriptor::CPPTYPE_STRING:
       if (one.type() == FieldDescriptor::TYPE_BYTES)
-        return {{"description", "JSON, text or {\"base64\": ...}, as the content type says"}};
+        return {{"description", "JSON, text or {\"base64\": ...}, depending on the content type"}};
       return {{"type", "string"}};
     default:
       break;
   }
   if (schema::is_time_bound(one))
-    return {{"type", "string"}, {"description", "a time (2026-11-22T16:39:07Z), or so long ago (1h)"}};
+    return {{"type", "string"}, {"description", "A time (2026-11-22T16:39:07Z) or an age (1h)"}};
   if (schema::is_time(one)) return {{"type", "string"}, {"format", "date-time"}};
   if (schema::id_kind_of(one) != schema::id_kind::none) return {{"type", "string"}};
   const auto* const words = schema::enum_of_number(one);
@@ -101,7 +101,7 @@ json describe_content(json schema, const char* type) { return {{type, {{"schema"
 json describe_answers(unsigned status, json content) {
   return {{std::to_string(status), {{"description", "done"}, {"content", std::move(content)}}},
           {"default",
-           {{"description", "a problem"},
+           {{"description", "An error, as problem details (RFC 9457)"},
             {"content", describe_content(reference("Problem"), "application/problem+json")}}}};
 }
 

@@ -56,7 +56,7 @@ const formOf = (method, path, operation, schemas) => {
       const isJson = (response.headers.get("Content-Type") ?? "").includes("json");
       answer.textContent = `${response.status} ${response.statusText}\n\n` + (isJson ? JSON.stringify(JSON.parse(text), null, 2) : text);
     } catch (problem) {
-      answer.textContent = `no answer: ${problem.message}`;
+      answer.textContent = `No response: ${problem.message}`;
     }
   });
   return form;
@@ -82,4 +82,6 @@ const show = async () => {
   for (const [name, entries] of groups) place.append(make("h2", {}, name.replace(/([a-z])([A-Z])/g, "$1 $2")), ...entries);
 };
 
-show().catch((problem) => { document.getElementById("operations").textContent = `The description cannot be read: ${problem.message}`; });
+show().catch((problem) => {
+  document.getElementById('operations').textContent = `Cannot load openapi.json: ${problem.message}`;
+});

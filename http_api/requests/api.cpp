@@ -27,7 +27,7 @@ std::string joined(std::vector<std::string> names) {
 
 void refuse_method(const http::exchange_ptr& exchange, const std::vector<std::string>& methods) {
   const std::string allowed = joined(methods);
-  auto answer = problem_answer(405, {errc::invalid_argument, "this path takes " + allowed, {}});
+  auto answer = problem_answer(405, {errc::invalid_argument, "this path only allows " + allowed, {}});
   answer.headers.push_back({"Allow", allowed});
   exchange->answer(std::move(answer));
 }
@@ -107,7 +107,7 @@ void api::add(std::string_view route, handler answer, std::string_view like) {
     if (like.empty() ? one.rules.http() == route : one.name == like)
       return routes_.add(route, {&one, std::move(answer)});
   }
-  throw std::logic_error("nobody says who may " + std::string(route));
+  throw std::logic_error("no access rule for " + std::string(route));
 }
 
 void api::call(const schema::operation& what, api_call asked) const {
@@ -143,11 +143,11 @@ void api::find_worker(const schema::operation& what, api_call asked) const {
 void api::handle(http::request request, const http::exchange_ptr& exchange, gate::identity who) const {
   const std::string_view path = request.path;
   if (!path.starts_with(base_path) || (path.size() > base_path.size() && path[base_path.size()] != '/'))
-    return exchange->answer(problem_answer({errc::not_found, "there is nothing here; the API is at /api/v1", {}}));
+    return exchange->answer(problem_answer({errc::not_found, "not found; the API is at /api/v1", {}}));
   const auto found = routes_.find(request.method == "HEAD" ? "GET" : request.method, path.substr(base_path.size()));
   if (found.target == nullptr && !found.methods.empty()) return refuse_method(exchange, found.methods);
   if (found.target == nullptr)
-    return exchange->answer(problem_answer({errc::not_found, "there is no such resource: " + request.path, {}}));
+    return exchange->answer(problem_answer({errc::not_found, "no such resource: " + request.path, {}}));
   if (auto allowed = schema::authorize(who.roles, *found.target->like); !allowed)
     return refuse(exchange, allowed.failure());
   api_call call{std::move(request), exchange, found.fields, {}, {}, std::move(who)};

@@ -140,7 +140,7 @@ void send(channel& owner, const schema::operation& what, const Message& request,
   one.done = [done = std::move(done), deadline = one.deadline](result<caf::message> reply) {
     if (!reply) return done(in_time(reply.failure(), deadline));
     auto response = unpack_message(*reply);
-    if (!response) return done(error{errc::internal, "the node answered something else", {}});
+    if (!response) return done(error{errc::internal, "the node sent an unexpected response", {}});
     done(std::move(response));
   };
   owner.start(std::move(one));

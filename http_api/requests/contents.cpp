@@ -51,8 +51,9 @@ void answer_bytes(const api_call& call, std::string bytes, std::string content_t
   if (const auto range = read_range(call.request.header("Range"), size)) {
     const auto [begin, end] = *range;
     if (begin >= end) {
-      auto refusal =
-          problem_answer(416, {errc::invalid_argument, "there are " + std::to_string(size) + " bytes", "Range"});
+      auto refusal = problem_answer(
+          416,
+          {errc::invalid_argument, "is outside the content, which has " + std::to_string(size) + " bytes", "Range"});
       refusal.headers.push_back({"Content-Range", "bytes */" + std::to_string(size)});
       return call.exchange->answer(std::move(refusal));
     }
@@ -124,7 +125,7 @@ void answer_logs(const api& through, api_call call) {
     return through.call(*schema::find_operation(*v1::GetTaskLogsRequest::descriptor()), std::move(call));
   const std::string follow = take_field(call.query, "follow");
   if (!follow.empty() && follow != "true" && follow != "false")
-    return refuse(call.exchange, {errc::invalid_argument, "must be true or false, is '" + follow + "'", "follow"});
+    return refuse(call.exchange, {errc::invalid_argument, "must be true or false, got '" + follow + "'", "follow"});
   v1::GetTaskLogsRequest asked;
   if (auto read = set_fields(call.query, asked); !read) return refuse(call.exchange, read.failure());
   std::make_shared<log_copy>(through.node(), std::move(call), asked.offset(), follow == "true")->fetch();

@@ -38,8 +38,8 @@ result<void> add_key(const http::request& from, Message& to, const std::string& 
   if (key.empty() || field == nullptr || !to.GetReflection()->GetString(to, field).empty()) return {};
   if (!ending.empty() && key.size() + ending.size() > key_bytes_max)
     return error{errc::invalid_argument,
-                 "is too long for a list: with " + ending + " behind it there are more than " +
-                     std::to_string(key_bytes_max) + " bytes",
+                 "is too long for a batch: with the suffix " + ending + " it exceeds " + std::to_string(key_bytes_max) +
+                     " bytes",
                  "Idempotency-Key"};
   to.GetReflection()->SetString(&to, field, std::string(key) + ending);
   return {};
@@ -60,7 +60,7 @@ void add_trace(const http::request& from, Message& to) {
 
 result<void> read_list(const json& list, const http::request& from, Message& request, const FieldDescriptor& item) {
   if (list.size() > items_max)
-    return error{errc::invalid_argument, "a list has at most " + std::to_string(items_max) + " items", {}};
+    return error{errc::invalid_argument, "a batch can have at most " + std::to_string(items_max) + " items", {}};
   std::size_t index = 0;
   for (const auto& one : list) {
     Message& part = add_part(request, item);
@@ -99,11 +99,11 @@ result<void> check_left_to_path(const path_fields& path, const Message& target) 
   for (const auto& [name, text] : path) {
     const auto* const field = target.GetDescriptor()->FindFieldByName(name);
     if (field->is_repeated() && text.find(',') != std::string::npos)
-      return one_of_path({errc::invalid_argument, "must be one, not a list", name + "[0]"});
+      return one_of_path({errc::invalid_argument, "must be a single item, not a list", name + "[0]"});
     const bool is_set = field->is_repeated() ? how.FieldSize(target, field) > 0 : how.HasField(target, field);
     if (is_set)
       return one_of_path(
-          {errc::invalid_argument, "is named by the path already", field->is_repeated() ? name + "[0]" : name});
+          {errc::invalid_argument, "is already given in the URL path", field->is_repeated() ? name + "[0]" : name});
   }
   return {};
 }
@@ -169,7 +169,7 @@ result<const Message*> only_item(const Message& response) {
   if (items == nullptr) return &response;
   const auto& how = *response.GetReflection();
   if (how.FieldSize(response, items) != 1)
-    return error{errc::internal, "the node answered another number of items", {}};
+    return error{errc::internal, "the node's response has the wrong number of items", {}};
   const Message& one = how.GetRepeatedMessage(response, items, 0);
   if (const auto& said = status_of(one); !is_ok(said)) return to_error(said);
   const auto* const part = one.GetDescriptor()->FindFieldByName("task");

@@ -11,7 +11,7 @@ namespace {
 /// a message is the whole body of a request.
 error as_shown(const error& failure) {
   constexpr std::string_view whole_body = "spec.";
-  if (failure.code == errc::not_leader) return {errc::unavailable, "no node leads at the moment", {}};
+  if (failure.code == errc::not_leader) return {errc::unavailable, "the cluster has no leader at the moment", {}};
   if (!failure.field.starts_with(whole_body)) return failure;
   return {failure.code, failure.message, failure.field.substr(whole_body.size())};
 }
@@ -21,20 +21,21 @@ error as_shown(const error& failure) {
 std::string next_step(const error& failure) {
   switch (failure.code) {
     case errc::invalid_argument:
-      return "correct the request: /api/v1/openapi.json says what it takes";
+      return "correct the request; /api/v1/openapi.json describes the valid fields";
     case errc::not_found:
-      return failure.field.empty() ? "see what there is: /api/v1/"
-                                   : "look for it in the list; tasks that have ended are removed after some time";
+      return failure.field.empty() ? "see /api/v1/ for the available routes"
+                                   : "check the id or name; finished tasks are purged after their retention period";
     case errc::already_exists:
-      return failure.field.ends_with("idempotency_key") ? "use another idempotency key, or the thing that has it"
-                                                        : "choose another one, or use what is there";
+      return failure.field.ends_with("idempotency_key")
+                 ? "use a different idempotency key, or use the existing resource"
+                 : "choose a different name, or use the existing resource";
     case errc::failed_precondition:
-      return "read its present state, and decide anew";
+      return "check the resource's current state before you try again";
     case errc::resource_exhausted:
     case errc::unavailable:
-      return "try again, with growing pauses";
+      return "retry with exponential backoff";
     case errc::deadline_exceeded:
-      return "look whether it was done; with the same idempotency key it may be repeated";
+      return "the request may have succeeded; check, or retry with the same idempotency key";
     default:
       return "";
   }

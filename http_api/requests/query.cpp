@@ -65,7 +65,7 @@ void add_to_list(json& list, const FieldDescriptor& field, const std::string& te
 result<void> add_label(json& labels, const std::string& name, const std::string& text) {
   const auto equals = text.find('=');
   if (equals == std::string::npos || equals == 0)
-    return error{errc::invalid_argument, "must be KEY=VALUE, is '" + text + "'", name};
+    return error{errc::invalid_argument, "must be KEY=VALUE, got '" + text + "'", name};
   if (labels.is_null()) labels = json::object();
   labels[text.substr(0, equals)] = text.substr(equals + 1);
   return {};
@@ -98,7 +98,7 @@ result<bool> add_field(json& object, const google::protobuf::Descriptor& descrip
 error unknown_field(const google::protobuf::Descriptor& descriptor, const std::string& name) {
   std::vector<std::string> names;
   for (int i = 0; i < descriptor.field_count(); ++i) names.push_back(schema::json_name(*descriptor.field(i)));
-  return {errc::invalid_argument, "there is no such field" + did_you_mean(name, names), name};
+  return {errc::invalid_argument, "unknown field" + did_you_mean(name, names), name};
 }
 
 }  // namespace
@@ -113,7 +113,7 @@ result<std::string> decode_url(std::string_view text, bool is_query) {
       decoded += text[i];
     } else {
       if (i + 2 >= text.size() || hex_digit(text[i + 1]) < 0 || hex_digit(text[i + 2]) < 0)
-        return error{errc::invalid_argument, "a percent sign needs two hexadecimal digits behind it", {}};
+        return error{errc::invalid_argument, "a percent sign must be followed by two hexadecimal digits", {}};
       decoded += static_cast<char>(hex_digit(text[i + 1]) * 16 + hex_digit(text[i + 2]));
       i += 2;
     }
@@ -134,7 +134,7 @@ result<query_fields> parse_query(std::string_view text) {
     if (!name) return name.failure();
     if (!value) return value.failure();
     if (fields.size() >= fields_max)
-      return error{errc::invalid_argument, "there are more than " + std::to_string(fields_max) + " fields", {}};
+      return error{errc::invalid_argument, "the query has more than " + std::to_string(fields_max) + " parameters", {}};
     fields.emplace_back(*name, *value);
   }
   return fields;

@@ -242,7 +242,7 @@ result<std::optional<milliseconds>> take_duration(query_fields& fields, const st
   if (text.empty()) return std::optional<milliseconds>{};
   const auto ms = parse_duration_ms(text);
   if (!ms) return error{errc::invalid_argument, ms.failure().message, name};
-  if (*ms > wait_ms_max) return error{errc::invalid_argument, "must be at most 10m, is '" + text + "'", name};
+  if (*ms > wait_ms_max) return error{errc::invalid_argument, "must be at most 10m, got '" + text + "'", name};
   return std::optional(milliseconds{*ms});
 }
 

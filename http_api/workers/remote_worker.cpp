@@ -37,9 +37,11 @@ v1::TaskAttempt describe(std::uint64_t task, std::uint32_t attempt) {
   return made;
 }
 
-const error session_over{errc::not_found, "the session is over: open a new one, with what is running", "session_id"};
-const error displaced{errc::unavailable, "another session of this worker took the place of this one", {}};
-const error no_leader{errc::unavailable, "the worker is not registered at the moment: no node leads", {}};
+const error session_over{
+    errc::not_found, "the session has ended; open a new one and list the tasks that are still running", "session_id"};
+const error displaced{errc::unavailable, "a newer session of this worker replaced this one", {}};
+const error no_leader{
+    errc::unavailable, "the worker is not registered at the moment, because the cluster has no leader", {}};
 
 }  // namespace
 

@@ -68,7 +68,7 @@ result<std::optional<std::vector<Message>>> read_messages(const json& list, cons
 result<void> check_rest(const json& rest) {
   if (!rest.is_object()) return error{errc::invalid_argument, "must be an object", {}};
   if (rest.empty()) return {};
-  return error{errc::invalid_argument, "there is no such field", rest.begin().key()};
+  return error{errc::invalid_argument, "unknown field", rest.begin().key()};
 }
 
 /// What the worker says that it holds, taken out of the body.
@@ -97,7 +97,7 @@ void claim(const std::shared_ptr<remote_worker>& worker, api_call call) {
   const json most = take(*body, "max");
   if (!most.is_null() && (!most.is_number_unsigned() || most > claim_tasks_max || most == 0))
     return refuse(call.exchange, {errc::invalid_argument,
-                                  "must be 1 to " + std::to_string(claim_tasks_max) + ", is " + most.dump(), "max"});
+                                  "must be 1 to " + std::to_string(claim_tasks_max) + ", got " + most.dump(), "max"});
   const auto held = take_running(*body);
   if (!held) return refuse(call.exchange, held.failure());
   if (auto checked = check_rest(*body); !checked) return refuse(call.exchange, checked.failure());
@@ -166,7 +166,7 @@ void worker_routes::open(const api_call& call) {
   if (!running) return refuse(call.exchange, running.failure());
   const json incarnation = take(*body, "incarnation");
   if (!incarnation.is_null() && !incarnation.is_number_unsigned())
-    return refuse(call.exchange, {errc::invalid_argument, "must be a whole number from 0", "incarnation"});
+    return refuse(call.exchange, {errc::invalid_argument, "must be a non-negative integer", "incarnation"});
   v1::WorkerSpec spec;
   if (auto read = schema::from_json(*body, spec); !read) return refuse(call.exchange, read.failure());
   if (auto checked = check_texts(spec); !checked) return refuse(call.exchange, checked.failure());
@@ -183,7 +183,7 @@ void worker_routes::open(const api_call& call) {
     if (const auto known = sessions_.find(worker->name()); known != sessions_.end()) replaced = forget(known->second);
     if (workers_.size() >= sessions_max)
       return refuse(call.exchange, {errc::resource_exhausted,
-                                    "there are " + std::to_string(sessions_max) + " sessions at this node already",
+                                    "this node has reached its limit of " + std::to_string(sessions_max) + " sessions",
                                     {}});
     workers_.emplace(id, worker);
     sessions_.emplace(worker->name(), id);
@@ -228,13 +228,14 @@ void worker_routes::serve(api_call call, session_handler answer) {
   if (!worker)
     return refuse(
         call.exchange,
-        {errc::not_found, "there is no such session at this node: open a new one, with what is running", "session_id"});
+        {errc::not_found, "no such session on this node; open a new one and list the tasks that are still running",
+         "session_id"});
   answer(worker, std::move(call));
 }
 
 void worker_routes::close(const api_call& call) {
   std::shared_ptr<remote_worker> worker = find(call.path.front().second);
-  if (!worker) return refuse(call.exchange, {errc::not_found, "there is no such session at this node", "session_id"});
+  if (!worker) return refuse(call.exchange, {errc::not_found, "no such session on this node", "session_id"});
   {
     const std::lock_guard lock(mutex_);
     forget(call.path.front().second);

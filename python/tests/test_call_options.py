@@ -193,7 +193,7 @@ def test_a_node_holds_ten_thousand_sessions_of_workers_and_says_when_it_is_full(
         for first in range(0, 10_000, 1000):
             asyncio.run(open_sessions(client, range(first, first + 1000)))
         assert len(client.get_active_workers()) == 10_000
-        with pytest.raises(ResourceExhaustedError, match="there are 10000 sessions at this node already"):
+        with pytest.raises(ResourceExhaustedError, match="this node has reached its limit of 10000 sessions"):
             asyncio.run(open_sessions(Client(server.url, timeout=0.5), range(10_000, 10_001)))
         client.close()
 

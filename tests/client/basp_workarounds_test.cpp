@@ -68,7 +68,7 @@ TEST_CASE("BASP waits for the handshake of a slow node, and not only until its n
     one.observe(news);
     CHECK(news->wait(false));
     CHECK(std::chrono::steady_clock::now() - begin > 1500ms);
-    CHECK(one.last_trouble().why.message.find("says nothing") == std::string::npos);
+    CHECK(one.last_trouble().why.message.find("did not respond") == std::string::npos);
   }
   greeter.join();
   ::close(accepted.get_future().get());

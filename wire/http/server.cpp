@@ -58,7 +58,7 @@ request head_of(const wire::request<wire::string_body>& message) {
 /// Tells a client that there is no room for it, as far as that goes without waiting.
 void turn_away(tcp::socket& socket) {
   static const std::string refusal = [] {
-    const auto answer = problem_answer(503, {errc::unavailable, "all connections of this server are busy", {}});
+    const auto answer = problem_answer(503, {errc::unavailable, "the server has reached its connection limit", {}});
     wire::response<wire::string_body> response(wire::status::service_unavailable, 11, answer.body);
     response.set(wire::field::content_type, answer.content_type);
     for (const auto& one : answer.headers) response.set(one.name, one.value);

@@ -159,7 +159,7 @@ class session : public std::enable_shared_from_this<session> {
     if (now < deadline_) return;
     if (stream_.tls() != nullptr && !is_agreed_)
       refuse_peer({gate::refusal::handshake_timeout,
-                   "did not finish within " + std::to_string(core_.limits.handshake.count()) + " ms"});
+                   "did not finish the handshake within " + std::to_string(core_.limits.handshake.count()) + " ms"});
     if (!is_request_begun || std::exchange(is_late_, true)) return close();
     error_code ignored;
     stream_.socket().cancel(ignored);  // who waits for the rest of the request refuses it
@@ -265,7 +265,7 @@ class session : public std::enable_shared_from_this<session> {
     if (count <= 0) return close();
     if (first != tls_handshake_record) {
       is_misled_ = true;
-      refuse_peer({gate::refusal::plain_client, "does not speak TLS"});
+      refuse_peer({gate::refusal::plain_client, "the client does not use TLS"});
       return read(core_.limits.header);
     }
     if (!stream_.begin_tls(core_.peers.tls())) return close();
@@ -319,11 +319,11 @@ class session : public std::enable_shared_from_this<session> {
       return refuse(431, "the header is longer than " + std::to_string(core_.limits.header_bytes_max) + " bytes");
     if (problem == wire::error::body_limit) return refuse_body();
     if (problem == wire::error::end_of_stream || (problem && !is_malformed(problem))) return close();
-    if (is_misled_) return refuse(400, "this port speaks TLS: the address begins with https://");
+    if (is_misled_) return refuse(400, "this port requires TLS: use https://");
     if (problem) return refuse_malformed(problem);
     // Its body would be taken for the next request.
     if (parser_->get().count(wire::field::transfer_encoding) > 0 && !parser_->chunked())
-      return refuse(400, "a Transfer-Encoding other than chunked does not tell where the request ends");
+      return refuse(400, "the only supported Transfer-Encoding is chunked");
     expect_within(core_.limits.body);
     if (!may_send_body()) return;
     if (beast::iequals(parser_->get()[wire::field::expect], "100-continue")) return invite_body();
@@ -335,15 +335,13 @@ class session : public std::enable_shared_from_this<session> {
     return problem.category() == wire::make_error_code(wire::error::bad_method).category();
   }
 
-  void refuse_malformed(const error_code& problem) {
-    refuse(400, "this is not a request of HTTP/1.1: " + problem.message());
-  }
+  void refuse_malformed(const error_code& problem) { refuse(400, "malformed HTTP/1.1 request: " + problem.message()); }
 
   void refuse_body() {
     refuse(413, "the body is longer than " + std::to_string(core_.limits.body_bytes_max) + " bytes");
   }
 
-  void refuse_late() { refuse(408, "the request did not come to its end in time", errc::deadline_exceeded); }
+  void refuse_late() { refuse(408, "timed out while reading the request", errc::deadline_exceeded); }
 
   /// Ends the connection: where the next request begins is not known.
   void refuse(unsigned status, const std::string& why, errc code = errc::invalid_argument) {

@@ -17,7 +17,7 @@ caf::message pack_message(const Message& message) { return pack_message(copy_of(
 caf::message pack_message(std::unique_ptr<Message> message) {
   auto value = std::make_unique<protobuf_value>(std::move(message));
   if (!wire_types().contains(*value->type().second))
-    throw std::invalid_argument(value->stringify() + " is no wire type");
+    throw std::invalid_argument(value->stringify() + " is not a wire type");
   auto elements = caf::make_counted<caf::detail::dynamic_message_data>();
   elements->append(std::move(value));
   return caf::message{caf::message::data_ptr{std::move(elements)}};

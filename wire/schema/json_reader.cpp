@@ -30,11 +30,11 @@ error refusal(std::string message, const std::string& path) {
 
 /// "is the text 'abc'": what was found instead.
 std::string found(const json& value) {
-  if (value.is_object()) return "is an object";
-  if (value.is_array()) return "is a list";
+  if (value.is_object()) return "got an object";
+  if (value.is_array()) return "got a list";
   if (value.is_string())
-    return "is the text '" + std::string(cut_utf8(value.get_ref<const std::string&>(), shown_bytes_max)) + "'";
-  return "is " + value.dump();
+    return "got the string '" + std::string(cut_utf8(value.get_ref<const std::string&>(), shown_bytes_max)) + "'";
+  return "got " + value.dump();
 }
 
 /// -1 for what is no digit.
@@ -66,7 +66,7 @@ result<std::string> from_base64(std::string_view text, const std::string& path) 
 }
 
 result<std::string> read_text(const json& value, const std::string& path) {
-  if (!value.is_string()) return refusal("must be a text, " + found(value), path);
+  if (!value.is_string()) return refusal("must be a string, " + found(value), path);
   return value.get<std::string>();
 }
 
@@ -82,7 +82,7 @@ result<std::string> read_bytes(const json& value, const std::optional<std::strin
   if (value.is_string()) return value.get<std::string>();
   if (is_base64_object(value)) return from_base64(value["base64"].get_ref<const std::string&>(), path);
   if (!content_type) return value.dump();
-  return refusal("must be a text or {\"base64\": ...} with the content type " + *content_type + ", " + found(value),
+  return refusal("must be a string or {\"base64\": ...} with the content type " + *content_type + ", " + found(value),
                  path);
 }
 
@@ -105,7 +105,7 @@ result<int> read_word(const json& value, const EnumDescriptor& words, const std:
 template <class Number>
 result<Number> read_number(const json& value, const std::string& path) {
   const auto refused = [&] {
-    return refusal("must be a whole number from " + std::to_string(std::numeric_limits<Number>::min()) + " to " +
+    return refusal("must be an integer from " + std::to_string(std::numeric_limits<Number>::min()) + " to " +
                        std::to_string(std::numeric_limits<Number>::max()) + ", " + found(value),
                    path);
   };
@@ -121,7 +121,7 @@ result<Number> read_number(const json& value, const std::string& path) {
 }
 
 result<std::uint64_t> read_id(const json& value, id_kind kind, const std::string& path) {
-  if (value == 0) return refusal("0 is nobody's id", path);
+  if (value == 0) return refusal("0 is not a valid id", path);
   if (value.is_number()) return read_number<std::uint64_t>(value, path);
   const auto text = read_text(value, path);
   if (!text) return text.failure();
@@ -216,9 +216,9 @@ class field_setter {
 };
 
 result<void> read_labels(const json& value, Message& message, const FieldDescriptor& field, const std::string& path) {
-  if (!value.is_object()) return refusal("must be an object of texts, " + found(value), path);
+  if (!value.is_object()) return refusal("must be an object with string values, " + found(value), path);
   for (const auto& [key, text] : value.items()) {
-    if (!text.is_string()) return refusal("must be a text, " + found(text), path + "." + key);
+    if (!text.is_string()) return refusal("must be a string, " + found(text), path + "." + key);
     auto& label = static_cast<v1::Label&>(*message.GetReflection()->AddMessage(&message, &field));
     label.set_key(key);
     label.set_value(text.get<std::string>());
@@ -245,7 +245,7 @@ error unknown_field(const Message& message, const std::string& name) {
   for (int i = 0; i < descriptor.field_count(); ++i) {
     if (!is_hidden(*descriptor.field(i))) names.push_back(json_name(*descriptor.field(i)));
   }
-  return refusal("there is no such field" + did_you_mean(name, names), std::string(cut_utf8(name, shown_bytes_max)));
+  return refusal("unknown field" + did_you_mean(name, names), std::string(cut_utf8(name, shown_bytes_max)));
 }
 
 /// Some messages say in a field of its own that another one is given: `has_progress` that `progress_ppm` is.
@@ -269,7 +269,9 @@ result<void> from_json(const json& object, Message& message) {
     note_given(object, message, name);
     const auto* const group = field->real_containing_oneof();
     if (group != nullptr && message.GetReflection()->HasOneof(message, group))
-      return refusal("excludes another field that is given", name);
+      return refusal(
+          "cannot be combined with " + json_name(*message.GetReflection()->GetOneofFieldDescriptor(message, group)),
+          name);
     // How bytes are read depends on the content type, which may stand behind them.
     if (field->type() == FieldDescriptor::TYPE_BYTES) {
       bytes.emplace_back(field, &value);
@@ -297,7 +299,7 @@ result<json> parse_json(std::string_view text) {
     // "[json.exception.parse_error.101] parse error at line 1, column 2: ..."
     const std::string what = problem.what();
     const auto begin = what.find("] ");
-    return refusal("the body is no JSON: " + (begin == std::string::npos ? what : what.substr(begin + 2)), {});
+    return refusal("the body is not valid JSON: " + (begin == std::string::npos ? what : what.substr(begin + 2)), {});
   }
 }
 

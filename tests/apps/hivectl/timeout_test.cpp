@@ -70,7 +70,7 @@ TEST_CASE("a cluster without a leader is waited for as long as --timeout says") 
   INFO(waited.outcome.stderr_text);
   CHECK(waited.took >= 6'900ms);
   CHECK(waited.outcome.exit_code == exit_status(errc::unavailable));
-  CHECK(waited.outcome.stderr_text.find("does not lead and knows of no leader") != std::string::npos);
+  CHECK(waited.outcome.stderr_text.find("does not lead the cluster and knows of no leader") != std::string::npos);
   CHECK(waited.outcome.stderr_text.find("HIVE_CLIENT_PREFER=any") != std::string::npos);
 }
 

@@ -22,10 +22,10 @@ struct bad_request {
 
 /// What the problem says to do next.
 std::string next_step(const bad_request& row) {
-  if (row.code == "invalid_argument") return "correct the request: /api/v1/openapi.json says what it takes";
-  if (row.code == "failed_precondition") return "read its present state, and decide anew";
-  return row.field.empty() ? "see what there is: /api/v1/"
-                           : "look for it in the list; tasks that have ended are removed after some time";
+  if (row.code == "invalid_argument") return "correct the request; /api/v1/openapi.json describes the valid fields";
+  if (row.code == "failed_precondition") return "check the resource's current state before you try again";
+  return row.field.empty() ? "see /api/v1/ for the available routes"
+                           : "check the id or name; finished tasks are purged after their retention period";
 }
 
 const std::string invalid = "invalid_argument";

@@ -93,7 +93,7 @@ TEST_CASE("a header that is too long, and a query of too many fields, are refuse
   for (int i = 0; i < 1'000; ++i) query += "&a";
   const auto answer = connection.get(base + "/tasks?" + query);
   CHECK(answer.status == 400);
-  CHECK(answer.body.find("more than 1000 fields") != std::string::npos);
+  CHECK(answer.body.find("more than 1000 parameters") != std::string::npos);
   CHECK(connection.get(base + "/status", "X: " + std::string(16'384, 'x') + "\r\n").status == 431);
 }
 

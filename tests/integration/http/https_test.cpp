@@ -74,7 +74,7 @@ TEST_CASE("a certificate that does not hold is refused in words") {
   const auto strange = ask(node, "", {"--cert", mallory.certificate, "--key", mallory.key});
   INFO(strange);
   CHECK(has(strange, " 401"));
-  CHECK(has(strange, "your certificate is refused: "));
+  CHECK(has(strange, "your certificate was rejected: "));
   CHECK(node.wait_logged("reason=bad_certificate", "mallory"));
 
   const auto authority = node.issued.files("authority");

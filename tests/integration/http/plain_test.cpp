@@ -257,7 +257,7 @@ TEST_CASE("another user is served by leave, by the token, or by trust") {
     const auto late = run_as_stranger(server, {"hivectl", "status"}, {token.setting()});
     INFO(late.output);
     CHECK(late.status == exit_status(errc::permission_denied));
-    CHECK(late.output.find("is another one") != std::string::npos);
+    CHECK(late.output.find("the wrong token") != std::string::npos);
   }
   SECTION("hived --trust-loopback") {
     const node server({"--trust-loopback"});
@@ -296,7 +296,7 @@ TEST_CASE("hivectl knows the port of the pages for what it is") {
       run({program("hivectl"), "--endpoint", "127.0.0.1:" + std::to_string(server.metrics_port()), "status"});
   INFO(told.output);
   CHECK(told.status == exit_status(errc::failed_precondition));
-  CHECK(told.output.find("speaks HTTP") != std::string::npos);
+  CHECK(told.output.find("is an HTTP port") != std::string::npos);
   CHECK(told.output.find("node.metrics_listen") != std::string::npos);
   CHECK(told.output.find("task get") == std::string::npos);
   CHECK(std::chrono::steady_clock::now() - begin < 4s);

@@ -69,13 +69,13 @@ TEST_CASE("who has no good certificate is refused with a log line, and the node 
   const auto plain = run({program("hivectl"), "status"}, node.server.environment());
   CHECK(plain.status == exit_status(errc::failed_precondition));
   CHECK(plain.output.find("client.tls_certificate") != std::string::npos);
-  CHECK(node.wait_logged("reason=plain_client", "does not speak TLS"));
+  CHECK(node.wait_logged("reason=plain_client", "does not use TLS"));
 
   // It does not trust our node either, and says so.
   const auto stranger = run({program("hivectl"), "status"}, other.environment("mallory", node.server.endpoint()));
   CHECK(stranger.status == exit_status(errc::unavailable));
   INFO(stranger.output);
-  CHECK(stranger.output.find("is refused") != std::string::npos);
+  CHECK(stranger.output.find("was rejected") != std::string::npos);
 
   const auto mallory = other.files("mallory");
   {

@@ -32,6 +32,6 @@ TEST_CASE("a task whose result is too large fails once, and holds up nobody") {
   INFO(ended->ShortDebugString());
   CHECK(ended->status().state() == v1::TASK_STATE_FAILED);
   CHECK(ended->status().attempt() == 1);
-  CHECK(ended->status().reason_text().find(type == "large" ? "the node refused the result" : "it was asked to fail") !=
+  CHECK(ended->status().reason_text().find(type == "large" ? "the node rejected the result" : "it was asked to fail") !=
         std::string::npos);
 }

@@ -185,7 +185,7 @@ TEST_CASE("a schedule is paused, resumed, triggered for the past, and deleted") 
   CHECK(has(
       ctl(server, {"schedule", "backfill", "s", "--from", "2026-01-01T00:00:00Z", "--to", "2026-02-01T00:00:00Z"}, 11)
           .output,
-      "more than 1000 times"));
+      "more than 1000 runs"));
   CHECK(has(ctl(server, {"schedule", "delete", "s"}).output, "what it has made stays"));
   ctl(server, {"schedule", "delete", "s"}, 12);
   CHECK(ask(server, {"task", "list"})["tasks"].size() == 5);

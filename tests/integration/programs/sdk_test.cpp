@@ -93,5 +93,5 @@ TEST_CASE("a worker of the SDK says that it has no connection, and when it has o
 TEST_CASE("a worker of the SDK that is refused for want of a certificate says so") {
   const secure_node node;
   process worker{{program("greeter")}, node.server.folder() / "greeter.log", node.server.environment()};
-  CHECK(says(worker, "speaks TLS"));
+  CHECK(says(worker, "requires TLS"));
 }

@@ -143,7 +143,7 @@ TEST_CASE("a backup replaces regular files only, and takes no part file of someb
   };
   const auto pipe = server.folder() / "pipe";
   REQUIRE(::mkfifo(pipe.c_str(), 0600) == 0);
-  refused({"backup", "--overwrite", pipe.string()}, errc::invalid_argument, "replaces regular files only");
+  refused({"backup", "--overwrite", pipe.string()}, errc::invalid_argument, "can only replace a regular file");
   CHECK(std::filesystem::is_fifo(pipe));
   const auto dangling = server.folder() / "dangling";
   std::filesystem::create_symlink(server.folder() / "nowhere", dangling);
@@ -152,7 +152,7 @@ TEST_CASE("a backup replaces regular files only, and takes no part file of someb
   CHECK(std::filesystem::is_symlink(dangling));
 
   std::ofstream(part) << "somebody's";
-  refused({"backup", file.string()}, errc::already_exists, part + " is there");
+  refused({"backup", file.string()}, errc::already_exists, part + " already exists");
   CHECK(std::filesystem::file_size(part) == 10);
   CHECK_FALSE(std::filesystem::exists(file));
   std::filesystem::remove(part);

@@ -97,7 +97,7 @@ TEST_CASE("files that do not fit together are refused with the file named") {
   CHECK(refused(node_files, tls_end::client).empty());
   CHECK(refused({node_files.certificate, client_files.key, node_files.authority}).find("carol.key") !=
         std::string::npos);
-  CHECK(refused({node_files.certificate, node_files.key, other.file()}).find("does not hold against the authority") !=
+  CHECK(refused({node_files.certificate, node_files.key, other.file()}).find("cannot be verified with the CA") !=
         std::string::npos);
   CHECK(refused({"/no/such.crt", node_files.key, node_files.authority}).find("not_found") == 0);
   CHECK(refused({node_files.key, node_files.key, node_files.authority}).find("certificate") != std::string::npos);

@@ -123,5 +123,5 @@ TEST_CASE("CAF reads the answer to a denied request as an error of hive's") {
   REQUIRE(content.match_elements<caf::error>());
   const error read = to_error(content.get_as<caf::error>(0));
   CHECK(read.code == errc::permission_denied);
-  CHECK(read.message == "a certificate of role client may not send hive.v1.AppendRequest");
+  CHECK(read.message == "a certificate with the role client may not send hive.v1.AppendRequest");
 }

@@ -215,7 +215,7 @@ TEST_CASE("another user is refused in words that say how, and BASP never hears o
   CHECK(silent.is_ended());
   raw_peer guesser(gate.gate->port());
   REQUIRE(guesser.send(to_bytes(write_greeting(std::string(64, 'b')))));
-  CHECK(text_of(guesser.receive(greeting_bytes_max)).find("is another one") != std::string::npos);
+  CHECK(text_of(guesser.receive(greeting_bytes_max)).find("the wrong token") != std::string::npos);
   CHECK(gate.observer.wait_refused(refusal::wrong_user, 3));
   CHECK(gate.observer.joined_ever() == 0);
 }
@@ -251,7 +251,7 @@ TEST_CASE("the frame check stands before plain connections too") {
   CHECK(gate.observer.wait_refused(refusal::bad_frame, 6));
   raw_peer peer(gate.gate->port());
   REQUIRE(peer.send({0x16, 3, 1}));
-  CHECK(text_of(peer.receive(greeting_bytes_max)).find("does not speak TLS") != std::string::npos);
+  CHECK(text_of(peer.receive(greeting_bytes_max)).find("does not use TLS") != std::string::npos);
   CHECK(gate.observer.wait_refused(refusal::handshake_failed));
 }
 
@@ -296,7 +296,7 @@ TEST_CASE("a program finds out what else listens at a port") {
   CHECK(told(write_welcome()).code == errc::none);
   const auto http = told("HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n");
   CHECK(http.code == errc::failed_precondition);
-  CHECK(http.message.find("speaks HTTP") != std::string::npos);
+  CHECK(http.message.find("is an HTTP port") != std::string::npos);
   CHECK(http.message.find("node.metrics_listen") != std::string::npos);
   CHECK(told("\x15\x03\x01").message.find("client.tls_certificate") != std::string::npos);
   CHECK(told("SSH-2.0-Open\x1bSSH\r\n").message.find("\"SSH-2.0-Open?SSH\"") != std::string::npos);

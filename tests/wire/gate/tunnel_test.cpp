@@ -119,7 +119,7 @@ TEST_CASE("a node that does not speak TLS, or not in time, is unavailable") {
   plain_node.join();
   REQUIRE_FALSE(open);
   CHECK(open.failure().code == errc::unavailable);
-  CHECK(open.failure().message.find("does not speak TLS") != std::string::npos);
+  CHECK(open.failure().message.find("does not use TLS") != std::string::npos);
 }
 
 TEST_CASE("a node tells why it refuses a certificate") {

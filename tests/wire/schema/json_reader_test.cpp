@@ -106,26 +106,26 @@ TEST_CASE("what cannot be read is refused with its field") {
       {R"([])", "", "must be an object"},
       {R"("x")", "", "must be an object"},
       {R"({"titel": "x"})", "titel", "did you mean 'title'"},
-      {R"({"title": 5})", "title", "must be a text, is 5"},
-      {R"({"title": ["x"]})", "title", "is a list"},
-      {R"({"priority": "high"})", "priority", "must be a whole number"},
+      {R"({"title": 5})", "title", "must be a string, is 5"},
+      {R"({"title": ["x"]})", "title", "got a list"},
+      {R"({"priority": "high"})", "priority", "must be an integer"},
       {R"({"priority": 1.5})", "priority", "is 1.5"},
       {R"({"priority": 3000000000})", "priority", "from -2147483648 to 2147483647"},
-      {R"({"labels": ["a"]})", "labels", "must be an object of texts"},
-      {R"({"labels": {"a": 1}})", "labels.a", "must be a text"},
+      {R"({"labels": ["a"]})", "labels", "must be an object with string values"},
+      {R"({"labels": {"a": 1}})", "labels.a", "must be a string"},
       {R"({"required_capabilities": "gpu"})", "required_capabilities", "must be a list"},
-      {R"({"required_capabilities": ["gpu", 1]})", "required_capabilities[1]", "must be a text"},
+      {R"({"required_capabilities": ["gpu", 1]})", "required_capabilities[1]", "must be a string"},
       {R"({"retry": {"max_attempts": -1}})", "retry.max_attempts", "from 0 to 4294967295"},
-      {R"({"retry": {"attempts": 1}})", "retry.attempts", "no such field"},
+      {R"({"retry": {"attempts": 1}})", "retry.attempts", "unknown field"},
       {R"({"retry": 3})", "retry", "must be an object"},
       {R"({"not_before_at": "tomorrow"})", "not_before_at", "must be a time such as"},
-      {R"({"not_before_unix_ms": 5})", "not_before_unix_ms", "no such field"},
+      {R"({"not_before_unix_ms": 5})", "not_before_unix_ms", "unknown field"},
       {R"({"plan_id": "task-xyz"})", "plan_id", "is not an id"},
-      {R"({"payload": {"a": 1}, "content_type": "text/plain"})", "payload", "must be a text or"},
+      {R"({"payload": {"a": 1}, "content_type": "text/plain"})", "payload", "must be a string or"},
       {R"({"payload": {"base64": "%"}, "content_type": "image/png"})", "payload", "is not base64"},
       {R"({"payload": {"base64": "A"}, "content_type": "image/png"})", "payload", "is not base64"},
-      {R"({"title": )", "", "the body is no JSON"},
-      {"{\"title\": \"\xFF\"}", "", "the body is no JSON"},
+      {R"({"title": )", "", "the body is not valid JSON"},
+      {"{\"title\": \"\xFF\"}", "", "the body is not valid JSON"},
   };
   for (const auto& [text, field, words] : rows) {
     INFO(text);
@@ -145,7 +145,7 @@ TEST_CASE("words of an enum are listed, and the nearest one named") {
 TEST_CASE("of parts that exclude each other one is taken") {
   const error failure = refusal<v1::TaskReport>(R"({"started": {}, "completed": {}})");
   CHECK(failure.field == "completed");
-  CHECK_THAT(failure.message, Catch::Contains("excludes"));
+  CHECK_THAT(failure.message, Catch::Contains("cannot be combined with"));
 }
 
 TEST_CASE("JSON nested without end is refused before it is read") {

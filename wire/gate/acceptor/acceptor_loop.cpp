@@ -232,8 +232,8 @@ void acceptor_loop::on_accept_failure(int reason) {
   const auto before = std::exchange(shortage_at_, now_);
   if (!before || now_ - *before >= shortage_over)
     config::logger("gate")->error(
-        "cannot accept connections: {}; trying again every {} ms. Raise the limit of descriptors "
-        "(LimitNOFILE, ulimit -n): docs/operate/capacity.md",
+        "cannot accept connections: {}; trying again every {} ms. Raise the file descriptor limit (LimitNOFILE or "
+        "ulimit -n); see docs/operate/capacity.md",
         std::strerror(reason), sweep_interval.count());
   if (auto* const oldest = pending_.empty() ? nullptr : find(*pending_.begin())) {
     end(*oldest, {refusal::too_many_connections, "no file descriptors are left"});
@@ -281,21 +281,21 @@ void acceptor_loop::on_first_byte(connection& one) {
   std::uint8_t first = 0;
   const ssize_t count = ::recv(one.socket, &first, 1, MSG_PEEK | MSG_DONTWAIT);
   if (count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return;
-  if (count <= 0) return end(one, {refusal::none, "closed without a word"});
+  if (count <= 0) return end(one, {refusal::none, "closed before sending anything"});
   if (context_ && first != tls_handshake_record) {
     if (first == greeting_start)
-      refuse_in_words(one.socket, {errc::failed_precondition,
-                                   "this node speaks TLS only: client.tls_certificate, client.tls_key and "
-                                   "client.tls_authority must be set",
-                                   {}});
-    return end(one, {refusal::plain_client, "does not speak TLS: its settings lack client.tls_certificate"});
+      refuse_in_words(one.socket,
+                      {errc::failed_precondition,
+                       "this node requires TLS: set client.tls_certificate, client.tls_key and client.tls_authority",
+                       {}});
+    return end(one, {refusal::plain_client, "the client does not use TLS: set its client.tls_certificate"});
   }
   // With TLS that is for later: strangers learn nothing.
   if (!context_ && is_full()) {
     const std::string fullness = std::to_string(options_.limits.connections_max) + " connections are open";
     if (first == greeting_start)
       refuse_in_words(one.socket,
-                      {errc::resource_exhausted, fullness + ", as many as node.connections_max allows", {}});
+                      {errc::resource_exhausted, fullness + ", the most that node.connections_max allows", {}});
     return end(one, {refusal::too_many_connections, fullness});
   }
   auto stream = make_stream(std::exchange(one.socket, -1));
@@ -343,7 +343,7 @@ void acceptor_loop::step(connection& one) {
   const auto outcome = one.traffic->step();
   for (const auto& denied : one.traffic->take_denied()) deny(one, denied);
   if (outcome == relay::outcome::ended) return end(one, one.traffic->why());
-  if (!is_within_budget(one)) return end(one, {refusal::overloaded, "too many large frames are under way"});
+  if (!is_within_budget(one)) return end(one, {refusal::overloaded, "too many large frames are in flight"});
   note_congestion(one, one.traffic->is_congested());
   const bool is_new = one.where == stage::greeting && one.traffic->incoming().peer().has_value();
   if (is_new && !join(one)) return;
@@ -359,7 +359,7 @@ void acceptor_loop::note_congestion(connection& one, bool is_congested) const {
 bool acceptor_loop::join(connection& one) {
   const auto& process = *one.traffic->incoming().peer();
   if (const auto holder = options_.peers->join(process, one.who)) {
-    end(one, {refusal::identity_taken, "says it is a process of " + holder->text()});
+    end(one, {refusal::identity_taken, "claims a process id that belongs to " + holder->text()});
     return false;
   }
   one.claimed = process;
@@ -440,8 +440,9 @@ ending acceptor_loop::find_overdue(connection& one, clock::time_point now) const
   if (one.where != stage::joined) {
     if (now < one.deadline) return {};
     return {refusal::handshake_timeout,
-            one.where == stage::silent ? "said nothing"
-                                       : "did not finish within " + std::to_string(limits.handshake.count()) + " ms"};
+            one.where == stage::silent
+                ? "sent nothing"
+                : "did not finish the handshake within " + std::to_string(limits.handshake.count()) + " ms"};
   }
   const relay& traffic = *one.traffic;
   auto& seen = one.seen;
@@ -452,9 +453,9 @@ ending acceptor_loop::find_overdue(connection& one, clock::time_point now) const
       !traffic.incoming().is_within_frame())
     seen.frame_at = now;
   if (traffic.is_held_up()) seen.received_at = seen.frame_at = now;  // not the peer's fault
-  if (now - seen.received_at >= limits.idle) return {refusal::idle, "said nothing, not even a heartbeat"};
-  if (now - seen.sent_at >= limits.not_reading) return {refusal::not_reading, "takes nothing of what is sent to it"};
-  if (now - seen.frame_at >= limits.frame) return {refusal::slow_frame, "a frame did not end"};
+  if (now - seen.received_at >= limits.idle) return {refusal::idle, "sent nothing, not even a heartbeat"};
+  if (now - seen.sent_at >= limits.not_reading) return {refusal::not_reading, "does not read the data sent to it"};
+  if (now - seen.frame_at >= limits.frame) return {refusal::slow_frame, "a frame was not completed in time"};
   if (std::time(nullptr) > one.who.valid_until_unix_s) return {refusal::expired_certificate, "expired while connected"};
   return {};
 }
@@ -466,8 +467,8 @@ void acceptor_loop::load_files() {
   if (!loaded) {
     logger->error("the certificate in use stays: {}", loaded.failure().message);
   } else if ((*loaded)->own().cluster != context_->own().cluster) {
-    logger->error("the certificate in use stays: the new one is for cluster {}, not {}", (*loaded)->own().cluster,
-                  context_->own().cluster);
+    logger->error("the certificate in use stays: the new certificate is for cluster {}, not {}",
+                  (*loaded)->own().cluster, context_->own().cluster);
   } else {
     const std::lock_guard lock(context_mutex_);
     context_ = std::move(*loaded);

@@ -17,7 +17,7 @@ constexpr std::size_t secret_bytes = 32;
 result<std::string> make_secret(std::string_view beginning) {
   std::array<unsigned char, secret_bytes> random{};
   if (RAND_bytes(random.data(), random.size()) != 1)
-    return error{errc::unavailable, "the system gives no random numbers", {}};
+    return error{errc::unavailable, "the system's random number generator failed", {}};
   return fmt::format("{}{:02x}", beginning, fmt::join(random, ""));
 }
 

@@ -53,16 +53,14 @@ error something_else(std::string_view answer) {
   if (is_from_first_release(answer)) return node_of_first_release();
   if (answer.starts_with("HTTP/"))
     return {errc::failed_precondition,
-            "what listens there speaks HTTP: perhaps the HTTP API (http.listen) or the pages for operators "
-            "(node.metrics_listen); programs connect to node.listen, port 7117 unless it was set otherwise",
+            "this is an HTTP port, perhaps the HTTP API (http.listen) or the metrics port (node.metrics_listen); "
+            "connect to node.listen instead (port 7117 by default)",
             {}};
   if (answer.front() == tls_alert_record || answer.front() == tls_handshake_record)
-    return {
-        errc::failed_precondition,
-        "what listens there speaks TLS: client.tls_certificate, client.tls_key and client.tls_authority must be set",
-        {}};
-  return {
-      errc::failed_precondition, "what listens there is not a hive node; it says \"" + first_line(answer) + "\"", {}};
+    return {errc::failed_precondition,
+            "the server requires TLS: set client.tls_certificate, client.tls_key and client.tls_authority",
+            {}};
+  return {errc::failed_precondition, "the server is not a hive node; it sent \"" + first_line(answer) + "\"", {}};
 }
 
 result<void> judge(std::string_view answer) {
@@ -140,13 +138,13 @@ result<void> greet_node(int socket, std::string_view token, milliseconds timeout
   while (greeting_size(answer) == 0) {
     if (is_foreign(answer) || answer.size() >= greeting_bytes_max) return something_else(answer);
     if (!wait_readable(socket, deadline, stop))
-      return error{errc::unavailable, "what listens there says nothing; is it a hive node?", {}};
+      return error{errc::unavailable, "the server did not respond; is it a hive node?", {}};
     std::array<char, greeting_bytes_max> chunk{};
     const ssize_t count = ::recv(socket, chunk.data(), chunk.size() - answer.size(), 0);
     if (count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) continue;
     if (count <= 0)
       return error{errc::unavailable,
-                   std::string("what listens there closed the connection without an answer") +
+                   std::string("the server closed the connection without responding") +
                        (count < 0 ? std::string(": ") + std::strerror(errno) : std::string{}),
                    {}};
     answer.append(chunk.data(), static_cast<std::size_t>(count));
@@ -164,7 +162,7 @@ result<std::string> read_token_file(const std::string& path) {
     return error{errc::invalid_argument, "the token file " + path + " cannot be read, or is empty",
                  "client.token_file"};
   if (token.size() > greeting_bytes_max / 2 || !std::all_of(token.begin(), token.end(), is_token_letter))
-    return error{errc::invalid_argument, path + " is no token file of a node", "client.token_file"};
+    return error{errc::invalid_argument, path + " is not a valid node token file", "client.token_file"};
   return token;
 }
 

@@ -37,8 +37,8 @@ result<parsed_uri> parse_uri(std::string_view uri) {
   parsed_uri parsed{path.substr(0, first), parse_role(path.substr(first + 1, second - first - 1)),
                     path.substr(second + 1)};
   if (!is_identity_word(parsed.cluster) || !is_identity_word(parsed.name))
-    return refuse(printable(uri) + " names no cluster, or nobody");
-  if (parsed.what.is_empty()) return refuse(printable(uri) + " has a role that does not exist");
+    return refuse(printable(uri) + " has no valid cluster or holder name");
+  if (parsed.what.is_empty()) return refuse(printable(uri) + " has an unknown role");
   return parsed;
 }
 
@@ -68,7 +68,7 @@ result<identity> parse_identity(const std::vector<std::string>& uris) {
     who.name = parsed->name;
     who.roles = who.roles | parsed->what;
   }
-  if (who.roles.is_empty()) return refuse("it has no name hive://CLUSTER/ROLE/NAME");
+  if (who.roles.is_empty()) return refuse("it has no URI of the form hive://CLUSTER/ROLE/NAME");
   return who;
 }
 
@@ -88,8 +88,7 @@ result<identity> identity_of(const x509_st& certificate) {
   auto who = parse_identity(uris);
   if (!who) return who;
   std::tm until{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(&certificate), &until) != 1)
-    return refuse("its end of validity is unreadable");
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(&certificate), &until) != 1) return refuse("its expiry date cannot be read");
   who->valid_until_unix_s = static_cast<std::int64_t>(::timegm(&until));
   return who;
 }

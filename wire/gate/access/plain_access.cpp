@@ -54,7 +54,7 @@ std::string random_token() {
 }
 
 error file_failure(const std::string& path) {
-  return {errc::unavailable, "cannot make the token file " + path + ": " + std::strerror(errno), "node.data_dir"};
+  return {errc::unavailable, "cannot create the token file " + path + ": " + std::strerror(errno), "node.data_dir"};
 }
 
 /// Whole or not at all: a node that was ended meanwhile must not leave an empty token behind.
@@ -76,11 +76,13 @@ result<std::string> token_of_node(const std::string& path) {
     if (auto made = make_token_file(path); !made) return made.failure();
   } else if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
     return error{errc::unavailable,
-                 "others than the owner may use the token file " + path + ": chmod 600, or remove it", "node.data_dir"};
+                 "other users can access the token file " + path + ": run chmod 600 on it, or delete it",
+                 "node.data_dir"};
   }
   auto token = read_token_file(path);
   if (!token)
-    return error{errc::unavailable, token.failure().message + "; remove it, and a new one is made", "node.data_dir"};
+    return error{errc::unavailable, token.failure().message + "; delete it, and the node will create a new one",
+                 "node.data_dir"};
   return token;
 }
 
@@ -110,21 +112,22 @@ result<identity> plain_access::admit(std::optional<uid_t> owner, const std::stri
   for (const auto& [number, name] : users) served += (served.empty() ? "" : ", ") + name;
   const std::string number = owner ? std::to_string(*owner) : std::string{};
   return error{errc::permission_denied,
-               "this node serves the users " + served +
-                   (owner ? ", not you (" + number + ")" : ", and cannot tell whose connection this is") +
-                   ". Let whoever runs it " + (owner ? "add \"" + number + "\" or your name to plain.users, or " : "") +
+               "this node only allows the users " + served +
+                   (owner ? ", not you (" + number + ")" : ", and cannot identify the user of this connection") +
+                   ". Ask its operator to " +
+                   (owner ? "add \"" + number + "\" or your user name to plain.users, or to " : "") +
                    "give you a copy of its token file " + token_path +
-                   ", to be named in client.token_file or HIVE_CLIENT_TOKEN_FILE" +
-                   (shown_token.empty() ? "" : " (the token that was shown is another one)") +
-                   ", or start it with --trust-loopback for everybody on this machine",
+                   " (set client.token_file or HIVE_CLIENT_TOKEN_FILE to its path)" +
+                   (shown_token.empty() ? "" : " in place of the wrong token that you sent") +
+                   ", or to start it with --trust-loopback, which allows every user on this machine",
                {}};
 }
 
 result<identity> plain_access::admit_remote(const std::string& shown_token) const {
   if (!shown_token.empty() && is_same_token(shown_token, token)) return with_all_roles("unknown");
   return error{errc::permission_denied,
-               std::string(shown_token.empty() ? "nothing says who you are" : "this node does not know your token") +
-                   ": show a certificate of its authority (hivectl tls issue), or a token as "
+               std::string(shown_token.empty() ? "authentication is required" : "this node does not know your token") +
+                   ": use a client certificate from the cluster's CA (hivectl tls issue), or send a token as "
                    "Authorization: Bearer TOKEN",
                {}};
 }

@@ -74,19 +74,19 @@ std::string_view to_string(frame_fault fault) {
     case frame_fault::routed:
       return "a message on behalf of a third process";
     case frame_fault::not_greeted:
-      return "a handshake out of place, or none at the start";
+      return "a missing or unexpected handshake";
     case frame_fault::fields:
       return "fields that this operation does not have";
     case frame_fault::size:
-      return "a payload too long, too short or inconsistent";
+      return "a payload of the wrong length";
     case frame_fault::identity:
-      return "in the name of another process, or for another one";
+      return "a wrong source or destination process";
     case frame_fault::receiver:
       return "an actor that is not open to peers";
     case frame_fault::content:
-      return "not one plain protobuf message";
+      return "a body that is not a single protobuf message";
     case frame_fault::too_many_actors:
-      return "too many actors of the peer";
+      return "too many remote actors";
   }
   return "unknown";
 }

@@ -32,11 +32,13 @@ void put_object(bytes& out, std::string_view types) {
 error describe_denied(const denied_message& denied, role_set roles) {
   if (denied.why == denial::too_large)
     return {errc::invalid_argument,
-            "a message of " + std::to_string(denied.bytes) + " bytes is larger than this node takes",
+            "a message of " + std::to_string(denied.bytes) + " bytes exceeds this node's size limit",
             {}};
+  // Clients match these words to recognize an older node.
   if (denied.why == denial::unknown_message)
     return {errc::failed_precondition, "this node takes no " + denied.type, {}};
-  return {errc::permission_denied, "a certificate of role " + to_string(roles) + " may not send " + denied.type, {}};
+  return {
+      errc::permission_denied, "a certificate with the role " + to_string(roles) + " may not send " + denied.type, {}};
 }
 
 std::vector<std::uint8_t> answer_denied(const denied_message& denied, const error& why) {

@@ -100,7 +100,7 @@ relay::flow relay::flush_to_peer() {
 
 relay::flow relay::move_out() {
   if (basp_ && basp_->unread_bytes() > backlog_bytes_max)
-    return end(refusal::not_reading, "more than 1 GiB waits to be sent to it");
+    return end(refusal::not_reading, "more than 1 GiB is waiting to be sent to the peer");
   std::array<std::uint8_t, chunk_bytes> chunk;  // NOLINT(cppcoreguidelines-pro-type-member-init): written before read
   for (int round = 0; round < chunks_per_step; ++round) {
     if (to_peer_.size() < buffer_bytes_max) splicer_.pass({}, to_peer_.tail());

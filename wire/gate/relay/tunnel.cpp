@@ -29,12 +29,12 @@ error describe(const ending& failure, const std::string& server_name) {
     case refusal::unknown_authority:
     case refusal::expired_certificate:
     case refusal::bad_certificate:
-      return {errc::permission_denied, "the certificate of " + server_name + " is refused: " + failure.detail, {}};
+      return {errc::permission_denied, "the certificate of " + server_name + " was rejected: " + failure.detail, {}};
     case refusal::plain_client:
       return {errc::unavailable,
               server_name +
-                  " does not speak TLS at this port: a node without it, which wants no client.tls_certificate, or "
-                  "another port than node.listen",
+                  " does not use TLS on this port: unset client.tls_certificate if the node runs without TLS, or check "
+                  "that the port is the node's node.listen",
               {}};
     default:
       return {errc::unavailable, "no TLS connection to " + server_name + ": " + failure.detail, {}};
@@ -95,8 +95,9 @@ result<std::unique_ptr<tunnel>> tunnel::open(int socket, const options& how, con
   if (!stream) return stream.failure();
   if (auto shaken = shake(*stream, how, stop); !shaken) return shaken.failure();
   if (auto who = stream->peer(); !who)
-    return error{
-        errc::permission_denied, "the certificate of " + how.server_name + " is refused: " + who.failure().message, {}};
+    return error{errc::permission_denied,
+                 "the certificate of " + how.server_name + " was rejected: " + who.failure().message,
+                 {}};
   const plain_pair pair = make_plain_pair();
   const int poll = ::epoll_create1(EPOLL_CLOEXEC);
   const int wake = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
@@ -145,9 +146,9 @@ void tunnel::run() {
   if (outcome == relay::outcome::ended) {
     const ending& why = traffic_.why();
     const std::lock_guard lock(mutex_);
-    ended_by_peer_ = why.reason == refusal::none ? why.detail
-                                                 : "what listens there sent " + why.detail +
-                                                       "; programs connect to node.listen, not to http.listen";
+    ended_by_peer_ = why.reason == refusal::none
+                         ? why.detail
+                         : "the server sent " + why.detail + "; connect to node.listen, not to http.listen";
   }
   // CAF sees the end of its socket.
   traffic_.close();

@@ -121,7 +121,7 @@ result<certificate_ptr> make_blank(const validity& when, EVP_PKEY* key, const st
       ASN1_TIME_set(X509_getm_notAfter(made.get()), when.until_unix_s) == nullptr ||
       X509_set_pubkey(made.get(), key) != 1 || !add_name_entry(X509_get_subject_name(made.get()), "O", cluster) ||
       !add_name_entry(X509_get_subject_name(made.get()), "CN", name))
-    return openssl_failure("making a certificate");
+    return openssl_failure("creating a certificate");
   return made;
 }
 
@@ -151,11 +151,11 @@ std::vector<std::string> alternative_names(const X509* certificate, int kind) {
 result<std::string> alternative_names_of(const certificate_request& request, const std::string& cluster) {
   if (!is_identity_word(request.name))
     return error{errc::invalid_argument,
-                 "\"" + request.name + "\" is no name: letters, digits, '-', '_' and '.', at most 63",
+                 "\"" + request.name + "\" is not a valid name: use up to 63 letters, digits, '-', '_' and '.'",
                  {}};
   if (request.roles.is_empty()) return error{errc::invalid_argument, "a certificate needs a role", {}};
   if (request.hosts.size() > hosts_max)
-    return error{errc::invalid_argument, "at most " + std::to_string(hosts_max) + " hosts fit a certificate", {}};
+    return error{errc::invalid_argument, "a certificate can list at most " + std::to_string(hosts_max) + " hosts", {}};
   if (request.roles.has_any_of(role::node) && request.hosts.empty())
     return error{errc::invalid_argument, "a node's certificate needs the hosts that clients connect to", {}};
   std::string names;
@@ -187,10 +187,10 @@ validity valid_for_days(std::int64_t days) {
 result<key_pair> make_authority(const std::string& cluster, const validity& when) {
   if (!is_identity_word(cluster))
     return error{errc::invalid_argument,
-                 "\"" + cluster + "\" is no name of a cluster: letters, digits, '-', '_' and '.', at most 63",
+                 "\"" + cluster + "\" is not a valid cluster name: use up to 63 letters, digits, '-', '_' and '.'",
                  {}};
   const key_ptr key(EVP_EC_gen("P-256"));
-  if (!key) return openssl_failure("making a key");
+  if (!key) return openssl_failure("generating a key");
   // Two authorities of one cluster must not be taken for each other.
   auto made = make_blank(when, key.get(), cluster, "hive authority " + random_suffix());
   if (!made) return made.failure();
@@ -200,19 +200,19 @@ result<key_pair> make_authority(const std::string& cluster, const validity& when
       !add_extension(certificate, certificate, NID_key_usage, "critical,keyCertSign,cRLSign") ||
       !add_extension(certificate, certificate, NID_subject_key_identifier, "hash") ||
       X509_sign(certificate, key.get(), EVP_sha256()) == 0)
-    return openssl_failure("making a certificate");
+    return openssl_failure("creating a certificate");
   return to_pem(certificate, key.get());
 }
 
 result<std::string> cluster_of_authority(const std::string& certificate_pem) {
   const auto certificate = parse_certificate(certificate_pem);
   if (!certificate || X509_check_ca(certificate.get()) != 1)
-    return error{errc::failed_precondition, "this is no certificate of an authority", {}};
+    return error{errc::failed_precondition, "this is not a CA certificate", {}};
   std::array<char, 128> text{};
   if (X509_NAME_get_text_by_NID(X509_get_subject_name(certificate.get()), NID_organizationName, text.data(),
                                 static_cast<int>(text.size())) <= 0 ||
       !is_identity_word(text.data()))
-    return error{errc::failed_precondition, "this authority was not made for a hive cluster", {}};
+    return error{errc::failed_precondition, "this CA was not created for a hive cluster", {}};
   return std::string(text.data());
 }
 
@@ -237,15 +237,15 @@ result<key_pair> issue_certificate(const key_pair& authority, const certificate_
   const auto issuer = parse_certificate(authority.certificate);
   const auto issuer_key = parse_key(authority.key);
   if (!issuer_key || X509_check_private_key(issuer.get(), issuer_key.get()) != 1)
-    return error{errc::failed_precondition, "the authority's key does not belong to its certificate", {}};
+    return error{errc::failed_precondition, "the CA's key does not match its certificate", {}};
   validity when = request.when;
   when.until_unix_s = std::min(when.until_unix_s, unix_s(X509_get0_notAfter(issuer.get())));
   if (when.until_unix_s <= when.from_unix_s)
     return error{
-        errc::failed_precondition, "the certificate would end before it begins: has the authority expired?", {}};
+        errc::failed_precondition, "the certificate would expire before it becomes valid; has the CA expired?", {}};
 
   const key_ptr key(EVP_EC_gen("P-256"));
-  if (!key) return openssl_failure("making a key");
+  if (!key) return openssl_failure("generating a key");
   auto made = make_blank(when, key.get(), *cluster, request.name);
   if (!made) return made.failure();
   X509* const certificate = made->get();
@@ -258,13 +258,13 @@ result<key_pair> issue_certificate(const key_pair& authority, const certificate_
       !add_extension(certificate, issuer.get(), NID_authority_key_identifier, "keyid:always") ||
       !add_extension(certificate, issuer.get(), NID_subject_alt_name, *names) ||
       X509_sign(certificate, issuer_key.get(), EVP_sha256()) == 0)
-    return openssl_failure("making a certificate");
+    return openssl_failure("creating a certificate");
   return to_pem(certificate, key.get());
 }
 
 result<certificate_facts> read_certificate(const std::string& certificate_pem) {
   const auto certificate = parse_certificate(certificate_pem);
-  if (!certificate) return error{errc::invalid_argument, "this is no certificate", {}};
+  if (!certificate) return error{errc::invalid_argument, "this is not a certificate", {}};
   const auto who = identity_of(*certificate);
   if (!who) return who.failure();
   certificate_facts facts{who->name, who->cluster, who->roles, alternative_names(certificate.get(), GEN_DNS), {}};

@@ -48,8 +48,8 @@ byte_stream::progress plain_stream::handshake() {
   if (count == 0) return fail(refusal::none, "the peer closed the connection");
   const std::string_view text(bytes.data(), static_cast<std::size_t>(count));
   if (text.front() == tls_handshake_record) {
-    refuse_in_words(socket_, {errc::failed_precondition, "this node does not speak TLS", {}});
-    return fail(refusal::handshake_failed, "speaks TLS, and this node does not");
+    refuse_in_words(socket_, {errc::failed_precondition, "this node does not use TLS", {}});
+    return fail(refusal::handshake_failed, "the client uses TLS, but this node does not");
   }
   if (text.front() != greeting_start) return admit(false, {});
   const std::size_t size = greeting_size(text);
@@ -57,7 +57,7 @@ byte_stream::progress plain_stream::handshake() {
   const auto token = read_greeting(text.substr(0, size));
   if (!token) return fail(refusal::bad_frame, "a malformed greeting");
   if (::recv(socket_, bytes.data(), size, MSG_DONTWAIT) != static_cast<ssize_t>(size))
-    return fail(refusal::internal, "a greeting came and went");
+    return fail(refusal::internal, "cannot read the greeting");
   return admit(true, *token);
 }
 
@@ -67,7 +67,7 @@ byte_stream::progress plain_stream::admit(bool is_greeted, const std::string& to
   auto who = access_->admit(owner, token);
   if (!who) {
     if (is_greeted) refuse_in_words(socket_, who.failure());
-    return fail(refusal::wrong_user, "not one of those that are served");
+    return fail(refusal::wrong_user, "the user is not allowed");
   }
   who_ = std::move(*who);
   if (!is_greeted) return progress::done;

@@ -107,7 +107,7 @@ result<void> tls_context::check_own(const tls_files& files) {
     const std::string why = X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
     return error{
         errc::invalid_argument,
-        "the certificate " + files.certificate + " does not hold against the authority " + files.authority + ": " + why,
+        "the certificate " + files.certificate + " cannot be verified with the CA " + files.authority + ": " + why,
         {}};
   }
   auto own = identity_of(*certificate);
@@ -116,7 +116,7 @@ result<void> tls_context::check_own(const tls_files& files) {
   own_ = std::move(*own);
   if (end_ == tls_end::server && !own_.roles.has_any_of(role::node))
     return error{errc::invalid_argument,
-                 "the certificate " + files.certificate + " is for " + own_.text() + ", a node needs the role node",
+                 "the certificate " + files.certificate + " is for " + own_.text() + ", but a node needs the role node",
                  {}};
   return {};
 }

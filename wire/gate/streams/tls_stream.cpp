@@ -78,7 +78,7 @@ result<tls_stream> tls_stream::make(const std::shared_ptr<const tls_context>& co
                           : SSL_set1_host(handle, server_name.c_str()) == 1 &&
                                 SSL_set_tlsext_host_name(handle, server_name.c_str()) == 1;
   if (server_name.empty() || !is_set)
-    return error{errc::invalid_argument, "\"" + server_name + "\" is no name that a certificate could be for", {}};
+    return error{errc::invalid_argument, "\"" + server_name + "\" is not a valid TLS server name", {}};
   return made;
 }
 
