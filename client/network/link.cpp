@@ -312,7 +312,7 @@ std::optional<v1::Leadership> link::serve(const link_session& greeted, const con
   }
   alone_since_ = std::chrono::steady_clock::now();
   search_.on_session_over(at, std::chrono::duration_cast<milliseconds>(alone_since_ - since));
-  notify([&, &why = why](link_observer& one) { one.on_link_down(why); });
+  notify([&, &reason = why](link_observer& one) { one.on_link_down(reason); });
   return std::move(demoted);
 }
 
