@@ -16,52 +16,50 @@
 
 namespace hive {
 
-/// The type of worker_options::connection. It is a client_config (`connection.endpoint = ...`) with the interface of a
-/// std::optional (`connection->endpoint`). It has a value once one was assigned or a field differs from its default.
-class optional_client_config : public config::client_config {
+/// The type of worker_options::connection: a std::optional<client_config> that also has the fields of release 0.1.0's
+/// client_config, so that `connection.endpoint = ...` works beside `connection->endpoint = ...`. Use one form or the
+/// other. It must not convert to client_config, or std::optional would take an empty one for a value.
+class optional_client_config : public std::optional<config::client_config>, private config::client_config {
  public:
-  using value_type = config::client_config;
+  using config::client_config::endpoint;
+  using config::client_config::inflight_max;
+  using config::client_config::is_coalescing;
+  using config::client_config::log;
+  using config::client_config::prefer;
+  using config::client_config::reads;
+  using config::client_config::request_timeout_ms;
+  using config::client_config::tls_authority;
+  using config::client_config::tls_certificate;
+  using config::client_config::tls_key;
+  using config::client_config::tls_server_name;
+  using config::client_config::total_timeout_ms;
 
   // NOLINTBEGIN(google-explicit-constructor): std::optional converts implicitly in the same ways.
   optional_client_config() = default;
   optional_client_config(std::nullopt_t /*none*/) {}
-  optional_client_config(value_type settings) : value_type(std::move(settings)), is_assigned_(true) {}
+  optional_client_config(const value_type& settings) : optional_client_config(optional(settings)) {}
   template <std::same_as<value_type> Settings>
   optional_client_config(const std::optional<Settings>& settings)
-      : value_type(settings.value_or(value_type{})), is_assigned_(settings.has_value()) {}
-  operator std::optional<value_type>() const { return has_value() ? std::optional{**this} : std::nullopt; }
-  /// Without this overload std::optional's own constructor would take a non-const object for a value.
-  operator std::optional<value_type>() { return std::as_const(*this).operator std::optional<value_type>(); }
+      : optional(settings), value_type(settings.value_or(value_type{})), assigned_(fields()) {}
   // NOLINTEND(google-explicit-constructor)
 
   /// Accepts `= {.endpoint = ...}`. It is a template so that `= {}` chooses the move assignment and resets.
   template <class = void>
   optional_client_config& operator=(const value_type& settings) {
-    emplace(settings);
+    *this = optional_client_config(settings);
     return *this;
   }
 
-  [[nodiscard]] bool has_value() const { return is_assigned_ || **this != value_type{}; }
-  explicit operator bool() const { return has_value(); }
-  bool operator==(std::nullopt_t /*none*/) const { return !has_value(); }
-
-  value_type& operator*() { return *this; }
-  const value_type& operator*() const { return *this; }
-  value_type* operator->() { return this; }
-  const value_type* operator->() const { return this; }
-  /// Throws std::bad_optional_access without a value.
-  value_type& value() { return has_value() ? **this : throw std::bad_optional_access{}; }
-  [[nodiscard]] const value_type& value() const { return has_value() ? **this : throw std::bad_optional_access{}; }
-  [[nodiscard]] value_type value_or(const value_type& other) const { return has_value() ? **this : other; }
-
-  value_type& emplace(value_type settings = {}) {
-    is_assigned_ = true;
-    return **this = std::move(settings);
+  /// The fields if one was changed directly, and otherwise the optional.
+  [[nodiscard]] std::optional<value_type> chosen() const {
+    if (fields() != assigned_) return fields();
+    return static_cast<const optional&>(*this);
   }
-  void reset() { *this = optional_client_config{}; }
 
  private:
-  bool is_assigned_ = false;
+  [[nodiscard]] const value_type& fields() const { return *this; }
+
+  value_type assigned_;  // the fields as the last assignment left them
 };
 
 /// The type of worker_options::queues: a vector of names. In release 0.1.0 `slots` and `prefetch_max` stood one
@@ -80,10 +78,14 @@ class queue_names : public std::vector<std::string> {
  private:
   friend struct worker_options;
 
-  [[nodiscard]] std::uint32_t slots_or(std::uint32_t usual) const { return positional_slots_.value_or(usual); }
+  /// Runs only if no value was given for `slots`.
+  [[nodiscard]] std::uint32_t slots_or(std::uint32_t usual) {
+    return std::exchange(positional_slots_, std::nullopt).value_or(usual);
+  }
   /// Takes a positional prefetch limit out of `slots` and leaves the positional slots there.
-  [[nodiscard]] std::uint32_t prefetch_or(std::uint32_t usual, std::uint32_t& slots) const {
-    return positional_slots_.value_or(slots) == slots ? usual : std::exchange(slots, *positional_slots_);
+  [[nodiscard]] std::uint32_t prefetch_or(std::uint32_t usual, std::uint32_t& slots) {
+    const auto positional = std::exchange(positional_slots_, std::nullopt);
+    return positional ? std::exchange(slots, *positional) : usual;
   }
 
   std::optional<std::uint32_t> positional_slots_;

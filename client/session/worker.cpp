@@ -100,6 +100,7 @@ result<void> worker::start() {
   v1::WorkerSpec texts = texts_of(options_);
   for (const auto& [type, handler] : handlers_) texts.add_task_types(type);
   if (auto checked = check_texts(texts); !checked) return checked;
+  options_.connection = options_.connection.chosen();
   if (!options_.connection) {
     auto settings = process_settings();
     if (!settings) return settings.failure();

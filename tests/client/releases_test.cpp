@@ -33,6 +33,9 @@ TEST_CASE("the connection of worker_options behaves as an optional") {
   CHECK_THROWS_AS(options.connection.value(), std::bad_optional_access);
   const std::optional<client_config> none = options.connection;
   CHECK_FALSE(none.has_value());
+  std::optional<client_config> existing = client_config{};
+  existing = options.connection;
+  CHECK_FALSE(existing.has_value());
 
   options.connection = client_config{};
   CHECK(options.connection.has_value());
@@ -50,6 +53,24 @@ TEST_CASE("the connection of worker_options behaves as an optional") {
   CHECK(options.connection.has_value());
   options.connection = none;
   CHECK_FALSE(options.connection.has_value());
+
+  std::optional<client_config>& reference = options.connection;
+  reference.emplace().prefer = "any";
+  CHECK(options.connection.chosen().value_or(client_config{}).prefer == "any");
+}
+
+TEST_CASE("a field of the connection changes the settings that were assigned before") {
+  hive::worker_options options;
+  hive::config::client_config settings;
+  settings.prefer = "any";
+  settings.token_file = "token";
+  options.connection = settings;
+  options.connection.endpoint = "127.0.0.1:1";
+  const auto chosen = options.connection.chosen();
+  REQUIRE(chosen);
+  CHECK(chosen->endpoint == "127.0.0.1:1");
+  CHECK(chosen->prefer == "any");
+  CHECK(chosen->token_file == "token");
 }
 
 #pragma GCC diagnostic push
@@ -63,6 +84,10 @@ TEST_CASE("worker_options take the positional values of both earlier releases") 
   const hive::worker_options prefetch{"n", "r", {}, {}, 4, 0};
   CHECK(prefetch.slots == 4);
   CHECK(prefetch.prefetch_max == 0);
+
+  const hive::worker_options equal{"n", "r", {}, {}, 4, 4};
+  CHECK(equal.slots == 4);
+  CHECK(equal.prefetch_max == 4);
 
   const hive::worker_options queues{"n", "r", {}, {}, {"a", "b"}, 4, 7};
   CHECK(queues.queues == std::vector<std::string>{"a", "b"});

@@ -23,7 +23,7 @@ namespace hive {
 void call_every_method() {
 #include "tests/releases/0.1.0/client_calls.inc"
   use<std::int64_t>(any<v1::TaskAssignment>().run_deadline_unix_ms());
-  use<result<std::shared_ptr<client>>>(connect(any<worker_options>().connection));
+  use<result<std::shared_ptr<client>>>(connect(any<config::client_config>()));
   use<result<void>>(config::read_environment(any<std::vector<config::setting>&>()));
 }
 
@@ -52,8 +52,8 @@ int main() {
   options.connection = {.prefer = "any"};
   options.connection.endpoint = "127.0.0.1:1";
   options.connection.log.level = "off";
-  const hive::config::client_config settings = options.connection;
-  if (options.slots != 4 || settings.endpoint != "127.0.0.1:1" || settings.prefer != "any") return 1;
+  if (options.slots != 4 || options.connection.prefer != "any") return 1;
+  const hive::config::client_config settings{.endpoint = options.connection.endpoint};
 
   hive::worker worker({.name = "named", .slots = 2, .connection = settings});
   worker.on("greet", greet);

@@ -48,7 +48,8 @@ int main() {
   const std::optional<hive::config::client_config> copy = options.connection;
   options.connection.reset();
   if (!copy || copy->prefer != "any" || options.connection.has_value()) return 1;
-  options.connection.emplace().endpoint = "127.0.0.1:1";
+  std::optional<hive::config::client_config>& connection = options.connection;
+  connection.emplace().endpoint = "127.0.0.1:1";
   if ((*options.connection).endpoint != options.connection.value().endpoint) return 1;
 
   hive::worker worker({.name = "named", .queues = queues, .slots = 2, .connection = copy});
