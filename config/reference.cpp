@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 #include <string>
 
 #include "config/config.hpp"
@@ -36,21 +37,26 @@ std::string as_comment(const std::string& text) {
   return lines + line + "\n";
 }
 
-std::string section_title(const std::string& section) {
-  if (section == "node") return "The node itself.";
-  if (section == "tls")
-    return "TLS of node.listen: off until the three files are named. docs/operate/security.md makes them in minutes.";
-  if (section == "log") return "The node's log.";
-  if (section == "storage") return "The database.";
-  if (section == "ledger") return "The single writer: how commands are gathered into commits.";
-  if (section == "tasks") return "Limits and defaults of tasks.";
-  if (section == "plans") return "Limits of plans.";
-  if (section == "workers") return "Worker sessions.";
-  if (section == "events") return "The event log and its subscribers.";
-  if (section == "cluster")
-    return "The cluster that the node is a member of: none until it has a name. docs/operate/cluster.md leads through "
-           "it.";
-  return "Programs that talk to a node: hivectl, hive-worker and everything built on the client library.";
+/// Throws std::out_of_range for a section without a description, which fails the test of the generated files.
+const std::string& section_title(const std::string& section) {
+  static const std::map<std::string, std::string> titles{
+      {"node", "The node's data directory, addresses and connections."},
+      {"http", "The HTTP API and the dashboard."},
+      {"webhooks", "Outgoing webhooks."},
+      {"tracing", "OpenTelemetry traces."},
+      {"plain", "Authentication of local users, who need no certificate or token."},
+      {"tls", "TLS is enabled when all three files are set. See docs/operate/security.md."},
+      {"cluster", "Cluster membership. A node without a cluster name is standalone. See docs/operate/cluster.md."},
+      {"log", "The node's log."},
+      {"storage", "The database."},
+      {"ledger", "Batching of writes, and backpressure."},
+      {"tasks", "Size limits, retention and retry defaults for tasks."},
+      {"plans", "Size limits for plans."},
+      {"workers", "Worker heartbeats and failure detection."},
+      {"events", "The event log and its subscribers."},
+      {"client", "Settings for hivectl, hive-worker and programs that use the C++ client."},
+  };
+  return titles.at(section);
 }
 
 std::string sample_of(const std::vector<setting>& settings) {
@@ -83,11 +89,11 @@ std::string markdown_of(const std::vector<setting>& settings) {
     if (entry.section != section) {
       section = entry.section;
       text += "\n## [" + section + "]\n\n" + section_title(section) + "\n\n";
-      text += "| setting | default | allowed | what it does |\n|---|---|---|---|\n";
+      text += "| Setting | Default | Allowed values | Description |\n|---|---|---|---|\n";
     }
     text += "| `" + entry.name + "` | `" + in_table(toml_value(entry)) + "` | " + in_table(allowed_values(entry)) +
             " | " + in_table(entry.help) +
-            (entry.short_variable.empty() ? "" : " Also `" + entry.short_variable + "`.") + " |\n";
+            (entry.short_variable.empty() ? "" : " Also set by `" + entry.short_variable + "`.") + " |\n";
   }
   return text;
 }
@@ -111,34 +117,31 @@ std::string print_node_config(const node_config& config) {
 std::string sample_node_config() {
   node_config node;
   client_config client;
-  return "# Settings of hive, each with its default. Remove the \"# \" in front of a setting to change it.\n"
-         "# The environment (HIVE_<SECTION>_<NAME>, such as HIVE_NODE_DATA_DIR) and the command line win over this "
-         "file.\n" +
+  return "# All settings of hive, with their defaults. Uncomment a setting to change it.\n"
+         "# Environment variables (HIVE_<SECTION>_<NAME>) and the command line override this file.\n" +
          sample_of(settings_of(node)) + sample_of(settings_of(client));
 }
 
 std::string configuration_reference() {
   node_config node;
   client_config client;
-  return "# Configuration\n\n"
-         "<!-- generated from config/settings_table.cpp; a test compares. HIVE_UPDATE_GENERATED=1 with that test "
-         "rewrites it. -->\n\n"
-         "`hived` and the clients read one TOML file; [deploy/hive.toml](../../deploy/hive.toml) is a sample with "
-         "every\n"
-         "setting. A value is looked for in this order, and the last one found wins:\n\n"
-         "1. the default below,\n"
-         "2. the file given with `--config`,\n"
-         "3. the environment: `HIVE_<SECTION>_<NAME>`, for example `HIVE_NODE_DATA_DIR`; lists are separated by "
-         "commas,\n"
-         "4. the command line.\n\n"
-         "`hived --print-config` prints the configuration in force. A section or setting that does not exist, a value "
-         "of\n"
-         "the wrong type and a value out of range are refused with file, line and, where there is one, the nearest "
-         "valid\n"
-         "name; so is a variable of a section that has no such setting (HIVE_TASKS_RETENTION). `hived` skips "
-         "`[client]`,\n"
-         "and clients skip everything else.\n" +
-         markdown_of(settings_of(node)) + markdown_of(settings_of(client));
+  return R"(<!-- generated from config/settings_table.cpp; see CONTRIBUTING.md -->
+# Configuration
+
+`hived` and the clients read a TOML file. [deploy/hive.toml](../../deploy/hive.toml) is a sample with every setting.
+Later sources override earlier ones:
+
+1. The defaults below.
+2. The file: `hived --config FILE`. Clients read the file that `HIVE_CONFIG` names, or `./hive.toml`.
+3. Environment variables named `HIVE_<SECTION>_<NAME>`, such as `HIVE_NODE_DATA_DIR`. Separate list items with commas.
+4. The command line, such as `hived --set workers.grace_ms=3000`.
+
+`hived --print-config` prints the result. Changing a setting needs a restart.
+
+An unknown setting or an invalid value in the file is an error that names the line. An unknown environment variable
+only causes a warning. `hived` ignores `[client]`, and clients ignore all other sections.
+)" + markdown_of(settings_of(node)) +
+         markdown_of(settings_of(client));
 }
 
 }  // namespace hive::config

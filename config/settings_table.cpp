@@ -97,13 +97,12 @@ const std::string allowed_components = "COMPONENT=LEVEL; components: ";
 
 std::vector<setting> log_settings(log_config& log, const std::string& section, const std::string& prefix) {
   return {
-      {section, prefix + "level", &log.level, "Level of all components that have none of their own.", 0, 0, check_level,
-       quoted_list(log_levels())},
-      {section, prefix + "components", &log.components, "Levels by component, such as \"ledger=debug\".", 0, 0,
-       check_component_level, allowed_components + quoted_list(log_components())},
-      {section, prefix + "format", &log.format, "Lines for people (text) or one JSON object a line (json).", 0, 0,
+      {section, prefix + "level", &log.level, "Default log level.", 0, 0, check_level, quoted_list(log_levels())},
+      {section, prefix + "components", &log.components, "Log levels for single components, such as \"ledger=debug\".",
+       0, 0, check_component_level, allowed_components + quoted_list(log_components())},
+      {section, prefix + "format", &log.format, "Log format: plain text, or one JSON object per line.", 0, 0,
        check_format, "text, json"},
-      {section, prefix + "file", &log.file, "File that lines are appended to; empty: standard error.", 0, 0, nullptr,
+      {section, prefix + "file", &log.file, "File to append the log to. Empty means standard error.", 0, 0, nullptr,
        "a path"},
   };
 }
@@ -116,32 +115,27 @@ setting formerly(std::string name, setting entry) {
 std::vector<setting> node_section(node_config& config) {
   auto& node = config.node;
   return {
-      {"node", "data_dir", &node.data_dir, "Folder of the node's data; made if it is missing.", 0, 0, check_not_empty,
+      {"node", "data_dir", &node.data_dir, "Data directory; created if it is missing.", 0, 0, check_not_empty,
        "a path"},
       {"node", "listen", &node.listen,
-       "Address for clients and workers; port 0 takes a free one, written to ports.json in the data folder.", 0, 0,
-       check_listen, "HOST:PORT; beyond loopback only with the files of [tls]"},
+       "Address for clients, workers and other nodes. Port 0 picks a free port and writes it to ports.json in the data "
+       "directory.",
+       0, 0, check_listen, "HOST:PORT; loopback only, unless [tls] is set"},
       {"node", "metrics_listen", &node.metrics_listen,
-       "Address of the pages /metrics (Prometheus), /live, /ready and /leader (load balancers): plain HTTP, readable "
-       "by anyone who reaches it; empty: none.",
-       0, 0, check_listen_or_none, "HOST:PORT, on loopback unless metrics_beyond_loopback; or empty"},
+       "Address for /metrics, /live, /ready and /leader, served without TLS or authentication. Empty disables them.", 0,
+       0, check_listen_or_none, "empty or HOST:PORT; loopback only, unless metrics_beyond_loopback is set"},
       {"node", "metrics_beyond_loopback", &node.metrics_beyond_loopback,
-       "Lets metrics_listen be any address of this machine, such as one of a private network: everybody who reaches it "
-       "can read the pages, unencrypted."},
-      {"node", "scheduler_threads", &node.scheduler_threads, "Threads that run actors.", 2, 4},
-      formerly(
-          "tls.connections_max",
-          {"node", "connections_max", &node.connections_max,
-           "Most connections at once; more are refused. Each takes a descriptor; fewer are taken, and the log says "
-           "so, "
-           "where the limit of descriptors allows fewer.",
-           1, 100'000}),
-      formerly("tls.handshake_ms",
-               {"node", "handshake_ms", &node.handshake_ms,
-                "A connection that has not finished its handshake by then is closed.", 100, 60 * second_ms}),
-      formerly("tls.idle_ms", {"node", "idle_ms", &node.idle_ms,
-                               "A connection from which nothing comes for so long, not even a heartbeat, is closed.",
-                               2 * second_ms, hour_ms}),
+       "Allow a metrics_listen address other than loopback. Anyone who can reach it can read the metrics."},
+      {"node", "scheduler_threads", &node.scheduler_threads, "Number of threads that run actors.", 2, 4},
+      formerly("tls.connections_max", {"node", "connections_max", &node.connections_max,
+                                       "Maximum number of native connections. The node lowers it, with a warning, if "
+                                       "it has too few file descriptors.",
+                                       1, 100'000}),
+      formerly("tls.handshake_ms", {"node", "handshake_ms", &node.handshake_ms, "Timeout for a connection's handshake.",
+                                    100, 60 * second_ms}),
+      formerly("tls.idle_ms",
+               {"node", "idle_ms", &node.idle_ms,
+                "Close a connection that sends nothing, not even a heartbeat, for this long.", 2 * second_ms, hour_ms}),
   };
 }
 
@@ -149,17 +143,17 @@ std::vector<setting> http_section(node_config& config) {
   auto& http = config.http;
   return {
       {"http", "listen", &http.listen,
-       "Address of the HTTP API, which speaks TLS (https) if node.listen does. auto: 127.0.0.1, at the port after that "
-       "of node.metrics_listen (without "
-       "one: two after that of node.listen), or a free one if that is taken; ports.json in the data folder says which. "
-       "Empty: none.",
-       0, 0, check_http_listen, "HOST:PORT, beyond loopback only with the files of [tls]; auto or empty"},
+       "Address of the HTTP API and dashboard; uses HTTPS if [tls] is set. Empty disables it. With auto, the node uses "
+       "127.0.0.1 and the metrics port plus 1 (without metrics: the node.listen port plus 2), or a free port if that "
+       "one is taken; see ports.json in the data directory.",
+       0, 0, check_http_listen, "auto, empty or HOST:PORT; loopback only, unless [tls] is set"},
       {"http", "connections_max", &http.connections_max,
-       "Most connections at once; beyond it the one that has been idle longest is closed for the new one.", 1, 100'000},
-      {"http", "body_bytes_max", &http.body_bytes_max, "Longest body of a request.", 64 * kib, gib},
+       "Maximum number of HTTP connections. At the limit, a new one replaces the one that has been idle longest.", 1,
+       100'000},
+      {"http", "body_bytes_max", &http.body_bytes_max, "Maximum size of a request body.", 64 * kib, gib},
       {"http", "requests_per_second_max", &http.requests_per_second_max,
-       "Requests a second that each token and each certificate may make at this node, a second's worth at once; beyond "
-       "it they get status 429. Users of this machine are not counted. 0: no limit.",
+       "Rate limit per token or certificate on this node, with bursts of one second's worth. Excess requests get "
+       "status 429. Local users are exempt. 0 disables it.",
        0, 1'000'000},
   };
 }
@@ -167,12 +161,12 @@ std::vector<setting> http_section(node_config& config) {
 std::vector<setting> outgoing_sections(node_config& config) {
   return {
       {"webhooks", "allow_private_addresses", &config.webhooks.allow_private_addresses,
-       "Whether webhooks may post to this machine and to private networks. Who may make webhooks could reach there "
-       "what is not meant for them."},
+       "Allow webhooks to loopback and private networks. Anyone who can create a webhook can then send requests to "
+       "internal services."},
       {"tracing", "endpoint", &config.tracing.endpoint,
-       "Where spans of tasks and plans are sent, by OTLP over HTTP with JSON, such as http://127.0.0.1:4318/v1/traces. "
-       "Empty: nothing is traced.",
-       0, 0, check_url, "a URL; empty: none"},
+       "URL of an OTLP/HTTP collector that accepts JSON, such as http://127.0.0.1:4318/v1/traces. Empty disables "
+       "tracing.",
+       0, 0, check_url, "a URL or empty"},
   };
 }
 
@@ -180,13 +174,10 @@ std::vector<setting> plain_section(node_config& config) {
   auto& plain = config.plain;
   return {
       {"plain", "users", &plain.users,
-       "Users of this machine that are served without TLS besides the node's own user and root: at node.listen without "
-       "[tls], and by the HTTP API. Whoever may create tasks "
-       "runs "
-       "programs as the user of the workers.",
-       0, 0, check_not_empty, "a name or number"},
-      {"plain", "trust_loopback", &plain.trust_loopback,
-       "Serves everybody who can connect from this machine without TLS."},
+       "Local users to accept besides root and the node's own user, on the HTTP API and, without TLS, on node.listen. "
+       "They can run programs as the workers' user.",
+       0, 0, check_not_empty, "user names or ids"},
+      {"plain", "trust_loopback", &plain.trust_loopback, "Accept every local user without authentication."},
   };
 }
 
@@ -194,42 +185,38 @@ std::vector<setting> tls_section(node_config& config) {
   auto& tls = config.tls;
   return {
       {"tls", "certificate", &tls.certificate,
-       "PEM file with the node's certificate; with it node.listen speaks TLS only, and clients need certificates too. "
-       "http.listen then speaks TLS as well. A file that is replaced is used for new connections within seconds.",
-       0, 0, nullptr, "a path; empty: no TLS"},
-      {"tls", "key", &tls.key, "PEM file with its private key, without a pass phrase; nobody else should read it.", 0,
+       "PEM file with the node's certificate. Setting it makes node.listen and http.listen accept only TLS. A replaced "
+       "file is reloaded within seconds.",
+       0, 0, nullptr, "a path or empty"},
+      {"tls", "key", &tls.key,
+       "PEM file with the node's private key, without a passphrase. Only the node's user should be able to read it.", 0,
        0, nullptr, "a path"},
-      {"tls", "authority", &tls.authority,
-       "PEM file with the certificate of the authority that issued the node's and all clients' certificates; may hold "
-       "several.",
-       0, 0, nullptr, "a path"},
+      {"tls", "authority", &tls.authority, "PEM file with the CA certificates that the node trusts.", 0, 0, nullptr,
+       "a path"},
   };
 }
 
 std::vector<setting> cluster_section(node_config& config) {
   auto& cluster = config.cluster;
   return {
-      {"cluster", "name", &cluster.name,
-       "Name of the cluster; all its nodes have the same. Empty: the node stands alone.", 0, 0, nullptr,
-       "a name; empty: no cluster"},
+      {"cluster", "name", &cluster.name, "Name of the cluster, the same on all members. Empty means a standalone node.",
+       0, 0, nullptr, "a name or empty"},
       {"cluster", "node_id", &cluster.node_id,
-       "Number of this node in its cluster, never used for another one, not even for this one after its data were "
-       "lost; "
-       "0: no cluster.",
+       "This node's unique id in the cluster; 0 for a standalone node. A member that lost its data keeps its id and "
+       "rejoins with hivectl cluster replace.",
        0, std::numeric_limits<std::int64_t>::max()},
       {"cluster", "endpoint", &cluster.endpoint,
-       "Where clients, workers and the other nodes reach this node; empty: as node.listen.", 0, 0, check_own_endpoint,
-       "HOST:PORT or empty"},
+       "Address at which clients, workers and other nodes reach this node. Empty means node.listen.", 0, 0,
+       check_own_endpoint, "HOST:PORT or empty"},
       {"cluster", "peers", &cluster.peers,
-       "All founding members, this one too, the same on each. New nodes found the cluster once all are there. Empty: "
-       "it waits "
-       "for hivectl cluster add or init.",
+       "All founding members, including this node. They create the cluster once all are up; remove the setting "
+       "afterwards. If empty, a new node waits for hivectl cluster add or init.",
        0, 0, check_peer, "NODE_ID=HOST:PORT"},
       {"cluster", "election_ms", &cluster.election_ms,
-       "A follower that hears nothing of a leader for one to two times this long calls an election; at once if the "
-       "leader's process is gone.",
+       "Election timeout. A follower calls an election after one to two times this long without hearing the leader, or "
+       "at once if the leader's process has died.",
        50, 60 * second_ms},
-      {"cluster", "heartbeat_ms", &cluster.heartbeat_ms, "How often a leader without news shows that it lives.", 10,
+      {"cluster", "heartbeat_ms", &cluster.heartbeat_ms, "Interval between the leader's heartbeats.", 10,
        10 * second_ms},
   };
 }
@@ -244,19 +231,22 @@ std::vector<setting> storage_sections(node_config& config) {
   auto& ledger = config.ledger;
   return {
       {"storage", "map_bytes_max", &storage.map_bytes_max,
-       "Most that the database may grow to. Address space, not memory or disk; new work is refused near it.", 64 * mib,
-       16'384 * gib},
+       "Maximum size of the database; new work is refused near it. This reserves address space, not memory or disk.",
+       64 * mib, 16'384 * gib},
       or_zero({"storage", "keep_bytes_max", &storage.keep_bytes_max,
-               "While the tables take more than this, the tasks and plans that ended first are purged before "
-               "tasks.retention_ms, and the oldest events. 0: they are not. In a cluster the leader's setting counts.",
+               "Above this database size, purge the oldest finished tasks, plans and events before their retention "
+               "ends. 0 disables it. In a cluster, the leader's value applies.",
                16 * mib, 16'384 * gib}),
-      {"storage", "readers_max", &storage.readers_max, "Read transactions open at once.", 16, 8'192},
-      {"ledger", "batch_commands_max", &ledger.batch_commands_max, "Most commands in one commit.", 1, 100'000},
-      {"ledger", "batch_bytes_max", &ledger.batch_bytes_max, "Most bytes of commands in one commit.", 64 * kib, gib},
+      {"storage", "readers_max", &storage.readers_max, "Maximum number of concurrent read transactions.", 16, 8'192},
+      {"ledger", "batch_commands_max", &ledger.batch_commands_max, "Maximum number of commands in one commit.", 1,
+       100'000},
+      {"ledger", "batch_bytes_max", &ledger.batch_bytes_max, "Maximum size of the commands in one commit.", 64 * kib,
+       gib},
       {"ledger", "inflight_commands_max", &ledger.inflight_commands_max,
-       "Commands accepted and not yet answered; beyond it new ones are refused with resource_exhausted.", 1,
+       "Maximum number of commands waiting to be committed. Further ones are refused with resource_exhausted.", 1,
        10'000'000},
-      {"ledger", "inflight_bytes_max", &ledger.inflight_bytes_max, "The same in bytes.", mib, 64 * gib},
+      {"ledger", "inflight_bytes_max", &ledger.inflight_bytes_max,
+       "Maximum size of the commands waiting to be committed.", mib, 64 * gib},
   };
 }
 
@@ -264,30 +254,27 @@ std::vector<setting> work_sections(node_config& config) {
   auto& tasks = config.tasks;
   auto& plans = config.plans;
   return {
-      {"tasks", "payload_bytes_max", &tasks.payload_bytes_max, "Most bytes of a task's payload, and of its result.",
+      {"tasks", "payload_bytes_max", &tasks.payload_bytes_max, "Maximum size of a task's payload, and of its result.",
        1 * kib, 8 * mib},
       {"tasks", "log_bytes_max", &tasks.log_bytes_max,
-       "Output kept of one task; what is over is dropped, and the task says so.", 0, 256 * mib},
+       "Maximum size of a task's log. Further output is dropped, and the log is marked as truncated.", 0, 256 * mib},
       {"tasks", "retention_ms", &tasks.retention_ms,
-       "Finished tasks and plans, and workers that ended, are purged after this.", second_ms, 10 * year_ms},
+       "How long to keep finished tasks and plans, and the records of departed workers.", second_ms, 10 * year_ms},
       {"tasks", "cancel_grace_ms", &tasks.cancel_grace_ms,
-       "A canceled task whose worker confirms nothing ends as canceled after this.", 0, hour_ms},
-      {"tasks", "retry_attempts", &tasks.retry_attempts, "Attempts of a task whose retry policy names no number.", 1,
+       "How long to wait for a worker to confirm a cancel before the task is marked canceled anyway.", 0, hour_ms},
+      {"tasks", "retry_attempts", &tasks.retry_attempts, "Default number of attempts per task, including the first.", 1,
        1'000},
-      {"tasks", "backoff_initial_ms", &tasks.backoff_initial_ms,
-       "Wait before the second attempt, where the retry policy names none.", 1, day_ms},
-      {"tasks", "backoff_max_ms", &tasks.backoff_max_ms,
-       "Longest wait between attempts, where the retry policy names none.", 1, 30 * day_ms},
+      {"tasks", "backoff_initial_ms", &tasks.backoff_initial_ms, "Default backoff before the first retry.", 1, day_ms},
+      {"tasks", "backoff_max_ms", &tasks.backoff_max_ms, "Default maximum backoff between attempts.", 1, 30 * day_ms},
       {"tasks", "poison_workers_lost", &tasks.poison_workers_lost,
-       "A task that was running on this many workers in a row when they were lost fails as poison.", 1, 1'000},
-      {"tasks", "returns_max", &tasks.returns_max, "A task that workers give back so many times in a row fails.", 1,
-       1'000'000},
-      {"plans", "steps_max", &plans.steps_max, "Most steps of one plan.", 1, 1'000'000},
-      {"plans", "upload_bytes_max", &plans.upload_bytes_max, "Most bytes of a plan that is sent in parts.", mib,
+       "Fail a task as poison after this many workers in a row were lost while running it.", 1, 1'000},
+      {"tasks", "returns_max", &tasks.returns_max,
+       "Fail a task after workers have returned it this many times in a row.", 1, 1'000'000},
+      {"plans", "steps_max", &plans.steps_max, "Maximum number of steps in a plan.", 1, 1'000'000},
+      {"plans", "upload_bytes_max", &plans.upload_bytes_max, "Maximum size of a plan that is uploaded in parts.", mib,
        16 * gib},
-      {"plans", "uploads_max", &plans.uploads_max, "Plans that may arrive in parts at once.", 1, 1'000},
-      {"plans", "upload_ms", &plans.upload_ms, "A plan that has not arrived whole by then is dropped.", second_ms,
-       day_ms},
+      {"plans", "uploads_max", &plans.uploads_max, "Maximum number of concurrent plan uploads.", 1, 1'000},
+      {"plans", "upload_ms", &plans.upload_ms, "Timeout for a plan upload.", second_ms, day_ms},
   };
 }
 
@@ -295,18 +282,18 @@ std::vector<setting> session_sections(node_config& config) {
   auto& workers = config.workers;
   auto& events = config.events;
   return {
-      {"workers", "heartbeat_interval_ms", &workers.heartbeat_interval_ms, "How often a worker is told to report.", 50,
-       60 * second_ms},
+      {"workers", "heartbeat_interval_ms", &workers.heartbeat_interval_ms, "Interval between a worker's heartbeats.",
+       50, 60 * second_ms},
       {"workers", "grace_ms", &workers.grace_ms,
-       "A worker that is silent or disconnected for so long is lost, and its tasks are queued again.", 100, hour_ms},
-      {"workers", "workers_max", &workers.workers_max, "Most workers registered.", 1, 1'000'000},
-      {"events", "retention_ms", &events.retention_ms, "Events are purged after this.", second_ms, 10 * year_ms},
-      {"events", "events_max", &events.events_max, "Most events kept; the oldest are purged first.", 1'000,
-       10'000'000'000},
-      {"events", "subscribers_max", &events.subscribers_max, "Most subscribers at once.", 1, 1'000'000},
-      {"events", "ack_timeout_ms", &events.ack_timeout_ms,
-       "A subscriber that acknowledges nothing for so long is dropped; it may come back with its cursor.", second_ms,
+       "How long a worker can be silent or disconnected before it is declared lost and its tasks are requeued.", 100,
        hour_ms},
+      {"workers", "workers_max", &workers.workers_max, "Maximum number of registered workers.", 1, 1'000'000},
+      {"events", "retention_ms", &events.retention_ms, "How long to keep events.", second_ms, 10 * year_ms},
+      {"events", "events_max", &events.events_max, "Maximum number of events to keep. The oldest are purged first.",
+       1'000, 10'000'000'000},
+      {"events", "subscribers_max", &events.subscribers_max, "Maximum number of subscribers.", 1, 1'000'000},
+      {"events", "ack_timeout_ms", &events.ack_timeout_ms,
+       "Drop a subscriber that acknowledges nothing for this long. It can resume from its cursor.", second_ms, hour_ms},
   };
 }
 
@@ -332,33 +319,34 @@ std::vector<setting> settings_of(node_config& config) {
 
 std::vector<setting> settings_of(client_config& config) {
   std::vector<setting> all{
-      {"client", "endpoint", &config.endpoint,
-       "Address of the node; of a cluster those of some or all nodes, separated by commas.", 0, 0, check_remotes,
-       "HOST:PORT[,HOST:PORT...]", "HIVE_ENDPOINT"},
+      {"client", "endpoint", &config.endpoint, "Address of the node. For a cluster, list several, separated by commas.",
+       0, 0, check_remotes, "HOST:PORT[,HOST:PORT...]", "HIVE_ENDPOINT"},
       {"client", "prefer", &config.prefer,
-       "Connects to the node that leads and follows it (leader), or stays at the first node that answers (any): for "
-       "programs that only read or subscribe, since other nodes refuse changes with not_leader.",
+       "With leader, connect to the leader and follow it. With any, stay at the first node that answers; followers "
+       "refuse writes with not_leader.",
        0, 0, check_prefer, "leader, any"},
       {"client", "reads", &config.reads,
-       "Reads show what the node knows, which at a node that does not lead may be a little old (local), or everything "
-       "that was acknowledged anywhere before (linearizable, one more round trip).",
+       "Local reads can be stale on a follower. Linearizable reads see every acknowledged write, at the cost of one "
+       "more round trip.",
        0, 0, check_reads, "local, linearizable"},
-      {"client", "request_timeout_ms", &config.request_timeout_ms, "Longest wait for the answer to one try.", 10,
+      {"client", "request_timeout_ms", &config.request_timeout_ms, "Timeout for one attempt of a request.", 10,
        hour_ms},
-      {"client", "total_timeout_ms", &config.total_timeout_ms, "Longest time of a call with its retries.", 10, day_ms},
-      {"client", "inflight_max", &config.inflight_max, "Calls in flight; more wait their turn.", 1, 100'000},
-      {"client", "is_coalescing", &config.is_coalescing, "Sends calls that are in flight together as one message."},
+      {"client", "total_timeout_ms", &config.total_timeout_ms, "Timeout for a call, including its retries.", 10,
+       day_ms},
+      {"client", "inflight_max", &config.inflight_max, "Maximum number of calls in flight. Further calls wait.", 1,
+       100'000},
+      {"client", "is_coalescing", &config.is_coalescing, "Batch concurrent calls into one message."},
       {"client", "token_file", &config.token_file,
-       "A copy of the token file (token in the data folder) of a node without TLS that does not serve this user.", 0, 0,
-       nullptr, "a path; empty: none"},
+       "Path to a copy of the node token (the file token in its data directory), for a node without TLS that does not "
+       "accept this user.",
+       0, 0, nullptr, "a path or empty"},
       {"client", "tls_certificate", &config.tls_certificate,
-       "PEM file with this program's certificate; with it the node must speak TLS.", 0, 0, nullptr,
-       "a path; empty: no TLS"},
-      {"client", "tls_key", &config.tls_key, "PEM file with its private key.", 0, 0, nullptr, "a path"},
+       "PEM file with the client's certificate. Setting it enables TLS.", 0, 0, nullptr, "a path or empty"},
+      {"client", "tls_key", &config.tls_key, "PEM file with the client's private key.", 0, 0, nullptr, "a path"},
       {"client", "tls_authority", &config.tls_authority,
-       "PEM file with the certificate of the authority that issued the node's certificate.", 0, 0, nullptr, "a path"},
+       "PEM file with the CA certificate that signed the node's certificate.", 0, 0, nullptr, "a path"},
       {"client", "tls_server_name", &config.tls_server_name,
-       "Host name or address that the node's certificate must be for; empty: the host of the endpoint.", 0, 0, nullptr,
+       "Name or address to expect in the node's certificate. Empty means the endpoint's host.", 0, 0, nullptr,
        "a name"},
   };
   add(all, log_settings(config.log, "client", "log_"));
