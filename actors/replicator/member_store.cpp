@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <vector>
 
+#include <spdlog/spdlog.h>
+
 #include "base/random.hpp"
+#include "config/logging.hpp"
 #include "core/queries/queries.hpp"
 #include "core/tables/keys.hpp"
 #include "hive/v1/replication.pb.h"
@@ -78,6 +81,15 @@ v1::LogFolder folder_of(const core::table_reader& tables) {
 
 void put_folder(core::table_transaction& tables, const v1::LogFolder& folder) {
   tables.put(table::log_meta, folder_row, folder.SerializeAsString());
+}
+
+/// A member's store without a folder number was last used by a release with storage format 1. Call before
+/// count_start(), in the same transaction.
+void note_conversion(core::table_transaction& tables) {
+  if (folder_of(tables).folder() != 0 || !is_founded(tables)) return;
+  replication::table_log_store{tables}.save_origin_term(replication::no_origin_term);
+  config::logger("node")->info(
+      "this member was converted from storage format 1: unless it is elected first, it will fetch the leader's state");
 }
 
 /// Counts this start. What the log had before it is told to the others, who remember what it should have.
@@ -163,6 +175,7 @@ result<replication::peer_standing> prepare_member(persistence::store& store, con
                        std::to_string(settings.cluster.node_id),
                    "cluster.peers"};
     tables.put(table::log_meta, member_row, identity);
+    note_conversion(tables);
     standing = count_start(tables, process);
     if (!is_new || founders->members.size() > 1) return {};
     replication::configuration alone = *founders;

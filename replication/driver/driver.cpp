@@ -134,6 +134,7 @@ result<void> driver::load() {
   applied_ = found.applied;
   is_applied_dirty_ = false;
   memories_ = found.memories;
+  origin_term_ = found.origin_term;
   cache_.clear();
   if (found.first > found.snapshot.index + 1 || found.snapshot.index > found.last) {
     return error{errc::data_loss, "the log does not fit its snapshot point", {}};

@@ -247,6 +247,7 @@ class driver {
     bool is_staged = false;
     time_ms asked_ms = 0;
     time_ms progress_ms = 0;
+    term_number log_of_term = 0;  // not 0: a converted member fetches the store of this term's leader
   };
   struct follower_query {
     std::vector<ticket> requests;
@@ -329,6 +330,15 @@ class driver {
   void watch_install();
   void give_up_install();
 
+  // driver_conversion.cpp: members that were converted from storage format 1
+  [[nodiscard]] bool is_state_provisional() const;
+  [[nodiscard]] bool needs_state_of(term_number leader_term) const;
+  void claim_state();
+  void follow_without_log(node_id leader, term_number term);
+  void reject_as_empty(node_id leader, const append_entries& message);
+  void begin_fetch(node_id leader, const install_snapshot& message);
+  result<void> finish_fetch();
+
   void refresh_members();
 
   // driver_suspicion.cpp: leaders whose process is gone
@@ -377,6 +387,7 @@ class driver {
   state_point snapshot_;
   state_point applied_;
   bool is_applied_dirty_ = false;
+  term_number origin_term_ = 0;
   log_index cursor_ = 0;  // what the library's commits were followed to; behind applied_ after a restart
 
   entry_cache cache_;

@@ -83,6 +83,10 @@ result<void> driver::on(node_id from, append_entries& message) {
     leader_heard_ms_ = now_;
     restore_election_timer();
   }
+  if (needs_state_of(message.term)) {
+    reject_as_empty(from, message);
+    return {};
+  }
   if (message.term >= current && !install_) {
     if (auto good = check_committed(message); !good) return contradict(from, good.failure().message);
     if (options_.quirks.lifts_requests) lift(message);
@@ -227,6 +231,10 @@ result<void> driver::on(node_id from, install_snapshot& message) {
   if (message.term == current && is_leader()) return refuse(from, "it claims to lead in this node's own term");
   if (message.term >= current) leader_heard_ms_ = now_;
   if (install_ && options_.quirks.drops_second_install) return {};
+  if (needs_state_of(message.term)) {
+    begin_fetch(from, message);
+    return {};
+  }
   if (message.term >= current && !install_ && message.point.index <= settled()) {
     const term_number own = term_at(message.point.index);
     if (own != 0 && own != message.point.term) {

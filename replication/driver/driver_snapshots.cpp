@@ -1,4 +1,6 @@
 // Snapshots: metadata through the library, the state out of band.
+#include <algorithm>
+
 #include "replication/driver/driver.hpp"
 #include "replication/raft/raft_convert.hpp"
 
@@ -87,11 +89,12 @@ void driver::snapshot_written(std::uint64_t staged_bytes) {
   install_->progress_ms = now_;
   if (!install_->is_last) return ask_chunk();
   install_->is_staged = true;
-  effects_.swap = snapshot_swap{install_->point, 0, {}, {}};
+  effects_.swap = snapshot_swap{install_->point, 0, {}, {}, install_->log_of_term};
 }
 
 result<void> driver::snapshot_installed() {
   if (!install_ || !install_->is_staged) return error{errc::failed_precondition, "no snapshot is being installed", {}};
+  if (install_->log_of_term != 0) return finish_fetch();
   const stored_state found = log_->load();
   if (found.snapshot.index != install_->point.index || found.applied.index < found.snapshot.index ||
       found.last + 1 != found.first) {
@@ -102,6 +105,7 @@ result<void> driver::snapshot_installed() {
   last_ = found.last;
   snapshot_ = found.snapshot;
   applied_ = found.applied;
+  origin_term_ = found.origin_term;
   is_applied_dirty_ = false;
   cursor_ = snapshot_.index;
   cache_.clear();
@@ -150,9 +154,18 @@ result<void> prepare_installed(log_store& copy, const snapshot_swap& swap) {
                      std::to_string(swap.point.index),
                  {}};
   }
-  copy.reset(swap.point.index + 1);
-  copy.save_snapshot(swap.point);
-  copy.save_vote(swap.term, swap.voted_for);
+  if (swap.log_of_term == 0) {
+    copy.reset(swap.point.index + 1);
+    copy.save_snapshot(swap.point);
+    copy.save_vote(swap.term, swap.voted_for);
+  } else {
+    const entry_ptr last = copy.read(found.last);
+    const term_number last_term = last == nullptr ? found.snapshot.term : last->term;
+    if (last_term < swap.log_of_term)
+      return error{errc::data_loss, "the copied log is older than its leader's term", {}};
+    // The sender may have moved on to a later term, in which this member has not voted.
+    copy.save_vote(std::max(swap.term, found.term), found.term > swap.term ? node_id{} : swap.voted_for);
+  }
   copy.save_memories(swap.memories);
   return {};
 }

@@ -222,6 +222,7 @@ void driver::on_state_change(bool was_leader, bool has_new_entries) {
     }
     refuse_reads();
   }
+  if (raft_->state == RAFT_LEADER) claim_state();
   if (raft_->state == RAFT_LEADER) end_transfer(error{errc::unavailable, "the voter was not elected", {}});
   if (raft_->state == RAFT_LEADER && !has_new_entries && options_.quirks.commits_own_term) {
     submit_entries({std::make_shared<const log_entry>(

@@ -46,6 +46,8 @@ struct snapshot_swap {
   term_number term = 0;
   node_id voted_for;
   member_memories memories;  // this node's own
+  /// Not 0: the copy's log is kept, and must have been written by the leader of this term or a later one.
+  term_number log_of_term = 0;
 };
 
 /// What the owner must do after the commit of a cycle, and never before it, but for the first messages.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <limits>
 
 #include "base/result.hpp"
 #include "replication/members/member_memory.hpp"
@@ -17,7 +18,13 @@ struct stored_state {
   state_point snapshot;  // up to where the log was last compacted or replaced; index 0: never
   state_point applied;   // up to where the state machine has come; never behind `snapshot`
   member_memories memories;
+  /// Not 0 if the state was converted from storage format 1: the term whose leader had this state, or no_origin_term.
+  /// See replication/driver/driver_conversion.cpp.
+  term_number origin_term = 0;
 };
+
+/// The origin term of a converted state that no leader has had yet.
+constexpr term_number no_origin_term = std::numeric_limits<term_number>::max();
 
 /// The log and what belongs to it, inside one open write transaction that the owner commits: everything that a cycle
 /// does becomes durable at once, together with the effects of the commands that it applied, or not at all. Methods
@@ -49,6 +56,7 @@ class log_store {
   virtual void save_snapshot(const state_point& point) = 0;
   virtual void save_applied(const state_point& point) = 0;
   virtual void save_memories(const member_memories& memories) = 0;
+  virtual void save_origin_term(term_number term) = 0;
 };
 
 /// Where every log begins, see found_cluster.

@@ -21,8 +21,8 @@ void memory_log_store::abort() {
 }
 
 stored_state memory_log_store::load() const {
-  return {now_.term,     now_.voted_for, now_.first,   now_.first + entries_.size() - 1,
-          now_.snapshot, now_.applied,   now_.memories};
+  return {now_.term,     now_.voted_for, now_.first,    now_.first + entries_.size() - 1,
+          now_.snapshot, now_.applied,   now_.memories, now_.origin_term};
 }
 
 void memory_log_store::scan(log_index from, log_index through,
@@ -87,6 +87,11 @@ void memory_log_store::save_applied(const state_point& point) {
 void memory_log_store::save_memories(const member_memories& memories) {
   note();
   now_.memories = memories;
+}
+
+void memory_log_store::save_origin_term(term_number term) {
+  note();
+  now_.origin_term = term;
 }
 
 std::unique_ptr<memory_log_store> memory_log_store::copy() const {

@@ -15,6 +15,7 @@ constexpr std::string_view snapshot_row = "snapshot";
 constexpr std::string_view applied_row = "applied";
 constexpr std::string_view first_row = "first";
 constexpr std::string_view memories_row = "memories";
+constexpr std::string_view origin_term_row = "origin_term";
 constexpr std::size_t entry_head_bytes = 9;  // term, type
 
 [[noreturn]] void raise_damage(const std::string& what) {
@@ -68,6 +69,10 @@ stored_state table_log_store::load() const {
   if (const auto value = tables_.get(table::log_meta, first_row)) {
     if (value->size() != 8) raise_damage("row first of log_meta");
     found.first = core::read_u64(*value, 0);
+  }
+  if (const auto value = tables_.get(table::log_meta, origin_term_row)) {
+    if (value->size() != 8) raise_damage("row origin_term of log_meta");
+    found.origin_term = core::read_u64(*value, 0);
   }
   found.last = found.first - 1;
   tables_.scan_back(table::log, "", [&found](std::string_view key, std::string_view) {
@@ -149,6 +154,10 @@ void table_log_store::save_applied(const state_point& point) { save_point(applie
 
 void table_log_store::save_memories(const member_memories& memories) {
   tables_.put(table::log_meta, memories_row, encode_memories(memories));
+}
+
+void table_log_store::save_origin_term(term_number term) {
+  tables_.put(table::log_meta, origin_term_row, core::key{}.u64(term));
 }
 
 }  // namespace hive::replication

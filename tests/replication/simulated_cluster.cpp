@@ -280,9 +280,11 @@ void simulated_cluster::install(std::uint32_t number, const snapshot_swap& swap)
   simulated_node& one = nodes_[number];
   if (crashes_at(crash_point::before_swap)) return crash_for_a_while(number);
   if (!one.disk.swap_in(swap)) return fail("node " + std::to_string(number) + " staged something that is no snapshot");
-  const log_index index = one.disk.log->load().applied.index;
+  const stored_state installed = one.disk.log->load();
+  const log_index index = installed.applied.index;
+  const bool is_provisional = installed.applied.term < installed.origin_term;  // a later leader may replace it
   if (const auto found = applied_.find(index);
-      found != applied_.end() && found->second.hash_after != one.disk.state.hash) {
+      !is_provisional && found != applied_.end() && found->second.hash_after != one.disk.state.hash) {
     return fail("node " + std::to_string(number) + " installed another state of " + std::to_string(index));
   }
   if (crashes_at(crash_point::after_swap)) return crash_for_a_while(number);

@@ -7,6 +7,20 @@
 
 namespace hive::replication::testing {
 
+namespace {
+
+void copy_log(const log_store& from, log_store& to) {
+  const stored_state stored = from.load();
+  to.reset(stored.first);
+  from.scan(stored.first, stored.last, [&to](log_index index, const entry_ptr& entry) { to.append(index, entry); });
+  to.save_vote(stored.term, stored.voted_for);
+  to.save_snapshot(stored.snapshot);
+  to.save_applied(stored.applied);
+  to.save_origin_term(stored.origin_term);
+}
+
+}  // namespace
+
 void register_state::apply(std::string_view command) {
   for (const char one : command) hash = (hash ^ static_cast<unsigned char>(one)) * 1099511628211ULL;
   ++commands;
@@ -53,16 +67,23 @@ std::string simulated_disk::copy() const {
   std::string bytes{core::key{}.u64(at.index).u64(at.term).u64(at.configuration_index).view()};
   bytes.append(core::key{}.u64(state.hash).u64(state.commands).view());
   for (const std::uint64_t one : state.registers) bytes.append(core::key{}.u64(one).view());
-  return bytes + encode_configuration(at.members);
+  if (copied_logs == nullptr) return bytes + encode_configuration(at.members);
+  bytes.append(core::key{}.u64(copied_logs->size()).view());
+  copy_log(*log, copied_logs->emplace_back());
+  return bytes;
 }
 
 bool simulated_disk::swap_in(const snapshot_swap& swap) {
   constexpr std::size_t head_bytes = 8 * (5 + register_count);
   if (staged.size() < head_bytes) return false;
-  auto members = decode_configuration(std::string_view{staged}.substr(head_bytes));
-  if (!members) return false;
   auto copied = std::make_unique<memory_log_store>();
-  copied->save_applied({core::read_u64(staged, 0), core::read_u64(staged, 8), core::read_u64(staged, 16), *members});
+  if (copied_logs != nullptr) {
+    copy_log(copied_logs->at(core::read_u64(staged, head_bytes)), *copied);
+  } else {
+    auto members = decode_configuration(std::string_view{staged}.substr(head_bytes));
+    if (!members) return false;
+    copied->save_applied({core::read_u64(staged, 0), core::read_u64(staged, 8), core::read_u64(staged, 16), *members});
+  }
   if (!prepare_installed(*copied, swap)) return false;
   copied->commit();
   log = std::move(copied);

@@ -47,6 +47,8 @@ struct simulated_disk final : public state_machine {
   std::uint64_t folder = 0;
   std::uint64_t starts = 0;
   std::uint64_t entries_timed = 0;
+  /// If set, a copy also has the log. The disks of a cluster share this list, and a copy's bytes name a place in it.
+  std::shared_ptr<std::deque<memory_log_store>> copied_logs;
 
   void apply(log_index index, const log_entry& command) override;
   /// Not for everything at once.

@@ -45,6 +45,9 @@ def leave_data(cluster: Cluster) -> tuple[dict[str, str], str]:
     behind, other = (node for node in NODES if node != leader)
     cluster.kill(behind)
     tasks |= {f"most-{i}": create(cluster, f"most-{i}") for i in range(50)}
+    # The old and the new rules store different rows for a task that has run.
+    ran = cluster.ask("task", "create", "--key", "ran", "--", "echo", "ran")["task_id"]
+    cluster.ask("task", "wait", ran)
     cluster.kill(other)
     cluster.attempt("--timeout", "500ms", "task", "create", "--", "true", at=leader)
     left = cluster.ask("cluster", "status", at=leader)

@@ -1,5 +1,5 @@
-hive_test(recorded_tests PRECOMPILED actor_tests SOURCES recording.cpp recorded_log_test.cpp recorded_folder_test.cpp
-          LINKS hive_test_node hive::actors LABELS integration)
+file(GLOB test_files CONFIGURE_DEPENDS *_test.cpp)
+hive_test(recorded_tests PRECOMPILED actor_tests SOURCES recording.cpp ${test_files} LINKS hive_test_node hive::actors LABELS integration)
 
 # scripts/dev/record-release compiles the recorder against a release. This target keeps it compiling for the next one.
 hive_test_program(hive_test_recorder PRECOMPILED rules SOURCES record.cpp LINKS hive_test_model hive::persistence hive::replication)

@@ -1,0 +1,96 @@
+// Members of a 0.1.0 cluster, whose storage format is 1, start on this version. One of them is 50 tasks behind.
+// The folders come from: scripts/dev/test-upgrade 0.1.0 --record tests/releases/recorded/0.1.0-members.tar.gz
+#include <catch2/catch.hpp>
+
+#include "core/machine/rules_level.hpp"
+#include "replication/log/table_log_store.hpp"
+#include "tests/integration/cluster/cluster_fixture.hpp"
+#include "tests/releases/recorded/recording.hpp"
+
+namespace hive::test {
+namespace {
+
+/// Replaces the recorded addresses by the ports that the test owns. Returns the index of the last applied entry.
+replication::log_index move_to_own_ports(cluster& members, std::size_t i) {
+  const auto store = open_recorded_store(members.data_folder(i));
+  const auto tables = store->write();
+  replication::table_log_store log{*tables};
+  replication::stored_state stored = log.load();
+  log.scan(stored.first, stored.last, [](replication::log_index, const replication::entry_ptr& entry) {
+    if (entry->type == replication::entry_type::change) FAIL("the log has addresses of its own");
+  });
+  for (replication::state_point* const point : {&stored.snapshot, &stored.applied}) {
+    for (replication::member& member : point->members.members) member.address = members.endpoint(member.id.value - 1);
+  }
+  log.save_snapshot(stored.snapshot);
+  log.save_applied(stored.applied);
+  REQUIRE(tables->commit());
+  return stored.applied.index;
+}
+
+/// Installs the recorded folders, and returns the members from the most outdated to the former leader.
+std::vector<std::size_t> install_old_folders(cluster& members) {
+  std::multimap<replication::log_index, std::size_t> by_applied_index;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    members.kill(i);
+    members.wipe(i);
+  }
+  unpack_recording("0.1.0-members", members.folder());
+  for (std::size_t i = 0; i < members.size(); ++i) by_applied_index.emplace(move_to_own_ports(members, i), i);
+  REQUIRE(by_applied_index.begin()->first + 40 < by_applied_index.rbegin()->first);
+  std::vector<std::size_t> order;
+  for (const auto& [index, i] : by_applied_index) order.push_back(i);
+  return order;
+}
+
+/// The tables of the state machine in which two stopped members differ.
+std::vector<std::string> differing_tables(cluster& members, std::size_t left, std::size_t right) {
+  const auto left_store = open_recorded_store(members.data_folder(left));
+  const auto right_store = open_recorded_store(members.data_folder(right));
+  std::vector<std::string> differing;
+  for (std::size_t i = 0; i < core::table_count; ++i) {
+    const auto where = static_cast<core::table>(i);
+    if (where == core::table::log || where == core::table::log_meta) continue;
+    if (rows_of(*left_store->read(), where) != rows_of(*right_store->read(), where))
+      differing.emplace_back(core::table_names.at(i));
+  }
+  return differing;
+}
+
+void wait_for_newest_rules(cluster& members) {
+  REQUIRE(eventually([&] {
+    const auto told = members.status(members.wait_leader());
+    return told && told->rules_level() == core::rules_level_max;
+  }));
+}
+
+}  // namespace
+
+TEST_CASE("members that are converted from format 1 at different points of the log end with the same state") {
+  cluster members(3, {"--set", "workers.grace_ms=2000", "--set", "workers.heartbeat_interval_ms=200"});
+  const std::vector<std::size_t> order = install_old_folders(members);
+  // The member that starts last misses the first election.
+  const std::size_t late = order.at(GENERATE(0U, 2U));
+  CAPTURE(late);
+  for (const std::size_t i : order) {
+    if (i != late) members.start(i);
+  }
+  REQUIRE(members.connect()->create_task(task_of("noop")));
+  members.start(late);
+  wait_for_newest_rules(members);
+
+  // No worker runs, so the state comes to rest once the recorded worker is declared lost.
+  v1::ListWorkersRequest active;
+  active.set_active_only(true);
+  REQUIRE(eventually([&] { return members.connect()->list_workers(active)->workers().empty(); }));
+  v1::ListTasksRequest recorded;
+  recorded.set_title_contains("echo most-");
+  CHECK(members.connect()->list_tasks(recorded)->tasks_size() == 50);
+  members.wait_caught_up({0, 1, 2});
+  const std::size_t leader = members.wait_leader();
+  for (const std::size_t after : {1U, 2U, 0U}) REQUIRE(members.stop((leader + after) % 3) == 0);
+  CHECK(differing_tables(members, 0, 1) == std::vector<std::string>{});
+  CHECK(differing_tables(members, 0, 2) == std::vector<std::string>{});
+}
+
+}  // namespace hive::test
