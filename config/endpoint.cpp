@@ -46,11 +46,11 @@ result<endpoint> parse_endpoint(const std::string& text, const std::string& fiel
 
   if (parsed.host.size() >= 2 && parsed.host.front() == '[' && parsed.host.back() == ']') {
     parsed.host = parsed.host.substr(1, parsed.host.size() - 2);
-    if (!is_ipv6(parsed.host)) return refuse_endpoint(text, field, "between the brackets must stand an IPv6 address");
+    if (!is_ipv6(parsed.host)) return refuse_endpoint(text, field, "the brackets must contain an IPv6 address");
   } else {
     if (parsed.host.empty()) return refuse_endpoint(text, field, "the host is missing");
     if (parsed.host.find(':') != std::string::npos)
-      return refuse_endpoint(text, field, "an IPv6 address needs brackets, [::1]:7117");
+      return refuse_endpoint(text, field, "an IPv6 address needs brackets, as in [::1]:7117");
     const bool is_name = std::all_of(parsed.host.begin(), parsed.host.end(), is_host_character);
     if (!is_name || parsed.host.size() > host_bytes_max)
       return refuse_endpoint(text, field, "the host is not a name or an address");
@@ -79,7 +79,7 @@ result<peer> parse_peer(const std::string& text, const std::string& field) {
   const auto [stop, problem] = std::from_chars(text.data(), end, parsed.node_id);
   if (problem != std::errc{} || stop != end || parsed.node_id == 0) {
     return error{errc::invalid_argument,
-                 field + " must be NODE_ID=HOST:PORT with a number from 1, found \"" + text + "\"", field};
+                 field + " must be NODE_ID=HOST:PORT with a NODE_ID of 1 or more, found \"" + text + "\"", field};
   }
   auto address = parse_reachable_endpoint(text.substr(equals + 1), field);
   if (!address) return address.failure();

@@ -142,7 +142,7 @@ const std::vector<std::string>& log_levels() {
 result<void> check_component_level(const std::string& text, const std::string& name) {
   const std::size_t equals = text.find('=');
   if (equals == std::string::npos) {
-    return error{errc::invalid_argument, name + " must hold COMPONENT=LEVEL, found \"" + text + "\"", name};
+    return error{errc::invalid_argument, name + " must be COMPONENT=LEVEL, found \"" + text + "\"", name};
   }
   const auto check = [&](const std::string& found, const std::vector<std::string>& names,
                          const std::string& what) -> result<void> {

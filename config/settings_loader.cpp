@@ -74,7 +74,7 @@ result<void> assign_integer(const setting& entry, std::int64_t value) {
 result<void> check_text(const setting& entry, const std::string& text) {
   const std::string name = full_name(entry);
   if (text.find('\0') != std::string::npos) {
-    return error{errc::invalid_argument, name + " must not contain a zero byte", name};
+    return error{errc::invalid_argument, name + " must not contain a NUL byte", name};
   }
   return entry.check == nullptr ? result<void>{} : entry.check(text, name);
 }

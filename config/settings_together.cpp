@@ -48,7 +48,7 @@ result<void> check_plain(const std::vector<setting>& settings) {
   const setting& given = has_users ? *users : *trust;
   return error{errc::invalid_argument,
                full_name(given) + " (" + given.origin +
-                   ") is for connections without TLS, and there are none: tls.certificate is set (" +
+                   ") applies only to connections without TLS, but this node accepts none: tls.certificate is set (" +
                    certificate->origin + "), and http.listen is empty",
                full_name(given)};
 }
@@ -61,12 +61,11 @@ result<void> check_metrics_reach(const std::vector<setting>& settings) {
   const std::string& text = **std::get_if<std::string*>(&listen->field);
   const result<endpoint> address = parse_endpoint(text, "node.metrics_listen");
   if (!address || is_loopback(address->host)) return {};
-  return error{
-      errc::invalid_argument,
-      "node.metrics_listen = \"" + text + "\" (" + listen->origin +
-          ") is not a loopback address, and its pages are plain HTTP. If everybody who reaches it may read them, "
-          "set node.metrics_beyond_loopback = true",
-      "node.metrics_listen"};
+  return error{errc::invalid_argument,
+               "node.metrics_listen = \"" + text + "\" (" + listen->origin +
+                   ") is not a loopback address, and metrics are served without TLS or authentication. To allow this, "
+                   "set node.metrics_beyond_loopback = true",
+               "node.metrics_listen"};
 }
 
 /// A plain link must not leave the machine.
@@ -76,13 +75,12 @@ result<void> check_reach(const std::vector<setting>& settings, const std::string
   const std::string& text = **std::get_if<std::string*>(&listen->field);
   const result<endpoint> address = parse_endpoint(text, name);
   if (!address || is_loopback(address->host) || !text_named(settings, "tls.certificate")->empty()) return {};
-  return error{
-      errc::invalid_argument,
-      name + " = \"" + text + "\" (" + listen->origin +
-          ") is not a loopback address (127.0.0.0/8, [::1] or localhost), and beyond loopback a node speaks TLS "
-          "only. To turn it on: hivectl tls init CLUSTER, hivectl tls issue node NAME --host HOST, then set "
-          "tls.certificate, tls.key and tls.authority (docs/operate/security.md)",
-      name};
+  return error{errc::invalid_argument,
+               name + " = \"" + text + "\" (" + listen->origin +
+                   ") is not a loopback address (127.0.0.0/8, [::1] or localhost), and other addresses need TLS. To "
+                   "set it up, run hivectl tls init CLUSTER and hivectl tls issue node NAME --host HOST, then set "
+                   "tls.certificate, tls.key and tls.authority (docs/operate/security.md)",
+               name};
 }
 
 /// A cluster needs a name, a number and an address that others can use.
@@ -111,8 +109,8 @@ result<void> check_cluster(const std::vector<setting>& settings) {
   if (listed.empty() || seen.contains(node_id)) return {};
   return error{errc::invalid_argument,
                "cluster.peers (" + peers->origin +
-                   ") lists all founding members, and this node (cluster.node_id = " + std::to_string(node_id) + ", " +
-                   id->origin + ") is not among them; a node that joins a cluster that is there needs no cluster.peers",
+                   ") must list all founding members, but this node (cluster.node_id = " + std::to_string(node_id) +
+                   ", " + id->origin + ") is not among them; to join an existing cluster, leave cluster.peers empty",
                "cluster.peers"};
 }
 
@@ -134,7 +132,7 @@ result<void> check_together(const std::vector<setting>& settings) {
     const setting* const high = entry_named(settings, upper);
     if (low == nullptr || high == nullptr || value_of(*low) <= value_of(*high)) continue;
     return error{errc::invalid_argument,
-                 lower + " = " + toml_value(*low) + " (" + low->origin + ") must not be above " + upper + " = " +
+                 lower + " = " + toml_value(*low) + " (" + low->origin + ") must not be greater than " + upper + " = " +
                      toml_value(*high) + " (" + high->origin + ")",
                  lower};
   }

@@ -55,12 +55,14 @@ class argo_reader {
     if (name == "CronWorkflow") {
       const argo_map spec{root.require("spec")};
       for (const char* key : {"schedule", "schedules", "when", "stopStrategy"}) {
-        if (const auto found = spec.find(key)) findings_.leave_out(*found, "a plan runs once, when it is submitted");
+        if (const auto found = spec.find(key))
+          findings_.leave_out(*found,
+                              "a plan runs once, when it is submitted; use hivectl schedule create to repeat it");
       }
       return spec.require("workflowSpec");
     }
     if (name != "Workflow" && name != "WorkflowTemplate" && name != "ClusterWorkflowTemplate") {
-      refuse(kind, "must be Workflow, WorkflowTemplate, ClusterWorkflowTemplate or CronWorkflow, is '" + name + "'");
+      refuse(kind, "must be Workflow, WorkflowTemplate, ClusterWorkflowTemplate or CronWorkflow, not '" + name + "'");
     }
     return root.require("spec");
   }

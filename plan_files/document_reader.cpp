@@ -22,7 +22,7 @@ v1::FailurePolicy read_failure_policy(const field& where) {
   const std::string text = read_text(where);
   if (text == "fail_fast") return v1::FAILURE_POLICY_FAIL_FAST;
   if (text == "continue") return v1::FAILURE_POLICY_CONTINUE;
-  refuse(where, "must be fail_fast or continue, is " + kind_of(where.node));
+  refuse(where, "must be fail_fast or continue, not " + kind_of(where.node));
 }
 
 /// JSON writes letters beyond 16 bits as two escapes; YAML knows one long escape only. Lines stay where they are.
@@ -144,7 +144,7 @@ class plan_reader {
     if (refused_) return;  // the defaults may still come, and make it right
     if (i >= limits.plan_steps_max) {
       refuse({file_name_, "steps", step},
-             "there are more than " + std::to_string(limits.plan_steps_max) + " steps; no more are allowed");
+             "a plan can have at most " + std::to_string(limits.plan_steps_max) + " steps");
     }
     try {
       add(read_step({file_name_, path_of(i), step}, defaults_));
@@ -189,7 +189,7 @@ class plan_reader {
   static void read_held(const field& where, v1::PlanDocument& head) {
     read_limits(where, *head.mutable_limits());
     for (const auto& use : head.limits())
-      if (use.key().find("${{") != std::string::npos) refuse(where, "a plan's own limits have no expressions");
+      if (use.key().find("${{") != std::string::npos) refuse(where, "a plan-level limit cannot contain expressions");
     if (const auto checked = core::check_head(head, limits); !checked) refuse(where, checked.failure().message);
   }
 
@@ -268,7 +268,7 @@ class plan_reader {
       has_version = has_version || key.text() == "schemaVersion";
       has_workflow = has_workflow || (key.text() == "workflow" && value.is_mapping());
     }
-    if (has_version && has_workflow) refuse(root, "is a recorded workflow in WfFormat: read it with --from wfformat");
+    if (has_version && has_workflow) refuse(root, "is a WfFormat file: import it with --from wfformat");
   }
 
   /// Reads up to the step once more, for the lines of its name and its needs.

@@ -48,7 +48,7 @@ bool index_names(const packed_plan& plan, index_by_name& indices, graph_fault& f
     if (is_new) continue;
     fault = {
         static_cast<int>(i), -1,
-        "the name '" + std::string{first->first} + "' is already that of steps[" + std::to_string(first->second) + "]"};
+        "the name '" + std::string{first->first} + "' is already used by steps[" + std::to_string(first->second) + "]"};
     return false;
   }
   return true;

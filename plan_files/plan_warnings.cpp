@@ -86,14 +86,15 @@ bool has_quoted_quote(std::string_view text) {
 std::string find_injection(const v1::PlanStepSpec& step, const v1::PlanDocument& head, const expr::type_lookup& types) {
   if (!step.has_templates() || step.task().type() != process_type) return {};
   const std::string source = shell_text_of(step.task().payload());
-  if (has_quoted_quote(source)) return "quote() does not protect between quotation marks: let it stand outside of them";
+  if (has_quoted_quote(source))
+    return "quote() does not prevent shell injection inside quotation marks: move it outside them";
   const auto text = expr::text_template::parse(source);
   if (!text) return {};
   for (const auto& path : text->unquoted_references()) {
     if (!is_foreign_text(path, step, head, types)) continue;
     std::string name;
     for (const std::string& part : path) name += (name.empty() ? "" : ".") + part;
-    return "the shell would run commands that " + name + " holds; put it into quote(), or into env or argv";
+    return "the shell would run any commands in " + name + "; wrap it in quote(), or pass it through env or argv";
   }
   return {};
 }
@@ -115,8 +116,8 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
     }
     if (step.trigger() == v1::STEP_TRIGGER_FAILED && step.needs().empty())
       warnings.push_back("step " + step.name() +
-                         ": 'when: failed' looks at what it needs, which is nothing, so it never runs; " +
-                         (step.is_finally() ? "say \"if: plan.state == 'failed'\"" : "name steps in 'needs'"));
+                         ": 'when: failed' checks the step's needs, but it has none, so it never runs; " +
+                         (step.is_finally() ? "use \"if: plan.state == 'failed'\"" : "list steps in 'needs'"));
     if (const std::string how = find_injection(step, plan.head(), types); !how.empty())
       warnings.push_back("step " + step.name() + ": " + how);
   }
@@ -125,11 +126,11 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
     if (std::all_of(step.needs().begin(), step.needs().end(),
                     [&](const auto& need) { return conditional.contains(need); }))
       warnings.push_back("step " + step.name() +
-                         ": all that it needs has an 'if', so it is passed over when none of them runs; say 'when: "
-                         "completed' if that is meant, else 'when: none_failed'");
+                         ": all of its needs have an 'if', so it is skipped when none of them runs; set 'when: "
+                         "completed' if you intend that, or else 'when: none_failed'");
   }
   warnings.resize(std::min(warnings.size(), warnings_max + 1));
-  if (warnings.size() > warnings_max) warnings.back() = "there are more warnings than these";
+  if (warnings.size() > warnings_max) warnings.back() = "further warnings are not shown";
   return warnings;
 }
 

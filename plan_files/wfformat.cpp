@@ -82,7 +82,7 @@ class wfformat_reader {
     const bool fits = type == json::value_t::number_float ? found->is_number() : found->type() == type;
     if (!fits)
       refuse(path, std::string{"must be "} +
-                       json(type == json::value_t::number_float ? json(0.0) : json(type)).type_name() + ", is " +
+                       json(type == json::value_t::number_float ? json(0.0) : json(type)).type_name() + ", not " +
                        found->type_name());
     return *found;
   }
@@ -102,7 +102,7 @@ class wfformat_reader {
     constexpr std::size_t shown_bytes_max = 32;
     const std::string& version = member(root, "schemaVersion", "", json::value_t::string).get_ref<const std::string&>();
     if (version == "1.4" || version == "1.5" || version == "1.6") return version;
-    refuse("schemaVersion", "must be 1.4, 1.5 or 1.6, is '" + std::string{cut_utf8(version, shown_bytes_max)} + "'");
+    refuse("schemaVersion", "must be 1.4, 1.5 or 1.6, not '" + std::string{cut_utf8(version, shown_bytes_max)} + "'");
   }
 
   std::set<std::string> read_ids(const json& task, const char* key, const std::string& path) const {
@@ -112,7 +112,7 @@ class wfformat_reader {
     for (std::size_t i = 0; i < list.size(); ++i) {
       if (!list[i].is_string()) {
         refuse(path + "." + key + "[" + std::to_string(i) + "]",
-               std::string{"must be string, is "} + list[i].type_name());
+               std::string{"must be string, not "} + list[i].type_name());
       }
       ids.insert(list[i].get<std::string>());  // one listed twice is one edge
     }
@@ -133,7 +133,7 @@ class wfformat_reader {
     }
     const auto [first, is_new] = index_.emplace(task.id, tasks_.size());
     if (!is_new) {
-      refuse(place, "'" + task.id + "' is already that of " + task_path(first->second));
+      refuse(place, "'" + task.id + "' is already used by " + task_path(first->second));
     }
     tasks_.push_back(std::move(task));
   }
@@ -239,7 +239,7 @@ class wfformat_reader {
     const auto missing = std::find(has_runtime.begin(), has_runtime.end(), false);
     if (missing != has_runtime.end()) {
       refuse("workflow.execution.tasks",
-             "has no run time of '" + tasks_[static_cast<std::size_t>(missing - has_runtime.begin())].id + "'");
+             "has no run time for '" + tasks_[static_cast<std::size_t>(missing - has_runtime.begin())].id + "'");
     }
   }
 

@@ -148,7 +148,7 @@ std::vector<std::size_t> argo_flattener::order_of(const std::vector<dag_task>& t
   const auto stuck = std::find_if(unmet.begin(), unmet.end(), [](std::size_t count) { return count > 0; });
   if (stuck != unmet.end()) {
     const dag_task& task = tasks[static_cast<std::size_t>(stuck - unmet.begin())];
-    refuse(task.call.where(), "the task '" + task.name + "' can never begin: tasks wait for each other");
+    refuse(task.call.where(), "the task '" + task.name + "' can never start: its dependencies form a cycle");
   }
   return order;
 }
@@ -253,7 +253,7 @@ void argo_flattener::keep_targets(const argo_map& dag, const argo_scope& scope, 
   if (!target) return;
   const argo_text text = read_argo_text(*target, scope, findings_);
   if (!is_constant(text)) {
-    return findings_.leave_out(*target, "must be known before the plan runs, and names a parameter or a step");
+    return findings_.leave_out(*target, "must be a constant; it cannot refer to a parameter or a step");
   }
   const std::string names = " " + constant_of(text) + " ";
   std::vector<bool> is_wanted(tasks.size());

@@ -31,9 +31,8 @@ class argo_depends::parser {
 
  private:
   [[noreturn]] void refuse_here() const {
-    throw argo_unsupported{
-        "must be names of tasks such as A or A.Failed, combined by && || ! ( ); cannot be read from '" +
-        std::string{rest_.substr(0, 40)} + "' on"};
+    throw argo_unsupported{"must be task names such as A or A.Failed, combined with && || ! ( ); cannot parse '" +
+                           std::string{rest_.substr(0, 40)} + "'"};
   }
 
   void skip_space() { rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size())); }
@@ -46,7 +45,7 @@ class argo_depends::parser {
   }
 
   node read_any(int depth) {
-    if (depth > depends_depth_max) throw argo_unsupported{"is nested too deep"};
+    if (depth > depends_depth_max) throw argo_unsupported{"is nested too deeply"};
     node made{node::kind::any, {}, {}, {read_all(depth)}};
     while (take("||")) made.parts.push_back(read_all(depth));
     return made.parts.size() == 1 ? node{made.parts[0]} : made;
@@ -59,7 +58,7 @@ class argo_depends::parser {
   }
 
   node read_one(int depth) {
-    if (depth > depends_depth_max) throw argo_unsupported{"is nested too deep"};
+    if (depth > depends_depth_max) throw argo_unsupported{"is nested too deeply"};
     if (take("!")) return {node::kind::none, {}, {}, {read_one(depth + 1)}};
     if (take("(")) {
       node made = read_any(depth + 1);
@@ -73,7 +72,7 @@ class argo_depends::parser {
       made.result = take_word();
       if (std::find(results.begin(), results.end(), made.result) == results.end()) {
         throw argo_unsupported{"'" + made.result +
-                               "' is no result of a task: there are Succeeded, Failed, Errored, Skipped, " +
+                               "' is not a task result; the results are Succeeded, Failed, Errored, Skipped, " +
                                "Omitted, Daemoned, AnySucceeded and AllFailed"};
       }
     }

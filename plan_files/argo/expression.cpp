@@ -93,7 +93,7 @@ class expression_translator {
   }
 
   [[noreturn]] static void refuse_part(std::string_view part) {
-    throw argo_unsupported{"the expressions of a plan have no '" + std::string{part} + "' as Argo's do"};
+    throw argo_unsupported{"'" + std::string{part} + "' is not supported in expressions"};
   }
 
   std::string take_text() {
@@ -106,7 +106,7 @@ class expression_translator {
       }
       text += take(1);
     }
-    if (rest_.empty()) throw argo_unsupported{"the expression has a quote that does not end"};
+    if (rest_.empty()) throw argo_unsupported{"the expression has an unclosed quote"};
     take(1);
     return text;
   }
@@ -160,7 +160,7 @@ class expression_translator {
 std::string translate_expression(std::string_view text, const argo_scope& scope) {
   if (text.find("{{") == std::string_view::npos) return expression_translator{text, scope}.translate();
   const argo_text replaced = substitute(text, scope);
-  if (!is_constant(replaced)) throw argo_unsupported{"a tag within an expression has a value only when the plan runs"};
+  if (!is_constant(replaced)) throw argo_unsupported{"a tag inside an expression must be a constant"};
   return expression_translator{constant_of(replaced), scope}.translate();
 }
 

@@ -67,20 +67,18 @@ constexpr std::array unsupported_keys{
     unsupported_key{"data", "data templates are not supported: list the files with a command"},
     unsupported_key{"envFrom", "is not supported: name each variable under 'env'"},
     unsupported_key{"http", "HTTP templates are not supported: call curl in a container template"},
-    unsupported_key{"initContainers",
-                    "containers beside the main one are not supported: make each of them a step before it"},
-    unsupported_key{"lifecycle", "hooks of containers are not supported"},
+    unsupported_key{"initContainers", "init containers are not supported: make each of them an earlier step"},
+    unsupported_key{"lifecycle", "container lifecycle hooks are not supported"},
     unsupported_key{"plugin", "plugins are not supported"},
-    unsupported_key{"podSpecPatch", "there is no pod that could be patched"},
+    unsupported_key{"podSpecPatch", "is not supported: steps do not run in pods"},
     unsupported_key{"resource", "resource templates are not supported: call kubectl in a container template"},
-    unsupported_key{"resourceClaims", "devices cannot be claimed"},
-    unsupported_key{"sidecars",
-                    "containers beside the main one are not supported: the worker's machine must have the service"},
-    unsupported_key{"synchronization", "a plan has no locks and semaphores"},
+    unsupported_key{"resourceClaims", "resource claims are not supported"},
+    unsupported_key{"sidecars", "sidecars are not supported: run the service on the worker's machine"},
+    unsupported_key{"synchronization", "is not supported: use a concurrency limit instead"},
     unsupported_key{"templateRef", "the template is in another file: copy it into this one"},
-    unsupported_key{"volumeDevices", "there are no volumes: the command sees the worker's disks"},
-    unsupported_key{"volumeMounts", "there are no volumes: the command sees the worker's disks"},
-    unsupported_key{"workflowTemplateRef", "the templates are in another file: read that one"}};
+    unsupported_key{"volumeDevices", "volumes are not supported: the command uses the worker's file system"},
+    unsupported_key{"volumeMounts", "volumes are not supported: the command uses the worker's file system"},
+    unsupported_key{"workflowTemplateRef", "the templates are in another file: import that file instead"}};
 
 }  // namespace
 
@@ -115,7 +113,7 @@ void argo_map::check_keys(const argo_keys& known, argo_findings& findings) const
                                       [&, &key = name](const auto& one) { return one.key == key; });
     field key = value;
     key.node = {};  // told with the line of the key
-    findings.leave_out(key, problem == unsupported_keys.end() ? "a plan has nothing like it" + did_you_mean(name, known)
+    findings.leave_out(key, problem == unsupported_keys.end() ? "is not supported" + did_you_mean(name, known)
                                                               : std::string{problem->why});
   }
 }

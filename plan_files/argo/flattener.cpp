@@ -146,7 +146,7 @@ argo_step argo_flattener::add_once(const argo_map& call, const argo_map& used, c
   const auto go_on = call.find("continueOn");
   const bool is_continued = go_on && argo_map{*go_on}.is_set("failed");
   if (is_continued && is_group(used)) {
-    findings_.leave_out(*go_on, "what fails in a template of several steps fails the plan; say it of those steps");
+    findings_.leave_out(*go_on, "is not supported on a template with several steps: set it on the individual steps");
   }
   as.is_tolerated = as.is_tolerated || is_continued;
   argo_scope inner{globals_};
@@ -167,7 +167,7 @@ std::string argo_flattener::read_when(const argo_map& call, const argo_scope& sc
   try {
     return translate_when(read_text(*when), scope);
   } catch (const argo_unsupported& problem) {
-    findings_.leave_out(*when, problem.why + (findings_.is_partial() ? "; the step is passed over" : ""));
+    findings_.leave_out(*when, problem.why + (findings_.is_partial() ? "; the step is skipped" : ""));
     return "false";
   }
 }
@@ -177,11 +177,11 @@ argo_step argo_flattener::add_template(const argo_map& used, const argo_scope& s
   const auto own_name = used.find("name");
   const std::string key = own_name ? read_text(*own_name) : used.where().path;
   if (std::find(open_templates_.begin(), open_templates_.end(), key) != open_templates_.end()) {
-    findings_.leave_out(used.where(), "the template uses itself; a plan can only repeat one step, by 'repeat'");
+    findings_.leave_out(used.where(), "recursive templates are not supported; use 'repeat' to repeat a single step");
     return add_placeholder(used.where(), name, begin);
   }
   if (open_templates_.size() == depth_max || steps_.size() >= flat_steps_max) {
-    refuse(used.where(), "the templates make more than " + std::to_string(flat_steps_max) +
+    refuse(used.where(), "the templates expand to more than " + std::to_string(flat_steps_max) +
                              " steps, or are nested deeper than " + std::to_string(depth_max));
   }
   check_template(used);
@@ -198,8 +198,7 @@ argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope
   argo_step made;
   if (is_work(used)) {
     if (used.is_set("daemon")) {
-      findings_.leave_out(*used.find("daemon"),
-                          "a step that goes on while others run is not supported: start the service elsewhere");
+      findings_.leave_out(*used.find("daemon"), "daemon steps are not supported: start the service separately");
       return add_placeholder(used.where(), name, begin);
     }
     const auto image = argo_map{used.require(used.has("script") ? "script" : "container")}.find("image");
@@ -217,7 +216,7 @@ argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope
   } else {
     const bool is_known =
         std::any_of(foreign_work.begin(), foreign_work.end(), [&](const char* key) { return used.has(key); });
-    if (!is_known) findings_.add_mistake(used.where(), "has none of container, script, steps, dag and suspend");
+    if (!is_known) findings_.add_mistake(used.where(), "must have one of container, script, steps, dag and suspend");
     return add_placeholder(used.where(), name, begin);
   }
   made.name = unused_name(name);
@@ -301,9 +300,9 @@ void argo_flattener::tell_images() {
   std::string list;
   for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) list += (i == 0 ? "" : ", ") + names[i];
   if (names.size() > shown_max) list += " and " + std::to_string(names.size() - shown_max) + " more";
-  findings_.add_notice(images_.front(),
-                       "images are not used: the commands run on the workers' machines, which must have " +
-                           std::string{"what "} + list + " would bring");
+  findings_.add_notice(
+      images_.front(),
+      "images are ignored: commands run directly on the workers, which need the programs from " + list);
 }
 
 void argo_flattener::add(v1::PlanStepSpec spec, const entry& begin, const field& origin) {

@@ -45,7 +45,7 @@ void argo_flattener::continue_after_failure(const argo_step& step) {
 argo_step argo_flattener::add_group(const argo_map& used, const argo_scope& scope, const std::string& name,
                                     const entry& begin, role as) {
   if (const auto retry = used.find("retryStrategy")) {
-    findings_.leave_out(*retry, "a command can be tried again, a template of several steps cannot");
+    findings_.leave_out(*retry, "retries are supported for a single command, not for a template with several steps");
   }
   const std::uint32_t outer_parallel = items_parallel_;
   read_parallelism(used, name.empty());
@@ -78,7 +78,7 @@ void argo_flattener::read_parallelism(const argo_map& used, bool is_whole_plan) 
   const auto groups = items_of(stages);
   const bool is_in_turn = stages && std::all_of(groups.begin(), groups.end(),
                                                 [](const field& group) { return group.node.items().size() == 1; });
-  if (!is_in_turn) findings_.leave_out(*limit, "only the workflow and its first template can limit how many steps run");
+  if (!is_in_turn) findings_.leave_out(*limit, "only the workflow and its entrypoint template can limit parallelism");
 }
 
 /// A step behind the last ones, if others wait for the template.

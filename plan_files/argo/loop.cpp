@@ -11,7 +11,7 @@ namespace {
 using loop_kind = argo_loop::kind;
 
 constexpr std::int64_t sequence_items_max = 10'000;
-constexpr const char* only_running = "has a value only when the plan runs";
+constexpr const char* only_running = "is not known until the plan runs";
 
 std::optional<std::int64_t> to_integer(const std::string& text) {
   std::int64_t number = 0;
@@ -26,7 +26,7 @@ void fill(json& item, const argo_scope& scope) {
     for (json& part : item) fill(part, scope);
   } else if (item.is_string()) {
     const argo_text text = substitute(item.get_ref<const std::string&>(), scope);
-    if (!is_constant(text)) throw argo_unsupported{std::string{"a part of the items "} + only_running};
+    if (!is_constant(text)) throw argo_unsupported{std::string{"part of the item list "} + only_running};
     item = constant_of(text);
   }
 }
@@ -35,10 +35,10 @@ argo_loop read_parameter(const field& where, const argo_scope& scope) {
   const argo_text text = substitute(read_text(where), scope);
   if (is_constant(text)) {
     const json list = json::parse(constant_of(text), nullptr, false);
-    if (!list.is_array()) refuse(where, "must be a JSON list, is " + kind_of(where.node));
+    if (!list.is_array()) refuse(where, "must be a JSON list, not " + kind_of(where.node));
     return {loop_kind::list, {list.begin(), list.end()}, 0, 0, {}};
   }
-  if (text.size() != 1) throw argo_unsupported{"must be one value that is a list"};
+  if (text.size() != 1) throw argo_unsupported{"must be a single list value"};
   std::string list = text[0].text;
   constexpr std::string_view output = ".output";
   if (text[0].type == argo_piece::kind::value) return {loop_kind::computed, {}, 0, 0, list};
@@ -62,7 +62,7 @@ std::optional<bound> read_bound(const argo_map& map, const char* key, const argo
   const argo_text text = substitute(read_text(*where), scope);
   if (!is_constant(text)) return bound{std::nullopt, "int(" + as_expression(text) + ")"};
   const auto number = to_integer(constant_of(text));
-  if (!number) refuse(*where, "must be a whole number, is '" + constant_of(text) + "'");
+  if (!number) refuse(*where, "must be a whole number, not '" + constant_of(text) + "'");
   return bound{number, std::to_string(*number)};
 }
 
@@ -89,7 +89,7 @@ argo_loop read_sequence(const field& where, const argo_scope& scope) {
   if (count.has_value() == end.has_value()) refuse(where, "must have one of 'count' and 'end'");
   const bound& stop = count ? *count : *end;
   if (!start.number || !stop.number) {
-    if (format) throw argo_unsupported{"numbers that are known only when the plan runs cannot have a format"};
+    if (format) throw argo_unsupported{"'format' is supported only when the sequence's bounds are constants"};
     const bool is_from_0 = start.number == 0;
     const std::string length =
         count ? count->expression : end->expression + (is_from_0 ? "" : " - " + start.expression) + " + 1";
@@ -124,13 +124,13 @@ argo_loop read_argo_loop(const argo_map& call, const argo_scope& scope) {
 std::vector<json> written_items(const argo_loop& loop, std::size_t items_max) {
   if (loop.type == loop_kind::computed) {
     throw argo_unsupported{
-        "the items have a value only when the plan runs, which is possible for one command, not for a template " +
-        std::string{"of several steps"}};
+        "items that are computed at run time are supported for a single command, not for a template with several "
+        "steps"};
   }
   const std::size_t count =
       loop.type == loop_kind::range ? static_cast<std::size_t>(loop.last - loop.first) + 1 : loop.items.size();
   if (count > items_max) {
-    throw argo_unsupported{"a template of several steps can be repeated for " + std::to_string(items_max) +
+    throw argo_unsupported{"a template with several steps can be repeated for " + std::to_string(items_max) +
                            " items at most"};
   }
   std::vector<json> items = loop.items;

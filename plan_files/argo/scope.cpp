@@ -41,7 +41,7 @@ argo_text look_up_item(const std::vector<std::string>& path, const argo_scope& s
     if (scope.item->is_object() && scope.item->contains(name)) return of_json((*scope.item)[name]);
     refuse_tag(path, "the item has no such field");
   }
-  if (!scope.is_in_array) refuse_tag(path, "there are no items here");
+  if (!scope.is_in_array) refuse_tag(path, "the step does not loop over items");
   return value_expression(path.size() == 1 ? "item" : "item" + member_named(rest_of(path, 1)));
 }
 
@@ -63,10 +63,10 @@ argo_text look_up_output(const std::vector<std::string>& path, const argo_step& 
     if (step.type == step_kind::array) {
       return value_expression(name + ".results.map(r, r.json == null ? r.output : r.json)");
     }
-    refuse_tag(path, "the step runs no command that could leave a result");
+    refuse_tag(path, "the step runs no command, so it has no result");
   }
   if (what == "artifacts") refuse_tag(path, "artifacts are not passed between the steps of a plan");
-  if (what != "parameters") refuse_tag(path, "a plan has nothing of this name");
+  if (what != "parameters") refuse_tag(path, "this variable is not supported");
   if (path.size() == 4) refuse_tag(path, "name one parameter");
   const auto missing = step.missing_outputs.find(rest_of(path, 4));
   if (missing != step.missing_outputs.end()) refuse_tag(path, missing->second);
@@ -75,16 +75,15 @@ argo_text look_up_output(const std::vector<std::string>& path, const argo_step& 
 
 argo_text look_up_step(const std::vector<std::string>& path, const argo_scope& scope) {
   if (path.size() == 2 && path[1] == "name") return literal(scope.step_name);
-  if (path.size() < 3) refuse_tag(path, "a plan has nothing of this name");
+  if (path.size() < 3) refuse_tag(path, "this variable is not supported");
   static const argo_step_map none;
-  const argo_step& step =
-      find_named(scope.steps == nullptr ? none : *scope.steps, path[1], path, "step before this one");
+  const argo_step& step = find_named(scope.steps == nullptr ? none : *scope.steps, path[1], path, "earlier step");
   const std::string name = "steps" + member_named(step.name);
   if (step.type == step_kind::placeholder) return expression(name + ".output");
   if (path[2] == "outputs") return look_up_output(path, step, name);
   if (path[2] == "status") return status_of(step, name);
   if (path[2] == "exitCode" && step.type == step_kind::work) return value_expression(name + ".exit_code");
-  refuse_tag(path, "a plan has nothing of this name");
+  refuse_tag(path, "this variable is not supported");
 }
 
 /// [{"name": "x", "value": "1"}], as Argo writes it.
@@ -124,7 +123,7 @@ argo_text look_up_workflow(const std::vector<std::string>& path, const argo_scop
       return choice({{"Succeeded", "plan.state == 'completed'"}, {"Failed", "plan.state != 'completed'"}});
     }
   }
-  refuse_tag(path, "a plan has nothing of this name");
+  refuse_tag(path, "this variable is not supported");
 }
 
 std::string trimmed(std::string_view text) {
@@ -193,14 +192,13 @@ argo_text look_up(const std::vector<std::string>& path, const argo_scope& scope)
   if (root == "inputs" && path.size() > 2 && path[1] == "parameters") {
     return find_named(scope.inputs, rest_of(path, 2), path, "input parameter");
   }
-  if (root == "inputs" || root == "outputs")
-    refuse_tag(path, "artifacts and files of a pod are nothing that a plan has");
+  if (root == "inputs" || root == "outputs") refuse_tag(path, "artifacts and pod files are not supported");
   if (root == "lastRetry" && scope.is_after_attempt && path.size() == 2) {
     if (path[1] == "exitCode") return value_expression("exit_code");
     if (path[1] == "status") return literal("Failed");
   }
-  if (root == "retries") refuse_tag(path, "the process finds its attempt, from 1, in HIVE_ATTEMPT");
-  refuse_tag(path, "a plan has nothing of this name");
+  if (root == "retries") refuse_tag(path, "is not supported: read HIVE_ATTEMPT, which counts from 1");
+  refuse_tag(path, "this variable is not supported");
 }
 
 argo_text substitute(std::string_view text, const argo_scope& scope) {

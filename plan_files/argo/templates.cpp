@@ -26,7 +26,7 @@ std::optional<argo_map> argo_flattener::find_template(const argo_map& call, cons
   const field name = call.require("template");
   const argo_text text = read_argo_text(name, scope, findings_);
   if (!is_constant(text)) {
-    findings_.leave_out(name, "which template is used must be known before the plan runs");
+    findings_.leave_out(name, "the template name must be a constant");
     return std::nullopt;
   }
   const auto found = templates_.find(constant_of(text));
@@ -50,7 +50,7 @@ std::map<std::string, argo_text> argo_flattener::read_arguments(const argo_map& 
     const auto from = parameter.find("valueFrom");
     const auto formula = from ? argo_map{*from}.find("expression") : std::nullopt;
     if (!formula) {
-      findings_.leave_out(item, "has no 'value' that a plan could have");
+      findings_.leave_out(item, "has no 'value' that can be imported");
       continue;
     }
     try {
@@ -80,7 +80,7 @@ std::map<std::string, argo_text> argo_flattener::read_inputs(const argo_map& use
     } else if (outside) {
       inputs[name] = expression("params" + member_named(add_outside_parameter(*outside, false, head_)));
     } else {
-      findings_.leave_out(item, "nothing gives the parameter '" + name + "' a value that a plan could have");
+      findings_.leave_out(item, "the parameter '" + name + "' has no value that can be imported");
       inputs[name] = {};
     }
   }
@@ -101,7 +101,7 @@ void argo_flattener::read_outputs(const argo_map& used, const argo_scope& scope,
     const auto formula = from.find("expression");
     if (!tag && !formula) {
       step.missing_outputs[name] =
-          "the output parameter is a file of a pod; let the step print the value, and name outputs.result";
+          "output parameters from files are not supported; print the value, and use outputs.result";
       continue;
     }
     try {
@@ -117,7 +117,7 @@ void argo_flattener::read_outputs(const argo_map& used, const argo_scope& scope,
 void argo_flattener::check_template(const argo_map& used) {
   used.check_keys(template_keys, findings_);
   if (const auto cache = used.find("memoize")) {
-    findings_.add_notice(*cache, "results are not kept for other plans: the step runs every time");
+    findings_.add_notice(*cache, "results are not cached: the step runs every time");
   }
   for (const char* key : {"inputs", "outputs"}) {
     const auto list = used.find(key);
@@ -125,7 +125,7 @@ void argo_flattener::check_template(const argo_map& used) {
     for (const field& item : items_of(artifacts)) {
       const auto name = argo_map{item}.find("name");
       findings_.leave_out(item, "the artifact" + (name ? " '" + read_text(*name) + "'" : std::string{}) +
-                                    ": files are not passed between steps; let one print what the next needs");
+                                    ": files are not passed between steps; print the data that the next step needs");
     }
   }
 }

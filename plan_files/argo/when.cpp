@@ -38,7 +38,7 @@ class when_lexer {
       }
       for (std::size_t i = 0; i < piece.text.size(); ++i) i += read_letter(std::string_view{piece.text}.substr(i));
     }
-    if (quote_ != 0) throw argo_unsupported{"the condition has a quote that does not end"};
+    if (quote_ != 0) throw argo_unsupported{"the condition has an unclosed quote"};
     end_word();
     return std::move(tokens_);
   }
@@ -140,8 +140,7 @@ class when_parser {
 
  private:
   [[noreturn]] static void refuse_here() {
-    throw argo_unsupported{
-        "the condition can compare texts and numbers, and combine that by && || ! ( ); this says more"};
+    throw argo_unsupported{"a condition can only compare strings and numbers, combined with && || ! ( )"};
   }
 
   [[nodiscard]] bool is_next(std::string_view symbol) const {
@@ -154,7 +153,7 @@ class when_parser {
   }
 
   std::string read_any(int depth) {
-    if (depth > when_depth_max) throw argo_unsupported{"the condition is nested too deep"};
+    if (depth > when_depth_max) throw argo_unsupported{"the condition is nested too deeply"};
     std::string condition = read_all(depth);
     while (take("||")) condition = one_holds(condition, read_all(depth));
     return condition;
@@ -190,7 +189,7 @@ class when_parser {
 
   operand read_operand(int depth) {
     if (take("!")) {
-      if (depth > when_depth_max) throw argo_unsupported{"the condition is nested too deep"};
+      if (depth > when_depth_max) throw argo_unsupported{"the condition is nested too deeply"};
       operand denied = read_operand(depth + 1);
       if (denied.condition.empty()) {
         if (is_constant(denied.word)) refuse_here();

@@ -30,7 +30,7 @@ std::string read_outside(const field& where, argo_findings& findings, v1::PlanDo
       return "${{ params." + add_outside_parameter(*reference, is_secret, head) + " }}";
     }
   }
-  findings.leave_out(where, "only a secretKeyRef and a configMapKeyRef have a value outside of Kubernetes");
+  findings.leave_out(where, "only secretKeyRef and configMapKeyRef are supported");
   return {};
 }
 
@@ -71,7 +71,7 @@ void expand_variables(json& words, const json& variables) {
 std::optional<std::string> read_constant(const field& where, const argo_scope& scope, argo_findings& findings) {
   const argo_text text = read_argo_text(where, scope, findings);
   if (is_constant(text)) return constant_of(text);
-  findings.leave_out(where, "must be known before the plan runs, and names a parameter or a step");
+  findings.leave_out(where, "must be a constant; it cannot refer to a parameter or a step");
   return std::nullopt;
 }
 
@@ -79,7 +79,7 @@ std::optional<std::int64_t> read_duration(const field& where, const argo_scope& 
   const auto text = read_constant(where, scope, findings);
   if (!text) return std::nullopt;
   const auto duration_ms = parse_argo_duration_ms(*text);
-  if (!duration_ms) refuse(where, "must be a duration such as 30, 30s or 1h30m, is '" + *text + "'");
+  if (!duration_ms) refuse(where, "must be a duration such as 30, 30s or 1h30m, not '" + *text + "'");
   return duration_ms;
 }
 
@@ -89,7 +89,7 @@ std::optional<double> read_factor(const field& where, const argo_scope& scope, a
   double number = 0;
   const auto [end, problem] = std::from_chars(text->data(), text->data() + text->size(), number);
   const bool is_number = !text->empty() && problem == std::errc{} && end == text->data() + text->size();
-  if (!is_number || !(number >= 0 && number <= 1e9)) refuse(where, "must be a number, is '" + *text + "'");
+  if (!is_number || !(number >= 0 && number <= 1e9)) refuse(where, "must be a number, not '" + *text + "'");
   return number;
 }
 
@@ -202,7 +202,7 @@ bool read_argo_command(const argo_map& from, const argo_scope& scope, argo_findi
   std::vector<std::string> words = read_words(command.find("command"), scope, findings);
   const std::vector<std::string> arguments = read_words(command.find("args"), scope, findings);
   if (words.empty() && (!source || !arguments.empty())) {
-    findings.leave_out(command.where(), "has no 'command', and what its image would run is not known");
+    findings.leave_out(command.where(), "needs a 'command', because the image's entrypoint is unknown");
     return false;
   }
   words.insert(words.end(), arguments.begin(), arguments.end());

@@ -14,7 +14,7 @@ constexpr std::string_view template_opening = "${{";
 std::string read_values(const field& where) {
   const bool is_expression = where.node.is_text() && where.node.text().starts_with(template_opening);
   if (where.node.is_list() || is_expression) return to_json(where).dump();
-  refuse(where, "must be a list, or one expression such as ${{ steps.scan.json }}, is " + kind_of(where.node));
+  refuse(where, "must be a list, or one expression such as ${{ steps.scan.json }}, not " + kind_of(where.node));
 }
 
 void read_foreach(const field& where, v1::FanOut& items) {
@@ -46,10 +46,10 @@ const std::vector<std::string> item_keys = {"foreach", "array", "exclude", "incl
 void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
   const auto foreach_key = map.find("foreach");
   const auto array = map.find("array");
-  if (foreach_key && array) refuse(*array, "stands beside 'foreach'; one of them says what the items are");
+  if (foreach_key && array) refuse(*array, "cannot be combined with 'foreach'");
   if (!foreach_key && !array) {
     for (const std::string& key : item_keys) {
-      if (const auto stray = map.find(key)) refuse(*stray, "needs 'foreach' or 'array' beside it");
+      if (const auto stray = map.find(key)) refuse(*stray, "needs 'foreach' or 'array'");
     }
     return;
   }
@@ -58,11 +58,11 @@ void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
   if (array) read_by(*array, core::set_range, items);
   if (const auto excluded = map.find("exclude")) {
     const bool has_combinations = foreach_key && !foreach_key->node.is_list();
-    if (!has_combinations) refuse(*excluded, "is for combinations: 'foreach' with several lists");
+    if (!has_combinations) refuse(*excluded, "applies only to a 'foreach' with several lists");
     items.set_exclude(read_combinations(*excluded));
   }
   if (const auto further = map.find("include")) {
-    if (array) refuse(*further, "goes with 'foreach', not with 'array'");
+    if (array) refuse(*further, "applies only to 'foreach', not to 'array'");
     items.set_include(read_combinations(*further));
   }
   if (const auto most = map.find("max_parallel")) {
@@ -70,8 +70,8 @@ void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
   }
   if (const auto most = map.find("max_failures")) read_by(*most, core::set_max_failures, items);
   if (task.fan_out().ByteSizeLong() > limits.payload_bytes_max) {
-    refuse(map.where(), "its items have more than " + std::to_string(limits.payload_bytes_max) +
-                            " bytes: let them be the output of a step, or give their number by 'array'");
+    refuse(map.where(), "its items exceed " + std::to_string(limits.payload_bytes_max) +
+                            " bytes: take them from a step's output, or use a range with 'array'");
   }
 }
 

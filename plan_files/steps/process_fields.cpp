@@ -30,7 +30,7 @@ void read_environment(const field& where, json& payload) {
   }
   json& environment = payload["env"];
   for (const auto& [name, value] : entries) {
-    if (name.empty() || name.find('=') != std::string::npos) refuse(value, "is not a name for a variable");
+    if (name.empty() || name.find('=') != std::string::npos) refuse(value, "is not a valid variable name");
     environment[name] = read_text(value);
   }
 }
@@ -54,7 +54,7 @@ bool has_program(const map_reader& step) {
   for (const char* key : {"run", "argv", "script"}) {
     const auto found = step.find(key);
     if (!found) continue;
-    if (!first.empty()) refuse(*found, "stands beside '" + first + "'; only one of run, argv, script is allowed");
+    if (!first.empty()) refuse(*found, "cannot be combined with '" + first + "'; use only one of run, argv and script");
     first = key;
   }
   return !first.empty();
@@ -72,12 +72,12 @@ void read_process_fields(const map_reader& step, json& payload) {
   if (const auto input = step.find("stdin")) payload["stdin"] = read_text(*input);
   if (const auto inputs = step.find("inputs")) {
     const std::string form = read_text(*inputs);
-    if (form != "lines" && form != "files") refuse(*inputs, "must be lines or files, is " + kind_of(inputs->node));
+    if (form != "lines" && form != "files") refuse(*inputs, "must be lines or files, not " + kind_of(inputs->node));
     payload["inputs"] = form;
   }
   if (const auto limit = step.find("time_limit")) {
     const std::int64_t limit_ms = read_duration_ms(*limit);
-    if (limit_ms == 0) refuse(*limit, "must be longer than 0; leave it out for no limit");
+    if (limit_ms == 0) refuse(*limit, "must be greater than 0; omit it for no limit");
     payload["time_limit_ms"] = limit_ms;
   }
   if (const auto bytes = step.find("output_bytes_max")) {

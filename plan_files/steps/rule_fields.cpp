@@ -50,12 +50,12 @@ Value read_word(const field& where, const words<Value, count>& known) {
     if (known[i].first == text) return known[i].second;
     names += (i == 0 ? "" : i + 1 == count ? " or " : ", ") + std::string{known[i].first};
   }
-  refuse(where, "must be " + names + ", is " + kind_of(where.node));
+  refuse(where, "must be " + names + ", not " + kind_of(where.node));
 }
 
 bool read_boolean(const field& where) {
   const json value = to_json(where);
-  if (!value.is_boolean()) refuse(where, "must be true or false, is " + kind_of(where.node));
+  if (!value.is_boolean()) refuse(where, "must be true or false, not " + kind_of(where.node));
   return value.get<bool>();
 }
 
@@ -99,11 +99,11 @@ void read_wait(const field& where, v1::PlanStepSpec& step) {
     read_approval(*approval, step);
   }
   if (const auto timeout = map.find("timeout")) {
-    if (until) refuse(*timeout, "is for approvals");
+    if (until) refuse(*timeout, "applies only to approvals");
     wait.set_timeout_ms(read_pause_ms(*timeout));
   }
   if (const auto end = map.find("on_timeout")) {
-    if (wait.timeout_ms() == 0) refuse(*end, "needs a timeout beside it");
+    if (wait.timeout_ms() == 0) refuse(*end, "needs 'timeout'");
     wait.set_on_timeout(read_word(*end, limit_ends));
   }
 }
@@ -121,10 +121,10 @@ void read_exit_rules(const field& where, v1::PlanStepSpec& step) {
     std::uint32_t number = 0;
     for (const char digit : code) {
       const bool is_digit = digit >= '0' && digit <= '9' && code.size() <= 3;
-      if (!is_digit) refuse(action, "'" + code + "' is no exit code: 0 to 255");
+      if (!is_digit) refuse(action, "'" + code + "' is not an exit code from 0 to 255");
       number = number * 10 + static_cast<std::uint32_t>(digit - '0');
     }
-    if (code.empty() || number > 255) refuse(action, "'" + code + "' is no exit code: 0 to 255");
+    if (code.empty() || number > 255) refuse(action, "'" + code + "' is not an exit code from 0 to 255");
     v1::ExitRule& rule = *step.add_on_exit();
     rule.set_exit_code(number);
     rule.set_action(read_word(action, exit_actions));
@@ -137,7 +137,7 @@ void read_long_parameter(const field& where, v1::PlanParameter& parameter) {
   if (const auto fallback = map.find("default")) parameter.set_default_value(to_json(*fallback).dump());
   if (const auto required = map.find("required")) parameter.set_is_required(read_boolean(*required));
   if (const auto allowed = map.find("enum")) {
-    if (!allowed->node.is_list()) refuse(*allowed, "must be a list, is " + kind_of(allowed->node));
+    if (!allowed->node.is_list()) refuse(*allowed, "must be a list, not " + kind_of(allowed->node));
     parameter.set_allowed_values(to_json(*allowed).dump());
   }
   if (const auto least = map.find("min")) parameter.set_minimum(read_number(*least, -1e300, 1e300));
@@ -166,7 +166,7 @@ std::string read_expression(const field& where) {
   if (first == std::string::npos) refuse(where, "must not be empty");
   text = text.substr(first, last - first + 1);
   if (!text.starts_with(opening)) return text;
-  if (!text.ends_with(closing)) refuse(where, "must be one expression: '${{' without '}}' at its end");
+  if (!text.ends_with(closing)) refuse(where, "must be one expression: '${{' has no closing '}}' at the end");
   return text.substr(opening.size(), text.size() - opening.size() - closing.size());
 }
 
@@ -187,7 +187,7 @@ void read_rules(const map_reader& map, v1::PlanStepSpec& step) {
   if (const auto end = map.find("end_plan")) step.set_ends_plan(read_word(*end, plan_ends));
   if (const auto message = map.find("message")) {
     if (!map.find("end_plan") || map.find("title"))
-      refuse(*message, "is for a step with 'end_plan', in place of a title");
+      refuse(*message, "applies only to a step that has 'end_plan' and no title");
     step.mutable_task()->set_title(read_bounded(*message, limits.title_bytes_max));
   }
 }
@@ -206,7 +206,7 @@ void find_templates(v1::PlanStepSpec& step) {
 void read_parameters(const field& where, v1::PlanDocument& head) {
   for (const auto& [name, value] : read_entries(where)) {
     if (name.empty() || name.size() > limits.name_bytes_max || has_control_character(name)) {
-      refuse(value, "a parameter's name has 1 to " + std::to_string(limits.name_bytes_max) +
+      refuse(value, "a parameter name must have 1 to " + std::to_string(limits.name_bytes_max) +
                         " bytes and no control characters");
     }
     v1::PlanParameter& parameter = *head.add_parameters();

@@ -24,7 +24,7 @@ std::vector<std::string> concatenated(std::vector<std::string> keys, const std::
 
 void refuse_expression(const field& where, const std::string& text) {
   if (text.find("${{") != std::string::npos)
-    refuse(where, "cannot hold an expression: labels and the names of limits are known when the plan is submitted");
+    refuse(where, "cannot contain an expression: labels and limit names are fixed when the plan is submitted");
 }
 
 /// Keeps the field in `kept` if it is a template. If it is none, a template of the defaults does not hold either.
@@ -130,7 +130,7 @@ void read_payload(const map_reader& map, const step_defaults& defaults, v1::Plan
   const std::string given = type_of(step);
   const auto payload = map.find("payload");
   if (has_program(map)) {
-    if (payload) refuse(*payload, "stands beside run, argv or script, which make the payload themselves");
+    if (payload) refuse(*payload, "cannot be combined with run, argv or script, which set the payload");
     if (!given.empty() && given != process_type) {
       const auto type = map.find("type");
       refuse(type ? *type : map.where(), "is '" + given + "', but run, argv and script need type process");
@@ -148,14 +148,15 @@ void read_payload(const map_reader& map, const step_defaults& defaults, v1::Plan
   for (const std::string& key : process_keys) {
     if (const auto stray = map.find(key)) refuse(*stray, "needs one of run, argv, script");
   }
-  if (payload && given.empty()) refuse(*payload, "needs a type beside it, which says who takes it");
+  if (payload && given.empty()) refuse(*payload, "needs 'type', which selects the handler");
   if (payload) task.set_payload(serialized(*payload, to_json(*payload)));
 }
 
 /// A step that waits or ends the plan has nothing to run.
 void refuse_work(const map_reader& map) {
   for (const char* key : {"type", "payload", "run", "argv", "script", "repeat", "on_exit"}) {
-    if (const auto found = map.find(key)) refuse(*found, "stands beside 'wait' or 'end_plan', which are no work");
+    if (const auto found = map.find(key))
+      refuse(*found, "cannot be combined with 'wait' or 'end_plan', which run nothing on a worker");
   }
 }
 
@@ -163,7 +164,7 @@ void refuse_work(const map_reader& map) {
 void check_array(const map_reader& map, v1::TaskSpec& task) {
   const auto timeouts = map.find("timeouts");
   if (timeouts && map_reader{*timeouts, {"queue", "run", "total"}}.find("queue")) {
-    refuse(*timeouts, "a step with items has no time in the queue: items wait as long as they must");
+    refuse(*timeouts, "a step with items cannot have a queue timeout");
   }
   if (task.has_timeouts()) task.mutable_timeouts()->clear_queue_ms();
 }
@@ -203,7 +204,7 @@ void read_limits(const field& where, google::protobuf::RepeatedPtrField<v1::Limi
 void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Label>& labels, bool may_be_template) {
   for (const auto& [key, value] : read_entries(where)) {
     if (key.empty() || key.size() > limits.name_bytes_max) {
-      refuse(value, "a label's key has 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
+      refuse(value, "a label key must have 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
     }
     if (has_control_character(key)) refuse(value, "has a control character");
     const std::string text = read_text(value);
@@ -219,7 +220,7 @@ void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Labe
     label->set_value(text);
   }
   if (labels.size() > static_cast<int>(limits.labels_max)) {
-    refuse(where, "gives " + std::to_string(labels.size()) + " labels; at most " + std::to_string(limits.labels_max) +
+    refuse(where, "has " + std::to_string(labels.size()) + " labels; at most " + std::to_string(limits.labels_max) +
                       " are allowed");
   }
 }

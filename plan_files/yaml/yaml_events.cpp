@@ -42,24 +42,24 @@ struct explanation {
 
 constexpr explanation explanations[] = {
     {"mapping values are not allowed in this context", "",
-     "a ': ' stands within text that has no quotes: put quotes around it, or a block behind '|'"},
-    {"did not find expected ',' or ']'", "", "a '[' is not closed before this"},
+     "unquoted text contains ': '; put it in quotes, or use a '|' block"},
+    {"did not find expected ',' or ']'", "", "a '[' before this point is not closed"},
     {"did not find expected ',' or '}'", "",
-     "a '{' is not closed before this; text with ${{ }} needs quotes within { }"},
-    {"did not find expected key", "", "does not fit what stands above: is the indentation right?"},
-    {"did not find expected '-' indicator", "", "does not fit what stands above: is the indentation right?"},
-    {"did not find expected <document start>", "",
-     "something stands behind the plan that belongs to nothing: a ',' too many?"},
-    {"could not find expected ':'", "while scanning a simple key", "is a key without ': ' behind it", true},
+     "a '{' before this point is not closed; inside { }, text with ${{ }} needs quotes"},
+    {"did not find expected key", "", "does not line up with the lines above; check the indentation"},
+    {"did not find expected '-' indicator", "", "does not line up with the lines above; check the indentation"},
+    {"did not find expected <document start>", "", "unexpected text after the plan; is there an extra ','?"},
+    {"could not find expected ':'", "while scanning a simple key", "a key must be followed by ': '", true},
     {"found unexpected end of stream", "while scanning a quoted scalar", "a quote that opens here is not closed", true},
     {"did not find expected node content", "while parsing a flow node",
-     "a value is missing here, or a '[' or '{' is not closed before this"},
+     "a value is missing here, or an earlier '[' or '{' is not closed"},
     {"did not find expected node content", "", "a value is missing here"},
     {bad_anchor_name, "",
-     "a name behind '&' or '*' has letters, digits, '.', '-' and '_'; a text that begins so needs quotes"},
-    {"found character that cannot start any token", "", "no value begins with this character: put quotes around it"},
+     "an anchor name after '&' or '*' may contain only letters, digits, '.', '-' and '_'; quote text that starts "
+     "with '&' or '*'"},
+    {"found character that cannot start any token", "", "a value cannot start with this character: put it in quotes"},
     {"did not find expected comment or line break", "while scanning a block scalar",
-     "behind '|' or '>' the text begins in the next line"},
+     "the text after '|' or '>' must start on the next line"},
 };
 
 }  // namespace
@@ -163,11 +163,11 @@ void yaml_events::refuse_text() const {
     std::snprintf(escape, sizeof escape, "\\x%02X", static_cast<unsigned>(parser_.problem_value));
     refuse_line(
         file_name_, 1 + static_cast<int>(std::count(text_.begin(), found, '\n')),
-        std::string{"has the control character "} + escape + "; within quotes \"" + escape + "\" stands for it");
+        std::string{"has the control character "} + escape + "; write it in double quotes as \"" + escape + "\"");
   }
   const int line = line_of(parser_.problem_mark);
   if (is_indented_by_tab(line_at(text_, line)))
-    refuse_line(file_name_, line, "is indented by a tab; YAML wants spaces");
+    refuse_line(file_name_, line, "is indented with a tab; YAML needs spaces");
   const std::string_view problem = parser_.problem;
   const std::string_view context = parser_.context == nullptr ? "" : parser_.context;
   for (const explanation& known : explanations) {

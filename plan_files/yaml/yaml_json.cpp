@@ -45,7 +45,7 @@ json plain_scalar(const field& where) {
 json convert(const field& where, int depth, int& nodes) {
   if (depth > json_depth_max) refuse(where, "is nested deeper than " + std::to_string(json_depth_max) + " levels");
   if (++nodes > nodes_max)
-    refuse(where, "has more than " + std::to_string(nodes_max) + " values (with aliases written out)");
+    refuse(where, "has more than " + std::to_string(nodes_max) + " values after expanding aliases");
   if (where.node.is_list()) {
     json list = json::array();
     for (const field& item : read_items(where)) list.push_back(convert(item, depth + 1, nodes));

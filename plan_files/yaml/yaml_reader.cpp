@@ -34,13 +34,13 @@ void check_tag(const field& where) {
 
 /// Splits a mapping into text keys and values; keys that are not text or come twice are refused.
 std::vector<std::pair<std::string, field>> split_mapping(const field& where) {
-  if (!where.node.is_mapping()) refuse(where, "must be a mapping, is " + kind_of(where.node));
+  if (!where.node.is_mapping()) refuse(where, "must be a mapping, not " + kind_of(where.node));
   check_tag(where);
   std::vector<std::pair<std::string, field>> entries;
   std::vector<std::string_view> seen;
   for (const auto& [name, value] : where.node.entries()) {
     const field key{where.file_name, where.path, name};
-    if (!name.is_text()) refuse(key, "a key must be text, is " + kind_of(name));
+    if (!name.is_text()) refuse(key, "a key must be text, not " + kind_of(name));
     if (!is_utf8(name.text())) refuse(key, "a key is not valid UTF-8");
     entries.emplace_back(name.text(), field{where.file_name, path_below(where.path, name.text()), value, name.line()});
     seen.push_back(name.text());
@@ -117,7 +117,7 @@ std::string kind_of(const yaml_node& node) {
     case yaml_node::kind::text:
       return "'" + as_utf8(std::string{cut_utf8(node.text(), shown_bytes_max)}) + "'";
     default:
-      return "empty";
+      return "an empty value";
   }
 }
 
@@ -134,7 +134,7 @@ map_reader::map_reader(field where, const std::vector<std::string>& known, std::
     const std::string near = suggestion(name, known);
     field key = value;
     key.node = {};
-    refuse(key, "unknown key" + (near.empty() ? "; known here: " + joined(known) : near));
+    refuse(key, "unknown key" + (near.empty() ? "; valid keys: " + joined(known) : near));
   }
 }
 
@@ -154,7 +154,7 @@ field map_reader::require(std::string_view key) const {
 std::vector<std::pair<std::string, field>> read_entries(const field& where) { return split_mapping(where); }
 
 std::vector<field> read_items(const field& where) {
-  if (!where.node.is_list()) refuse(where, "must be a list, is " + kind_of(where.node));
+  if (!where.node.is_list()) refuse(where, "must be a list, not " + kind_of(where.node));
   check_tag(where);
   std::vector<field> items;
   items.reserve(where.node.items().size());
@@ -165,7 +165,7 @@ std::vector<field> read_items(const field& where) {
 }
 
 std::string read_text(const field& where) {
-  if (!where.node.is_text()) refuse(where, "must be text, is " + kind_of(where.node));
+  if (!where.node.is_text()) refuse(where, "must be text, not " + kind_of(where.node));
   check_scalar(where);
   return where.node.text();
 }
@@ -199,8 +199,8 @@ std::int64_t read_integer(const field& where, std::int64_t lowest, std::int64_t 
   std::int64_t value = 0;
   const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (text.empty() || code != std::errc{} || end != text.data() + text.size() || value < lowest || value > highest) {
-    refuse(where, "must be a whole number from " + std::to_string(lowest) + " to " + std::to_string(highest) + ", is " +
-                      kind_of(where.node));
+    refuse(where, "must be a whole number from " + std::to_string(lowest) + " to " + std::to_string(highest) +
+                      ", not " + kind_of(where.node));
   }
   return value;
 }
@@ -214,13 +214,13 @@ double read_number(const field& where, double lowest, double highest) {
   if (!is_whole || !std::isfinite(value) || value < lowest || value > highest) {
     std::ostringstream range;
     range << lowest << " to " << highest;
-    refuse(where, "must be a number from " + range.str() + ", is " + kind_of(where.node));
+    refuse(where, "must be a number from " + range.str() + ", not " + kind_of(where.node));
   }
   return value;
 }
 
 std::int64_t read_duration_ms(const field& where) {
-  if (!where.node.is_text()) refuse(where, "must be a duration such as 500ms, 2s or 5m, is " + kind_of(where.node));
+  if (!where.node.is_text()) refuse(where, "must be a duration such as 500ms, 2s or 5m, not " + kind_of(where.node));
   check_scalar(where);
   const result<std::int64_t> duration = parse_duration_ms(where.node.text());
   if (!duration) refuse(where, duration.failure().message);

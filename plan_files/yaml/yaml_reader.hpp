@@ -65,7 +65,7 @@ double read_number(const field& where, double lowest, double highest);
 std::int64_t read_duration_ms(const field& where);
 /// A list of names; a single one stands for a list of one.
 std::vector<std::string> read_texts(const field& where, std::size_t items_max, std::size_t bytes_max);
-/// What a value is, for messages: "a list", "a mapping", "'its text'", "empty".
+/// What a value is, for messages: "a list", "a mapping", "'its text'", "an empty value".
 std::string kind_of(const yaml_node& node);
 /// Refuses a tag that says more than the value does by itself, and bytes that are not UTF-8.
 void check_scalar(const field& where);

@@ -79,7 +79,7 @@ class tree_builder {
       refuse_line(file_name_, line, "the referenced anchor is not defined; text that begins with '*' needs quotes");
     const bool is_open =
         std::any_of(open_.begin(), open_.end(), [&](const auto& one) { return one.held == found->second; });
-    if (is_open) refuse_line(file_name_, line, "an alias stands within the value that it names");
+    if (is_open) refuse_line(file_name_, line, "an alias cannot appear inside its own anchor");
     return yaml_node{found->second};
   }
 
@@ -172,7 +172,7 @@ class tree_builder {
     for (const auto& one : sources) {
       if (!one.is_mapping()) refuse_merge(key);
       for (const auto& entry : one.entries()) {
-        if (++merged_entries_ > merged_entries_max) refuse_line(file_name_, key.line(), "<<: too much is merged");
+        if (++merged_entries_ > merged_entries_max) refuse_line(file_name_, key.line(), "<<: merges too many entries");
         if (known.insert(entry.first.text()).second) entries.push_back(entry);
       }
     }
@@ -220,7 +220,8 @@ yaml_node read_tree(std::string_view text, std::string_view file_name, const tre
   while (event->type != YAML_STREAM_END_EVENT) {
     event = &events.next();
     if (says_nothing(*event)) continue;
-    refuse_line(file_name, line_of(event->start_mark), "a file holds one plan; a second document starts here");
+    refuse_line(file_name, line_of(event->start_mark),
+                "a file can hold only one plan, but a second document starts here");
   }
   return builder.root();
 }

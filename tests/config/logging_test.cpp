@@ -98,7 +98,7 @@ TEST_CASE("malformed logging settings are refused and change nothing") {
        "there is no log format \"xml\""},
       {{.level = "info", .components = {"ledger"}, .format = "text", .file = {}},
        errc::invalid_argument,
-       "log.components must hold COMPONENT=LEVEL, found \"ledger\""},
+       "log.components must be COMPONENT=LEVEL, found \"ledger\""},
       {{.level = "info", .components = {"leger=info"}, .format = "text", .file = {}},
        errc::invalid_argument,
        "log.components: there is no component \"leger\"; did you mean \"ledger\"?"},

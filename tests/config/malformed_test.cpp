@@ -88,7 +88,7 @@ TEST_CASE("each malformed file is refused with its line and what is wrong") {
       {"[events]\nsubscribers_max = 0", ":2: events.subscribers_max must be from 1 to 1000000, found 0"},
       // texts
       {"[node]\ndata_dir = \"\"", ":2: node.data_dir must not be empty"},
-      {"[node]\ndata_dir = \"a\\u0000b\"", ":2: node.data_dir must not contain a zero byte"},
+      {"[node]\ndata_dir = \"a\\u0000b\"", ":2: node.data_dir must not contain a NUL byte"},
       {"[node]\nlisten = \"localhost\"", ":2: node.listen must be HOST:PORT, found \"localhost\": the port is missing"},
       {"[node]\nlisten = \"localhost:99999\"",
        ":2: node.listen must be HOST:PORT, found \"localhost:99999\": the port must be a number from 0 to 65535"},
@@ -98,26 +98,25 @@ TEST_CASE("each malformed file is refused with its line and what is wrong") {
        ":2: log.level must be one of trace, debug, info, warn, error, off, found \"inof\"; did you mean \"info\"?"},
       {"[log]\nlevel = \"\"", ":2: log.level must be one of trace, debug, info, warn, error, off, found \"\""},
       {"[log]\nformat = \"jsn\"", ":2: log.format must be one of text, json, found \"jsn\"; did you mean \"json\"?"},
-      {"[log]\ncomponents = [\"ledger\"]", ":2: log.components must hold COMPONENT=LEVEL, found \"ledger\""},
+      {"[log]\ncomponents = [\"ledger\"]", ":2: log.components must be COMPONENT=LEVEL, found \"ledger\""},
       {"[log]\ncomponents = [\"leger=debug\"]",
        ":2: log.components: there is no component \"leger\"; did you mean \"ledger\"?"},
       {"[log]\ncomponents = [\"ledger=loudest\"]", ":2: log.components: there is no level \"loudest\""},
       // two settings
       {"[tasks]\nbackoff_initial_ms = 70000",
-       "tasks.backoff_initial_ms = 70000 (PATH:2) must not be above "
-       "tasks.backoff_max_ms = 60000 (default)"},
+       "tasks.backoff_initial_ms = 70000 (PATH:2) must not be greater than tasks.backoff_max_ms = 60000 (default)"},
       {"[workers]\nheartbeat_interval_ms = 500\ngrace_ms = 100",
-       "workers.heartbeat_interval_ms = 500 (PATH:2) must not be above workers.grace_ms = 100 (PATH:3)"},
+       "workers.heartbeat_interval_ms = 500 (PATH:2) must not be greater than workers.grace_ms = 100 (PATH:3)"},
       {"[ledger]\ninflight_commands_max = 4095",
-       "ledger.batch_commands_max = 4096 (default) must not be above ledger.inflight_commands_max = 4095 (PATH:2)"},
+       "ledger.batch_commands_max = 4096 (default) must not be greater than ledger.inflight_commands_max = 4095 "
+       "(PATH:2)"},
       {"[plain]\nusers = [\"root\"]\n[tls]\ncertificate = \"c\"\nkey = \"k\"\nauthority = \"a\"\n[http]\nlisten = \"\"",
-       "plain.users (PATH:2) is for connections without TLS, and there are none: tls.certificate is set (PATH:4), and "
-       "http.listen is empty"},
+       "plain.users (PATH:2) applies only to connections without TLS, but this node accepts none: tls.certificate is "
+       "set (PATH:4), and http.listen is empty"},
       {"[tls]\ncertificate = \"c\"\nkey = \"k\"\nauthority = \"a\"\n[plain]\ntrust_loopback = true\n[http]\nlisten = "
        "\"\"",
-       "plain.trust_loopback (PATH:6) is for connections without TLS, and there are none: tls.certificate is set "
-       "(PATH:2), "
-       "and http.listen is empty"},
+       "plain.trust_loopback (PATH:6) applies only to connections without TLS, but this node accepts none: "
+       "tls.certificate is set (PATH:2), and http.listen is empty"},
   };
   CHECK(rows.size() >= 50);
   const test::temporary_folder folder;
@@ -163,7 +162,7 @@ TEST_CASE("each malformed client section is refused with its line and what is wr
       {"[client]\nlog_level = \"verbose\"",
        ":2: client.log_level must be one of trace, debug, info, warn, error, off, found \"verbose\""},
       {"[client]\nrequest_timeout_ms = 70000",
-       "client.request_timeout_ms = 70000 (PATH:2) must not be above client.total_timeout_ms = 60000 (default)"},
+       "client.request_timeout_ms = 70000 (PATH:2) must not be greater than client.total_timeout_ms = 60000 (default)"},
       {"[cleint]\n", ":1: unknown section [cleint]; did you mean [client]?"},
       {"[node]\n[wrkers]\n", ":2: unknown section [wrkers]; did you mean [workers]?"},
   };
@@ -192,7 +191,7 @@ TEST_CASE("each malformed variable is refused under its own name") {
       {"HIVE_EVENTS_EVENTS_MAX", "99999999999999999999",
        "events.events_max must be an integer, found \"99999999999999999999\""},
       {"HIVE_NODE_LISTEN", "7117", "node.listen must be HOST:PORT, found \"7117\": the port is missing"},
-      {"HIVE_LOG_COMPONENTS", "ledger=debug,,node=off", "log.components must hold COMPONENT=LEVEL, found \"\""},
+      {"HIVE_LOG_COMPONENTS", "ledger=debug,,node=off", "log.components must be COMPONENT=LEVEL, found \"\""},
   };
   for (const row& given : rows) {
     CAPTURE(given.variable, given.value);

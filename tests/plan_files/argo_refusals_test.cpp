@@ -13,14 +13,13 @@ TEST_CASE("all that a plan cannot say is told at once, in the order of lines") {
       "    outputs:\n      artifacts:\n      - {name: report, path: /r}\n"
       "  - name: b\n    resource: {action: create}\n",
       "  synchronization: {mutex: {name: m}}\n  tolerations: [{key: a}]\n");
-  const lines expected{
-      "w.yaml:6: spec.synchronization: a plan has no locks and semaphores",
-      "w.yaml:16: spec.templates[1].container.volumeMounts: there are no volumes: the command sees the "
-      "worker's disks",
-      "w.yaml:19: spec.templates[1].outputs.artifacts[0]: the artifact 'report': files are not passed "
-      "between steps; let one print what the next needs",
-      "w.yaml:21: spec.templates[2].resource: resource templates are not supported: call kubectl in a "
-      "container template"};
+  const lines expected{"w.yaml:6: spec.synchronization: is not supported: use a concurrency limit instead",
+                       "w.yaml:16: spec.templates[1].container.volumeMounts: volumes are not supported: the command "
+                       "uses the worker's file system",
+                       "w.yaml:19: spec.templates[1].outputs.artifacts[0]: the artifact 'report': files are not passed "
+                       "between steps; print the data that the next step needs",
+                       "w.yaml:21: spec.templates[2].resource: resource templates are not supported: call kubectl in a "
+                       "container template"};
   CHECK(refusal_of(text) == expected[0] + "\n" + expected[1] + "\n" + expected[2] + "\n" + expected[3]);
 
   lines left_out;
@@ -37,8 +36,8 @@ TEST_CASE("a step whose condition cannot be said does not run") {
                     echo),
            {true, &left_out});
   CHECK(step_named(plan, "a").condition() == "false");
-  CHECK(left_out == lines{"w.yaml:8: spec.templates[0].steps[0][0].when: {{workflow.namespace}}: a plan has nothing of "
-                          "this name; the step is passed over"});
+  CHECK(left_out == lines{"w.yaml:8: spec.templates[0].steps[0][0].when: {{workflow.namespace}}: this variable is not "
+                          "supported; the step is skipped"});
 }
 
 TEST_CASE("at most 50 findings are shown") {
@@ -52,19 +51,19 @@ TEST_CASE("at most 50 findings are shown") {
 
 TEST_CASE("templates that use themselves, and loops that only a running plan knows, are told") {
   CHECK(refusal_of(workflow("  - name: main\n    steps: [[{name: a, template: main}]]\n")) ==
-        "w.yaml:7: spec.templates[0]: the template uses itself; a plan can only repeat one step, by 'repeat'");
+        "w.yaml:7: spec.templates[0]: recursive templates are not supported; use 'repeat' to repeat a single step");
   CHECK(refusal_of(workflow("  - name: main\n    steps:\n    - - {name: a, template: echo}\n"
                             "    - - {name: b, template: inner, withParam: '{{steps.a.outputs.result}}'}\n"
                             "  - name: inner\n    steps: [[{name: x, template: echo}]]\n" +
                             echo)) ==
-        "w.yaml:10: spec.templates[0].steps[1][0].withParam: the items have a value only when the plan runs, which is "
-        "possible for one command, not for a template of several steps");
+        "w.yaml:10: spec.templates[0].steps[1][0].withParam: items that are computed at run time are supported for a "
+        "single command, not for a template with several steps");
 }
 
 TEST_CASE("mistakes are refused with their lines, also when parts may be left out") {
   const auto refused = [](const std::string& text) { return refusal_of(text, {true}); };
   CHECK(refused("kind: Job\nspec: {}\n") ==
-        "w.yaml:1: kind: must be Workflow, WorkflowTemplate, ClusterWorkflowTemplate or CronWorkflow, is 'Job'");
+        "w.yaml:1: kind: must be Workflow, WorkflowTemplate, ClusterWorkflowTemplate or CronWorkflow, not 'Job'");
   CHECK(refused("steps: []\n") == "w.yaml:1: kind: is missing");
   CHECK(refused("kind: Workflow\n") == "w.yaml:1: spec: is missing");
   CHECK(refused("kind: Workflow\nspec: {templates: []}\n") == "w.yaml:2: spec.entrypoint: is missing");
@@ -72,16 +71,16 @@ TEST_CASE("mistakes are refused with their lines, also when parts may be left ou
   CHECK(refused(workflow("  - {name: other, container: {command: [a]}}\n")) ==
         "w.yaml:5: spec.entrypoint: there is no template 'main'");
   CHECK(refused(workflow("  - name: main\n")) ==
-        "w.yaml:7: spec.templates[0]: has none of container, script, steps, dag and suspend");
+        "w.yaml:7: spec.templates[0]: must have one of container, script, steps, dag and suspend");
   CHECK(refused(workflow("  - name: main\n    steps: [[{name: a, template: ecko}]]\n" + echo)) ==
         "w.yaml:8: spec.templates[0].steps[0][0].template: there is no template 'ecko'; did you mean 'echo'?");
   CHECK(refused(workflow("  - name: main\n    steps: 5\n")) ==
-        "w.yaml:8: spec.templates[0].steps: must be a list, is '5'");
+        "w.yaml:8: spec.templates[0].steps: must be a list, not '5'");
   CHECK(
       refused(workflow("  - {name: main, container: {command: [a]}}\n  - {name: main, container: {command: [a]}}\n")) ==
       "w.yaml:8: spec.templates[1].name: there is another template 'main'");
   CHECK(refused(workflow("  - {name: main, suspend: {duration: soon}}\n")) ==
-        "w.yaml:7: spec.templates[0].suspend.duration: must be a duration such as 30, 30s or 1h30m, is 'soon'");
+        "w.yaml:7: spec.templates[0].suspend.duration: must be a duration such as 30, 30s or 1h30m, not 'soon'");
 }
 
 TEST_CASE("tasks that wait for each other, or for none that there is, are refused") {
@@ -89,17 +88,15 @@ TEST_CASE("tasks that wait for each other, or for none that there is, are refuse
     return refusal_of(workflow("  - name: main\n    dag:\n      tasks:\n" + tasks + echo));
   };
   CHECK(refused("      - {name: a, template: echo, depends: b}\n      - {name: b, template: echo, depends: a}\n") ==
-        "w.yaml:10: spec.templates[0].dag.tasks[0]: the task 'a' can never begin: tasks wait for each other");
+        "w.yaml:10: spec.templates[0].dag.tasks[0]: the task 'a' can never start: its dependencies form a cycle");
   CHECK(refused("      - {name: fetch, template: echo}\n      - {name: b, template: echo, depends: fetsh}\n") ==
         "w.yaml:11: spec.templates[0].dag.tasks[1].depends: there is no task 'fetsh'; did you mean 'fetch'?");
-  CHECK(
-      refused("      - {name: a, template: echo}\n      - {name: b, template: echo, depends: a.Fine}\n") ==
-      "w.yaml:11: spec.templates[0].dag.tasks[1].depends: 'Fine' is no result of a task: there are Succeeded, Failed, "
-      "Errored, Skipped, Omitted, Daemoned, AnySucceeded and AllFailed");
-  CHECK(
-      refused("      - {name: a, template: echo}\n      - {name: b, template: echo, depends: a &&}\n") ==
-      "w.yaml:11: spec.templates[0].dag.tasks[1].depends: must be names of tasks such as A or A.Failed, combined by && "
-      "|| ! ( ); cannot be read from '' on");
+  CHECK(refused("      - {name: a, template: echo}\n      - {name: b, template: echo, depends: a.Fine}\n") ==
+        "w.yaml:11: spec.templates[0].dag.tasks[1].depends: 'Fine' is not a task result; the results are Succeeded, "
+        "Failed, Errored, Skipped, Omitted, Daemoned, AnySucceeded and AllFailed");
+  CHECK(refused("      - {name: a, template: echo}\n      - {name: b, template: echo, depends: a &&}\n") ==
+        "w.yaml:11: spec.templates[0].dag.tasks[1].depends: must be task names such as A or A.Failed, combined with && "
+        "|| ! ( ); cannot parse ''");
 }
 
 TEST_CASE("what the rules of plans refuse has the line of the template") {

@@ -57,8 +57,8 @@ TEST_CASE("images are told, and not used") {
                 "  - name: b\n    container: {image: busybox, command: [b]}\n"),
        {false, &left_out, &notices});
   CHECK(left_out.empty());
-  CHECK(notices == lines{"w.yaml:10: spec.templates[1].container.image: images are not used: the commands run on the "
-                         "workers' machines, which must have what alpine, busybox would bring"});
+  CHECK(notices == lines{"w.yaml:10: spec.templates[1].container.image: images are ignored: commands run directly on "
+                         "the workers, which need the programs from alpine, busybox"});
 }
 
 TEST_CASE("stages run one after the other, and the steps of a stage beside each other") {
@@ -213,9 +213,7 @@ TEST_CASE("expressions of Argo become those of plans as far as both say the same
   const std::string refused = refusal_of(workflow(
       "  - name: main\n    steps: [[{name: a, template: echo, when: '{{=sprig.trim(workflow.name) == \"\"}}'}]]\n" +
       echo));
-  CHECK(refused ==
-        "w.yaml:8: spec.templates[0].steps[0][0].when: the expressions of a plan have no 'sprig.trim()' as "
-        "Argo's do");
+  CHECK(refused == "w.yaml:8: spec.templates[0].steps[0][0].when: 'sprig.trim()' is not supported in expressions");
 }
 
 TEST_CASE("items of a command become those of an array") {
@@ -382,5 +380,6 @@ TEST_CASE("the workflow of a CronWorkflow is read, its schedule told") {
       "    entrypoint: main\n    templates: [{name: main, container: {command: [run]}}]\n",
       {true, &left_out});
   CHECK(plan.head().name() == "nightly");
-  CHECK(left_out == lines{"w.yaml:4: spec.schedules: a plan runs once, when it is submitted"});
+  CHECK(left_out == lines{"w.yaml:4: spec.schedules: a plan runs once, when it is submitted; use hivectl schedule "
+                          "create to repeat it"});
 }

@@ -57,5 +57,5 @@ TEST_CASE("a step that waits for a failure of nothing is warned of") {
 TEST_CASE("ten warnings are told, and that there are more") {
   const auto told = warnings_of("needs: maybe", 100);
   REQUIRE(told.size() == 11);
-  CHECK(told.back() == "there are more warnings than these");
+  CHECK(told.back() == "further warnings are not shown");
 }

@@ -88,7 +88,7 @@ TEST_CASE("an instance of format 1.4 names tasks by name, and tells an edge at o
   CHECK(refusal_of(broken) == "w.json: workflow.tasks[1].parents: there is no task 'nobody'");
   broken = instance;
   broken["workflow"]["tasks"][2]["name"] = "split_ID0000001";
-  CHECK(refusal_of(broken) == "w.json: workflow.tasks[2].name: 'split_ID0000001' is already that of workflow.tasks[0]");
+  CHECK(refusal_of(broken) == "w.json: workflow.tasks[2].name: 'split_ID0000001' is already used by workflow.tasks[0]");
 }
 
 TEST_CASE("names of an instance are cut between characters, and text that is not UTF-8 is refused with its line") {
@@ -114,13 +114,13 @@ TEST_CASE("malformed workflow instances are refused by path") {
   };
   const std::string tasks = "/workflow/specification/tasks";
   CHECK(refusal_of(json::array()) == "w.json: schemaVersion: is missing");
-  CHECK(broken("/schemaVersion", "1.3") == "w.json: schemaVersion: must be 1.4, 1.5 or 1.6, is '1.3'");
-  CHECK(broken("/workflow", 5) == "w.json: workflow: must be object, is number");
-  CHECK(broken("/workflow/specification", nullptr) == "w.json: workflow.specification: must be object, is null");
+  CHECK(broken("/schemaVersion", "1.3") == "w.json: schemaVersion: must be 1.4, 1.5 or 1.6, not '1.3'");
+  CHECK(broken("/workflow", 5) == "w.json: workflow: must be object, not number");
+  CHECK(broken("/workflow/specification", nullptr) == "w.json: workflow.specification: must be object, not null");
   CHECK(broken(tasks, json::array()) == "w.json: workflow.specification.tasks: must not be empty");
-  CHECK(broken(tasks + "/0/id", 5) == "w.json: workflow.specification.tasks[0].id: must be string, is number");
+  CHECK(broken(tasks + "/0/id", 5) == "w.json: workflow.specification.tasks[0].id: must be string, not number");
   CHECK(broken(tasks + "/1/id", "a") ==
-        "w.json: workflow.specification.tasks[1].id: 'a' is already that of workflow.specification.tasks[0]");
+        "w.json: workflow.specification.tasks[1].id: 'a' is already used by workflow.specification.tasks[0]");
   CHECK(broken(tasks + "/1/parents", {"z"}) ==
         "w.json: workflow.specification.tasks[0].children: 'b' is a child, but does not list 'a' as its parent");
   CHECK(broken(tasks + "/0/children", {"z"}) ==
@@ -128,16 +128,16 @@ TEST_CASE("malformed workflow instances are refused by path") {
   CHECK(broken(tasks + "/0/children", json::array()) ==
         "w.json: workflow.specification.tasks[1].parents: 'a' is a parent, but does not list 'b' as its child");
   CHECK(broken(tasks + "/0/children/0", 1) ==
-        "w.json: workflow.specification.tasks[0].children[0]: must be string, is number");
+        "w.json: workflow.specification.tasks[0].children[0]: must be string, not number");
   CHECK(broken("/workflow/execution/tasks/1/id", "z") ==
         "w.json: workflow.execution.tasks[1].id: there is no task 'z'");
   CHECK(broken("/workflow/execution/tasks/1/id", "a") == "w.json: workflow.execution.tasks[1].id: 'a' is listed twice");
   CHECK(broken("/workflow/execution/tasks", json::array()) ==
-        "w.json: workflow.execution.tasks: has no run time of 'a'");
+        "w.json: workflow.execution.tasks: has no run time for 'a'");
   CHECK(broken("/workflow/execution/tasks/1/runtimeInSeconds", -1) ==
         "w.json: workflow.execution.tasks[1].runtimeInSeconds: must be from 0 to 31536000");
   CHECK(broken("/workflow/execution/tasks/1/runtimeInSeconds", "1") ==
-        "w.json: workflow.execution.tasks[1].runtimeInSeconds: must be number, is string");
+        "w.json: workflow.execution.tasks[1].runtimeInSeconds: must be number, not string");
 
   json cycle = good;
   cycle["workflow"]["specification"]["tasks"] = {task("a", {"b"}, {"b"}), task("b", {"a"}, {"a"})};
