@@ -219,7 +219,7 @@ result<v1::HelloResponse> client::wait_connected(milliseconds timeout) {
       const std::string why = trouble.why.code == errc::none || trouble.why.message.empty()
                                   ? "timed out waiting for a response"
                                   : trouble.why.message;
-      return error{errc::unavailable, "no connection to " + connection.endpoints() + ": " + why, {}};
+      return error{errc::unavailable, "no connection to " + connection.endpoints() + ": " + why, trouble.why.field};
     }
     watch->wait_until(due);
   }

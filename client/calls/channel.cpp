@@ -118,7 +118,7 @@ error channel::expired(const call& one) const {
     return failure;
   }
   if (const auto trouble = link_->last_trouble().why; trouble.code != errc::none && !link_->current())
-    return {errc::unavailable, "no connection to " + link_->endpoints() + ": " + trouble.message, {}};
+    return {errc::unavailable, "no connection to " + link_->endpoints() + ": " + trouble.message, trouble.field};
   return {errc::deadline_exceeded, "no answer from " + link_->endpoints() + " in time", {}};
 }
 
@@ -176,7 +176,8 @@ void channel::park(const call_ptr& one) {
   const auto trouble = link_->last_trouble();
   if (trouble.is_refused) return finish(one, trouble.why);
   if (one->last.code == errc::none && trouble.why.code != errc::none)
-    one->last = {errc::unavailable, "no connection to " + link_->endpoints() + ": " + trouble.why.message, {}};
+    one->last = {errc::unavailable, "no connection to " + link_->endpoints() + ": " + trouble.why.message,
+                 trouble.why.field};
   std::uint64_t number = 0;
   {
     std::lock_guard lock(mutex_);

@@ -61,7 +61,7 @@ error describe_follower(const std::string& node, const std::string& leader) {
           node + (leader.empty() ? " does not lead the cluster and knows of no leader: an election is in progress, or "
                                    "a majority of the nodes is unreachable"
                                  : " does not lead the cluster; it reports that the leader is " + leader),
-          {}};
+          "leader"};
 }
 
 /// What can be known without a node, so that a mistake in the files is not taken for trouble with the network.

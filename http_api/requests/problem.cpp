@@ -12,6 +12,8 @@ namespace {
 error as_shown(const error& failure) {
   constexpr std::string_view whole_body = "spec.";
   if (failure.code == errc::not_leader) return {errc::unavailable, "the cluster has no leader at the moment", {}};
+  // The client marks a missing leader with this field, which is not part of any request.
+  if (failure.code == errc::unavailable && failure.field == "leader") return {failure.code, failure.message, {}};
   if (!failure.field.starts_with(whole_body)) return failure;
   return {failure.code, failure.message, failure.field.substr(whole_body.size())};
 }
