@@ -70,19 +70,19 @@ bool is_begun_as_octal(std::string_view text) {
 
 std::string explain_unsigned(const std::string& text) {
   if (is_number<std::uint64_t>(text) && !is_begun_as_octal(text)) return {};
-  return "must be a whole number that is not negative, is '" + text + "'";
+  return "must be a non-negative whole number, not '" + text + "'";
 }
 
 std::string explain_signed(const std::string& text) {
   if (is_number<std::int64_t>(text) && !is_begun_as_octal(text)) return {};
-  return "must be a whole number, is '" + text + "'";
+  return "must be a whole number, not '" + text + "'";
 }
 
 std::string explain_decimal(const std::string& text) {
   double value = 0;
   const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (failure == std::errc{} && end == text.data() + text.size() && std::isfinite(value)) return {};
-  return "must be a number, is '" + text + "'";
+  return "must be a number, not '" + text + "'";
 }
 
 /// The option of that name of the command or, as they are taken behind a command too, of those above it.
@@ -107,7 +107,7 @@ std::string describe_unknown_command(const std::string& word, const std::vector<
   const std::string near = did_you_mean(word, known);
   std::string list;
   for (const std::string& name : known) list += (list.empty() ? "" : ", ") + name;
-  return "there is no command '" + word + "'" + (near.empty() ? "; there are " + list : near);
+  return "there is no command '" + word + "'" + (near.empty() ? "; the commands are " + list : near);
 }
 
 /// "--name" of "--name=value", "-o" of "-ojson".

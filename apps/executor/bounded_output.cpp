@@ -19,7 +19,7 @@ std::string bounded_output::text() const {
   const std::string_view tail = std::string_view{tail_}.substr(tail_.size() - tail_bytes());
   if (!is_truncated()) return head_ + std::string{tail};
   const std::uint64_t missing = bytes_total_ - head_.size() - tail.size();
-  return head_ + "\n[... " + std::to_string(missing) + " bytes left out ...]\n" + std::string{tail};
+  return head_ + "\n[... " + std::to_string(missing) + " bytes omitted ...]\n" + std::string{tail};
 }
 
 }  // namespace hive::executor

@@ -23,10 +23,10 @@ constexpr std::array<std::string_view, 10> known_keys = {
     "time_limit_ms", "output_bytes_max", "retry_exit_codes", "inputs"};
 
 std::string read_text(const json& value, const std::string& path, std::size_t bytes_max) {
-  if (!value.is_string()) refuse(path, std::string{"must be a string, is "} + value.type_name());
+  if (!value.is_string()) refuse(path, std::string{"must be a string, not "} + value.type_name());
   std::string text = value.get<std::string>();
   if (text.size() > bytes_max) refuse(path, "has more than " + std::to_string(bytes_max) + " bytes");
-  if (text.find('\0') != std::string::npos) refuse(path, "holds a zero byte");
+  if (text.find('\0') != std::string::npos) refuse(path, "contains a NUL byte");
   return text;
 }
 
@@ -37,7 +37,7 @@ std::string read_word(const json& value, const std::string& path, std::size_t by
 }
 
 std::vector<std::string> read_arguments(const json& value, const std::string& path) {
-  if (!value.is_array()) refuse(path, std::string{"must be an array of strings, is "} + value.type_name());
+  if (!value.is_array()) refuse(path, std::string{"must be an array of strings, not "} + value.type_name());
   if (value.empty()) refuse(path, "must not be empty");
   if (value.size() > arguments_max) refuse(path, "has more than " + std::to_string(arguments_max) + " items");
   std::vector<std::string> arguments;
@@ -60,13 +60,13 @@ std::int64_t read_integer(const json& value, const std::string& path, std::int64
 }
 
 void read_environment(const json& value, process_payload& payload) {
-  if (!value.is_object()) refuse("payload.env", std::string{"must be an object, is "} + value.type_name());
+  if (!value.is_object()) refuse("payload.env", std::string{"must be an object, not "} + value.type_name());
   if (value.size() > environment_max)
-    refuse("payload.env", "has more than " + std::to_string(environment_max) + " names");
+    refuse("payload.env", "has more than " + std::to_string(environment_max) + " variables");
   for (const auto& [name, text] : value.items()) {
     const std::string path = "payload.env." + name;
     if (name.empty() || name.find('=') != std::string::npos || name.find('\0') != std::string::npos) {
-      refuse(path, "is not a name for a variable");
+      refuse(path, "is not a valid variable name");
     }
     // What a plan makes of a parameter that is a secret.
     if (text.is_object() && text.size() == 1 && text.contains("secret")) {
@@ -78,7 +78,7 @@ void read_environment(const json& value, process_payload& payload) {
 }
 
 void read_exit_codes(const json& value, process_payload& payload) {
-  if (!value.is_array()) refuse("payload.retry_exit_codes", std::string{"must be an array, is "} + value.type_name());
+  if (!value.is_array()) refuse("payload.retry_exit_codes", std::string{"must be an array, not "} + value.type_name());
   payload.has_retry_exit_codes = true;
   for (std::size_t i = 0; i < value.size(); ++i) {
     const auto code = read_integer(value[i], "payload.retry_exit_codes[" + std::to_string(i) + "]", 1, 255);
@@ -87,15 +87,15 @@ void read_exit_codes(const json& value, process_payload& payload) {
 }
 
 void check_keys(const json& root) {
-  if (!root.is_object()) refuse("payload", std::string{"must be a JSON object, is "} + root.type_name());
+  if (!root.is_object()) refuse("payload", std::string{"must be a JSON object, not "} + root.type_name());
   for (const auto& [key, value] : root.items()) {
     if (std::find(known_keys.begin(), known_keys.end(), key) != known_keys.end()) continue;
     std::string names;
     for (const std::string_view known : known_keys) names += (names.empty() ? "" : ", ") + std::string{known};
-    refuse("payload." + key, "is not known; known are " + names);
+    refuse("payload." + key, "is not a known field; the fields are " + names);
   }
   if (root.contains("argv") == root.contains("script")) {
-    refuse("payload", root.contains("argv") ? "has both argv and script; one is allowed" : "needs argv or script");
+    refuse("payload", root.contains("argv") ? "has both argv and script; use only one" : "needs argv or script");
   }
   if (root.contains("interpreter") && !root.contains("script")) refuse("payload.interpreter", "needs script");
 }
@@ -112,7 +112,7 @@ process_payload read_payload(const json& root) {
   if (root.contains("env")) read_environment(root["env"], payload);
   if (root.contains("cwd")) {
     payload.cwd = read_text(root["cwd"], "payload.cwd", 4096);
-    if (payload.cwd.empty()) refuse("payload.cwd", "must not be empty; leave it out for the worker's folder");
+    if (payload.cwd.empty()) refuse("payload.cwd", "must not be empty; omit it to use the worker's folder");
   }
   if (root.contains("stdin")) {
     const json& input = root["stdin"];
@@ -139,7 +139,7 @@ result<process_payload> parse_process_payload(std::string_view text, std::string
   const std::string_view kind = content_type.substr(0, content_type.find(';'));
   if (!kind.empty() && kind != "application/json") {
     return error{errc::invalid_argument,
-                 "a process payload is application/json, not '" + std::string{content_type.substr(0, 64)} + "'",
+                 "a process payload must be application/json, not '" + std::string{content_type.substr(0, 64)} + "'",
                  "content_type"};
   }
   try {

@@ -223,7 +223,8 @@ class process_run {
     options_.on_output(from, data.substr(0, left));
     streamed_bytes_ += data.size();
     if (streamed_bytes_ >= options_.streamed_bytes_max) {
-      options_.on_output(output_stream::standard_error, "\n[hive: the output goes on, but is not streamed any more]\n");
+      options_.on_output(output_stream::standard_error,
+                         "\n[hive: log limit reached; further output is not streamed]\n");
     }
   }
 
@@ -262,7 +263,7 @@ result<process_outcome> run_process(workplace& place, const process_payload& pay
   if (!folder) return folder.failure();
   unique_fd wakeup{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   if (!wakeup.is_open())
-    return error{errc::unavailable, std::string{"cannot create an event: "} + std::strerror(errno), {}};
+    return error{errc::unavailable, std::string{"cannot create an eventfd: "} + std::strerror(errno), {}};
   const start_request request = make_request(payload, identity, *folder);
   auto process = start_process(place, request);
   if (!process) return process.failure();
@@ -278,7 +279,7 @@ result<process_outcome> run_process(workplace& place, const process_payload& pay
   workplace::stream stream = run.take_stream();
   if (!answer) {
     place.on_guardian_lost(stream.generation);
-    return error{errc::internal, "the guardian process of the worker was ended", {}};
+    return error{errc::internal, "the worker's guardian process was killed", {}};
   }
   place.put_back(std::move(stream));
   if (answer->left_pid == 0) place.put_back(std::move(*folder));  // else somebody may still be at home there

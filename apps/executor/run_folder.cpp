@@ -113,7 +113,7 @@ result<void> write_input(const std::string& path, const step_input& input) {
   if (count > item_files_max) {
     return error{errc::invalid_argument,
                  "step " + input.step_name + " has " + std::to_string(count) +
-                     " items, and `inputs: files` is for at most 10000: read its lines instead",
+                     " items, but `inputs: files` supports at most 10000: use `inputs: lines` instead",
                  "payload.inputs"};
   }
   if (::mkdir(path.c_str(), folder_mode) != 0) return cannot_write(path);

@@ -25,7 +25,7 @@ result<std::string> read_secret_file(const std::string& reference, const std::st
   if (folder.empty()) return fault(errc::not_found, reference, "needs a worker that was started with --secrets-dir");
   const std::string name = reference.substr(in_file.size());
   if (name.empty() || name.find('/') != std::string::npos || name.starts_with('.')) {
-    return fault(errc::invalid_argument, reference, "is not the name of a file");
+    return fault(errc::invalid_argument, reference, "is not a valid file name");
   }
   const std::string path = folder + "/" + name;
   struct stat about {};
@@ -33,16 +33,16 @@ result<std::string> read_secret_file(const std::string& reference, const std::st
     return fault(errc::not_found, reference, std::string{"cannot be read on this worker: "} + std::strerror(errno));
   }
   if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
-    return fault(errc::permission_denied, reference, "may be read by others than its owner on this worker: chmod 600");
+    return fault(errc::permission_denied, reference, "is readable by other users on this worker: run chmod 600 on it");
   }
   std::ifstream file{path, std::ios::binary};
   std::string value(secret_bytes_max + 1, '\0');
   file.read(value.data(), static_cast<std::streamsize>(value.size()));
   value.resize(static_cast<std::size_t>(file.gcount()));
-  if (file.bad() || !file.eof()) return fault(errc::invalid_argument, reference, "is no file of at most 64 KiB");
+  if (file.bad() || !file.eof()) return fault(errc::invalid_argument, reference, "must be a file of at most 64 KiB");
   if (value.ends_with('\n')) value.pop_back();
   if (value.ends_with('\r')) value.pop_back();
-  if (value.find('\0') != std::string::npos) return fault(errc::invalid_argument, reference, "holds a zero byte");
+  if (value.find('\0') != std::string::npos) return fault(errc::invalid_argument, reference, "contains a NUL byte");
   return value;
 }
 
@@ -50,7 +50,7 @@ result<std::string> read_secret_file(const std::string& reference, const std::st
 result<std::string> resolve(const std::string& reference, const std::string& folder) {
   if (reference.starts_with(in_file)) return read_secret_file(reference, folder);
   if (!reference.starts_with(in_environment)) {
-    return fault(errc::invalid_argument, reference, "is neither env:NAME nor file:NAME");
+    return fault(errc::invalid_argument, reference, "must be env:NAME or file:NAME");
   }
   const char* const value = std::getenv(reference.substr(in_environment.size()).c_str());
   if (value != nullptr) return std::string{value};

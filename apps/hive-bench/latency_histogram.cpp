@@ -89,7 +89,7 @@ latency_histogram latency_histogram::load(const std::filesystem::path& file) {
     made.buckets_[bucket] = count;
     total += count;
   }
-  if (total != made.count_) throw std::runtime_error("cut off: " + file.string());
+  if (total != made.count_) throw std::runtime_error("truncated file: " + file.string());
   return made;
 }
 

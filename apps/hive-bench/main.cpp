@@ -112,14 +112,14 @@ void add_process_options(CLI::App& command, load_process& into) {
 
 int main(int argument_count, char** arguments) {
   CLI::App app{
-      "Measures hive: starts a node of its own on a temporary folder, or with --nodes 3 a cluster (or connects to what "
-      "runs already), runs a scenario and prints its figures."};
+      "hive-bench runs a benchmark scenario and prints its results. It starts a temporary node, or a cluster with "
+      "--nodes 3, or uses running nodes with --connect."};
   app.footer(
-      "For example:\n"
+      "Examples:\n"
       "  hive-bench lifecycle\n"
       "  hive-bench lifecycle --nodes 3 --folder /dev/shm\n"
-      "  hive-bench failover --tries 10 -o json\n"
-      "hive-bench SCENARIO --help tells what a scenario takes, and more about those of clusters.");
+      "  hive-bench failover --tries 10 -o json\n\n"
+      "See hive-bench SCENARIO --help for a scenario's options and method.");
   app.set_version_flag("--version", std::string("hive-bench ") + HIVE_VERSION);
   app.require_subcommand(1);
   std::deque<command_line> commands;
@@ -128,8 +128,9 @@ int main(int argument_count, char** arguments) {
     made.command = app.add_subcommand(each.name, each.about);
     add_options(*made.command, made.options, each.takes);
     limit_nodes(*made.command, each);
-    made.command->footer(each.lesson);
-    made.command->add_option("-o,--output", made.format, "table or json")
+    made.command->footer("Examples:\n  hive-bench " + each.name + " -o json" +
+                         (each.lesson.empty() ? "" : "\n\n" + each.lesson));
+    made.command->add_option("-o,--output", made.format, "Output format")
         ->capture_default_str()
         ->check(CLI::IsMember({"table", "json"}));
   }

@@ -36,47 +36,47 @@ option_entry text(std::string_view name, std::string bench_options::*field, cons
 // As a check of CLI11: what is wrong, or nothing.
 std::string explain_nodes(const std::string& text) {
   if (text == "1" || text == "3" || text == "5") return {};
-  return "a benchmark has 1, 3 or 5 nodes, not " + text +
-         ": a cluster of an even number survives no more losses than one with a node less";
+  return "must be 1, 3 or 5, not " + text + ": an even number of nodes tolerates no more failures than one node fewer";
 }
 
 const std::vector<option_entry>& entries() {
   using options = bench_options;
   static const std::vector<option_entry> all{
-      number("clients", &options::clients, 1, 64, "threads that call; they share this process's connection"),
-      number("workers", &options::workers, 1, 10'000, "workers"),
-      number("slots", &options::slots, 1, 4096, "slots of each worker"),
-      number("payload-bytes", &options::payload_bytes, 0, 1 << 20, "payload of each task"),
-      number("batch", &options::batch, 1, 10'000, "tasks a batch"),
-      number("waiting", &options::waiting, 0, 100'000'000, "tasks that wait while others are handed out; 0: --count"),
-      number("count", &options::count, 1, 100'000'000, "how many (tasks, steps or events)"),
-      number("duration", &options::duration_seconds, 0.1, 86'400, "seconds, instead of --count"),
-      number("warm-up", &options::warm_up, 0, 10'000'000, "tasks before the measurement"),
+      number("clients", &options::clients, 1, 64, "Client threads, which share one connection"),
+      number("workers", &options::workers, 1, 10'000, "Number of workers"),
+      number("slots", &options::slots, 1, 4096, "Slots per worker"),
+      number("payload-bytes", &options::payload_bytes, 0, 1 << 20, "Payload size of each task"),
+      number("batch", &options::batch, 1, 10'000, "Tasks per batch"),
+      number("waiting", &options::waiting, 0, 100'000'000,
+             "Tasks left waiting while others are dispatched; 0 uses --count"),
+      number("count", &options::count, 1, 100'000'000, "Number of tasks, steps or events"),
+      number("duration", &options::duration_seconds, 0.1, 86'400, "Seconds to run, instead of --count"),
+      number("warm-up", &options::warm_up, 0, 10'000'000, "Tasks to run before measuring"),
       number("rate", &options::rate, 0.01, 10'000'000,
-             "open loop: so many a second, latency from the intended start; else as fast as answers come"),
-      number("in-flight", &options::in_flight, 1, 100'000, "calls at a time without --rate, all clients together"),
+             "Open-loop rate per second, with latency measured from the intended start (closed loop if unset)"),
+      number("in-flight", &options::in_flight, 1, 100'000, "Concurrent requests across all clients, without --rate"),
       {"coalescing",
        [](CLI::App& command, options& into) {
          return command.add_flag("--coalescing,!--no-coalescing", into.is_coalescing,
-                                 "calls in flight share messages (default)");
+                                 "Combine concurrent requests into one message (default)");
        },
        [](const options& from) { return nlohmann::json(from.is_coalescing); }},
       {"scattered-keys",
        [](CLI::App& command, options& into) {
          return command.add_flag("--scattered-keys", into.has_scattered_keys,
-                                 "random idempotency keys, as UUIDs are; else those of the SDK, which ascend");
+                                 "Use random idempotency keys, like UUIDs, instead of the client's ascending ones");
        },
        [](const options& from) { return nlohmann::json(from.has_scattered_keys); }},
-      number("subscribers", &options::subscribers, 1, 10'000, "event subscriptions"),
-      number("processes", &options::processes, 1, 64, "processes that hold the workers or subscribers"),
-      number("layers", &options::layers, 1, 1'000'000, "layers of the random graph"),
-      number("needs", &options::needs, 1, 1'000, "a step needs 1 to so many steps of the layer before"),
-      number("seed", &options::seed, 0, 9e15, "of the random graph"),
-      number("tries", &options::tries, 1, 10'000, "how often"),
-      number("writers", &options::writers, 0, 64, "clients that write all the time meanwhile"),
+      number("subscribers", &options::subscribers, 1, 10'000, "Number of event subscriptions"),
+      number("processes", &options::processes, 1, 64, "Processes that host the workers or subscribers"),
+      number("layers", &options::layers, 1, 1'000'000, "Layers of the random graph"),
+      number("needs", &options::needs, 1, 1'000, "Maximum dependencies of a step on the previous layer"),
+      number("seed", &options::seed, 0, 9e15, "Seed of the random graph"),
+      number("tries", &options::tries, 1, 10'000, "Number of repetitions"),
+      number("writers", &options::writers, 0, 64, "Clients that write continuously in the background"),
       {"nodes",
        [](CLI::App& command, options& into) {
-         return command.add_option("--nodes", into.nodes, "own nodes: 1 stands alone, 3 or 5 are a cluster")
+         return command.add_option("--nodes", into.nodes, "Nodes to start: 1 is standalone, 3 or 5 form a cluster")
              ->capture_default_str()
              ->check(CLI::Validator(explain_nodes, "1, 3 or 5"));
        },
@@ -84,9 +84,8 @@ const std::vector<option_entry>& entries() {
        [](const options& from) {
          return from.endpoint.empty() ? nlohmann::json(from.nodes) : nlohmann::json(nullptr);
        }},
-      text("connect", &options::endpoint,
-           "measure the node at HOST:PORT (or cluster at A:1,B:2,C:3) instead of an own one"),
-      text("folder", &options::folder, "where the own nodes keep their data (default: the temporary folder)"),
+      text("connect", &options::endpoint, "Use running nodes at HOST:PORT[,HOST:PORT...] instead of starting any"),
+      text("folder", &options::folder, "Folder for the started nodes' data (default: the temporary folder)"),
   };
   return all;
 }
@@ -107,9 +106,8 @@ void add_options(CLI::App& command, bench_options& into, const option_names& nam
   if (added.contains("nodes") && added.contains("connect")) {
     command.parse_complete_callback([nodes = added["nodes"], connect = added["connect"]] {
       if (nodes->count() > 0 && connect->count() > 0)
-        throw CLI::ExcludesError(
-            "--nodes starts nodes of its own, --connect measures some that run already: only one of the two",
-            CLI::ExitCodes::ExcludesError);
+        throw CLI::ExcludesError("--nodes starts new nodes and --connect uses running ones: give only one of them",
+                                 CLI::ExitCodes::ExcludesError);
     });
   }
 }

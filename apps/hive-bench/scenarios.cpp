@@ -14,18 +14,18 @@ bench_options with(void (*change)(bench_options& made)) {
 const std::vector<scenario>& scenarios() {
   static const std::vector<scenario> all{
       {"lifecycle",
-       "create, lease and complete no-op tasks, one call a task, many in flight",
+       "throughput of no-op tasks from create to completion, one request per task",
        {"clients", "workers", "slots", "payload-bytes", "coalescing", "count", "duration", "warm-up", "rate",
         "in-flight", "nodes", "connect", "folder"},
        with([](bench_options& made) { made.count = 100'000; }),
        run_lifecycle},
       {"create",
-       "create tasks in batches, then one at a time, then with a get behind each, without workers",
+       "create throughput without workers: in batches, one at a time, and each followed by a get",
        {"clients", "payload-bytes", "batch", "coalescing", "count", "warm-up", "nodes", "connect", "folder"},
        with([](bench_options& made) { made.count = 200'000; }),
        run_create},
       {"dispatch-latency",
-       "from the create call to the handler: one task at a time on an idle system, or at a rate",
+       "latency from create to the start of the handler, on an idle system or at a fixed rate",
        {"clients", "workers", "slots", "payload-bytes", "coalescing", "count", "duration", "warm-up", "rate", "nodes",
         "connect", "folder"},
        with([](bench_options& made) {
@@ -39,12 +39,12 @@ const std::vector<scenario>& scenarios() {
        with([](bench_options& made) { made.count = 10'000; }),
        run_forkjoin},
       {"plan-chain",
-       "a plan of N steps, each needing the one before",
+       "a plan of N steps, each depending on the previous one",
        {"workers", "slots", "count", "nodes", "connect", "folder"},
        with([](bench_options& made) { made.count = 1'000; }),
        run_chain},
       {"plan-random",
-       "a plan of N steps in layers; each needs some random ones of the layer before",
+       "a plan of N steps in layers, with random dependencies on the previous layer",
        {"workers", "slots", "count", "layers", "needs", "seed", "nodes", "connect", "folder"},
        with([](bench_options& made) { made.count = 10'000; }),
        run_random},
@@ -55,17 +55,17 @@ const std::vector<scenario>& scenarios() {
        run_array,
        {},
        {},
-       "First an array that nobody takes items of: what those take that wait. Then one with workers: how soon its\n"
-       "first item has run (array_first_item_ms), how many run a second, and how long the plan's status takes "
-       "meanwhile."},
+       "First measures the cost of an array that no worker takes. Then runs one with workers, and measures the time "
+       "to\n"
+       "its first item (array_first_item_ms), its throughput, and the latency of plan status meanwhile."},
       {"limits",
-       "N no-op tasks that wait for a limit of one; lifecycle rates without a limit and with one that has room",
+       "N no-op tasks behind a concurrency limit of 1; throughput with no limit and with an unsaturated one",
        {"clients", "workers", "slots", "payload-bytes", "batch", "count", "waiting", "in-flight", "nodes", "connect",
         "folder"},
        with([](bench_options& made) { made.count = 10'000; }),
        run_limits},
       {"processes",
-       "tasks of hive-worker that run the program `true`, beside posix_spawn alone",
+       "throughput of hive-worker running `true`, compared with plain posix_spawn",
        {"slots", "count", "warm-up", "nodes", "connect", "folder"},
        with([](bench_options& made) {
          made.count = 4'000;
@@ -74,27 +74,31 @@ const std::vector<scenario>& scenarios() {
        run_processes,
        {},
        {},
-       "In one run: `true` --count times by posix_spawn from --slots threads and nothing else\n"
-       "(processes_bare_per_second, the mean of a round before and one after), and as many tasks of one hive-worker\n"
-       "with --slots (processes_per_second); processes_bare_ratio is ours by bare. Then a plan of as many steps, at "
-       "most\n"
-       "1,000, and one that gets the outputs of all: from the end of the last one until its own end\n"
-       "(processes_join_seconds)."},
+       "Runs `true` --count times with plain posix_spawn from --slots threads (processes_bare_per_second, the mean of "
+       "a\n"
+       "round before and a round after), and as tasks of one hive-worker (processes_per_second). processes_bare_ratio "
+       "is\n"
+       "the second divided by the first. Then runs a plan of --count steps (at most 1,000) and a final step that "
+       "reads\n"
+       "all their outputs. processes_join_seconds is the time from the end of the last of them to the final step's "
+       "end."},
       {"floor",
-       "what the disk, the network and the threads of this machine take by themselves, without hive",
+       "baseline disk, network and thread latency of this machine, without hive",
        {"count", "warm-up", "folder"},
        with([](bench_options& made) {
          made.count = 2'000;
          made.warm_up = 200;
        }),
        run_floor,
-       "it measures the machine, without any node",
+       "this scenario measures the machine and starts no node",
        {},
-       "--count times each: 400 bytes behind the last ones into a file that has its length already, and fdatasync\n"
-       "(floor_append_*); a number to an actor of another system over loopback, and back (floor_request_*); waking a\n"
-       "thread that sleeps (floor_switch_*). A create cannot take less than the first two and some of the third."},
+       "Measures each of these --count times: appending 400 bytes to a preallocated file with fdatasync "
+       "(floor_append_*),\n"
+       "a round trip to a remote actor over loopback (floor_request_*), and waking a sleeping thread "
+       "(floor_switch_*).\n"
+       "A create takes at least the first two, plus some thread switches."},
       {"events-fanout",
-       "N events at a rate to many subscribers; dispatch latency without and with them",
+       "N events at a fixed rate to many subscribers; dispatch latency with and without them",
        {"workers", "slots", "payload-bytes", "subscribers", "processes", "count", "warm-up", "rate", "nodes", "connect",
         "folder"},
        with([](bench_options& made) {
@@ -104,13 +108,13 @@ const std::vector<scenario>& scenarios() {
        }),
        run_fanout},
       {"backlog",
-       "lifecycle rate and dispatch latency with N queued tasks of another type, and what those take",
+       "throughput, dispatch latency and resource use with a backlog of N tasks of another type",
        {"clients", "workers", "slots", "payload-bytes", "batch", "coalescing", "scattered-keys", "count", "in-flight",
         "nodes", "connect", "folder"},
        with([](bench_options& made) { made.count = 1'000'000; }),
        run_backlog},
       {"workers",
-       "what many idle workers cost the nodes",
+       "resource use of the nodes with many idle workers",
        {"workers", "slots", "processes", "duration", "nodes", "folder"},
        with([](bench_options& made) {
          made.workers = 1'000;
@@ -119,13 +123,13 @@ const std::vector<scenario>& scenarios() {
        }),
        run_workers},
       {"restart",
-       "time until the node serves again with N tasks stored",
+       "restart time of a node with N stored tasks",
        {"clients", "payload-bytes", "batch", "count", "folder"},
        with([](bench_options& made) { made.count = 1'000'000; }),
        run_restart,
-       "this scenario stops and kills a node that stands alone; the failover scenario kills those of a cluster"},
+       "this scenario restarts a standalone node; for a cluster, use the failover scenario"},
       {"mixed",
-       "tasks at a rate, plans, subscribers and a reader at once",
+       "tasks at a fixed rate, plans, subscribers and a reader, all at once",
        {"clients", "workers", "slots", "payload-bytes", "coalescing", "duration", "rate", "subscribers", "processes",
         "needs", "nodes", "connect", "folder"},
        with([](bench_options& made) {
@@ -136,7 +140,7 @@ const std::vector<scenario>& scenarios() {
        }),
        run_mixed},
       {"http-create",
-       "create tasks one a request over HTTP, and as many calls at a time with the SDK",
+       "create throughput over HTTP, one task per request, compared with the C++ client",
        {"clients", "payload-bytes", "count", "warm-up", "folder"},
        with([](bench_options& made) {
          made.clients = 16;
@@ -144,7 +148,7 @@ const std::vector<scenario>& scenarios() {
          made.warm_up = 2'000;
        }),
        run_http_create,
-       "it compares the two ways to one node"},
+       "this scenario runs on a single node"},
       {"http-claim",
        "no-op tasks through one worker that claims and reports over HTTP",
        {"clients", "slots", "payload-bytes", "batch", "count", "folder"},
@@ -153,42 +157,42 @@ const std::vector<scenario>& scenarios() {
          made.count = 50'000;
        }),
        run_http_claim,
-       "it measures the way to one node"},
+       "this scenario runs on a single node"},
       {"sse",
-       "what many idle event streams over HTTP take of the node, and what they do to a dispatch",
+       "resource use and dispatch latency with many idle HTTP event streams",
        {"subscribers", "count", "folder"},
        with([](bench_options& made) {
          made.subscribers = 5'000;
          made.count = 500;
        }),
        run_sse,
-       "it measures one node"},
+       "this scenario runs on a single node"},
       {"failover",
-       "kill -9 of a cluster's leader, N times: until a client that keeps trying has its next create acknowledged",
+       "time from kill -9 of the leader to the next acknowledged create",
        {"payload-bytes", "tries", "writers", "nodes", "folder"},
        with([](bench_options& made) { made.nodes = 3; }),
        run_failover,
        {},
-       "a node that stands alone has nobody to take over",
-       "Each try: kill -9 of the leader; until the next create of an ordinary client, with an idempotency key, is\n"
-       "acknowledged (failover_*_seconds); then the node is started again, until it has caught up\n"
-       "(failover_return_*_seconds). --writers more write all the time. At the end every acknowledged task is read at\n"
-       "every node: if one is missing, or was created twice, there are no figures but an error."},
+       "failover needs a cluster of 3 or 5 nodes",
+       "Each try kills the leader with kill -9 and measures the time until a retrying client's next create is "
+       "acknowledged\n"
+       "(failover_*_seconds). It then restarts the node and measures the time to catch up "
+       "(failover_return_*_seconds).\n"
+       "--writers more clients write throughout. Finally, every acknowledged task is read from every node. If one is\n"
+       "missing or duplicated, the run fails and prints no results."},
       {"transfer",
-       "planned handing over of a cluster's leadership, N times: the request, and until the new leader has taken a "
-       "write",
+       "time for a planned leadership transfer, and until the new leader accepts a write",
        {"payload-bytes", "tries", "writers", "nodes", "folder"},
        with([](bench_options& made) { made.nodes = 3; }),
        run_transfer,
        {},
-       "a node that stands alone has nobody to hand over to",
-       "Each try: what hivectl cluster transfer asks, to the voter with the most of the log\n"
-       "(transfer_request_latency_*), and from the same moment on until a create behind it is acknowledged by the new\n"
-       "leader (transfer_write_latency_*). --writers more write all the time. At the end every acknowledged task is "
-       "read\n"
-       "at every node, as after a failover."},
+       "a transfer needs a cluster of 3 or 5 nodes",
+       "Each try transfers leadership to the most up-to-date voter, as hivectl cluster transfer does. It measures the\n"
+       "request (transfer_request_latency_*), and the time from its start until the new leader acknowledges a create\n"
+       "(transfer_write_latency_*). --writers more clients write throughout. Finally, every acknowledged task is read\n"
+       "from every node."},
       {"read-consistency",
-       "N local and N linearizable reads of one task in turn, at the leader and at a follower of a cluster",
+       "latency of local and linearizable reads, at the leader and at a follower",
        {"payload-bytes", "count", "warm-up", "nodes", "folder"},
        with([](bench_options& made) {
          made.nodes = 3;
@@ -197,11 +201,11 @@ const std::vector<scenario>& scenarios() {
        }),
        run_read_consistency,
        {},
-       "the reads of a node that stands alone are all linearizable",
-       "A local read shows what the node that is asked has applied; a linearizable one everything that was "
-       "acknowledged\n"
-       "before, for which that node asks a majority. One client does them one at a time, in turn.\n"
-       "read_*_linearizable_extra_*: the quantile of the one less that of the other."},
+       "this scenario needs a cluster: all reads of a standalone node are linearizable",
+       "A local read returns what the node has applied. A linearizable read returns every acknowledged write, which "
+       "needs\n"
+       "a round trip to a quorum. One client alternates between the two, one request at a time.\n"
+       "read_*_linearizable_extra_* is the difference between their quantiles."},
   };
   return all;
 }

@@ -141,7 +141,7 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   if (!payload) return start_failure(payload.failure());
   const executor::run_identity identity = identity_of(task);
   if (identity.item.find('\0') != std::string::npos)
-    return task_failure{"the item holds a zero byte, which HIVE_ITEM cannot", false, {}, {}};
+    return task_failure{"the item contains a NUL byte, so it cannot be passed in HIVE_ITEM", false, {}, {}};
   const auto secrets = executor::resolve_secrets(payload->secrets, settings.secrets_folder);
   if (!secrets) return task_failure{secrets.failure().message, false, {}, {}};
   payload->env.insert(payload->env.end(), secrets->begin(), secrets->end());
@@ -164,7 +164,7 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   }
   if (outcome->left_pid != 0)
     config::logger("worker")->warn(
-        "a process of a task could not be ended task={} process={}: it is another user's, or it hangs",
+        "a process of a task could not be ended task={} process={}: it belongs to another user, or it is stuck",
         identity.task_id, outcome->left_pid);
   if (outcome->ending == executor::process_ending::canceled && !task.is_time_over()) return task_canceled{};
   std::string report = executor::to_json(*outcome);
@@ -182,8 +182,8 @@ result<void> check_file_limit(std::uint32_t slots) {
   if (limit >= other_files + slots * files_of_a_slot) return {};
   return error{errc::failed_precondition,
                std::to_string(slots) + " slots need " + std::to_string(other_files + slots * files_of_a_slot) +
-                   " open files, but this process may have " + std::to_string(limit) +
-                   ": raise the hard limit (ulimit -Hn, LimitNOFILE= of a unit), or take fewer slots",
+                   " open files, but the limit is " + std::to_string(limit) +
+                   ": raise the hard limit (ulimit -Hn, or LimitNOFILE= in systemd), or use fewer slots",
                "--slots"};
 }
 
@@ -238,7 +238,7 @@ void announce_connection(client& connection, const std::string& who, const std::
       return;
     }
     if (!hello && tries == slices_of_patience)
-      std::cerr << "hive-worker: " + hello.failure().message + "; keeps trying (is hived running there?)\n";
+      std::cerr << "hive-worker: " + hello.failure().message + "; still retrying (is hived running there?)\n";
   }
 }
 
@@ -256,7 +256,7 @@ int run(const worker_arguments& arguments) {
     return fail(logging.failure());
   const std::string& key = options->connection->tls_key;
   if (!key.empty() && gate::is_open_to_others(key))
-    std::cerr << "warning: others than the owner may read the private key " << key << ": chmod 600\n";
+    std::cerr << "warning: other users can read the private key " << key << ": run chmod 600 on it\n";
   const auto connection = connect(*options->connection);
   if (!connection) return fail(connection.failure());
 
@@ -275,37 +275,43 @@ int run(const worker_arguments& arguments) {
 
 int main(int argc, char** argv) {
   worker_arguments arguments;
-  CLI::App app{"hive-worker executes tasks of type `process`: it registers at a hive node and runs what it is given.",
+  CLI::App app{"hive-worker connects to a hive node and runs tasks of type `process`: programs and scripts.",
                "hive-worker"};
   app.set_version_flag("--version", std::string{"hive-worker "} + HIVE_VERSION);
-  app.add_option("--name", arguments.name, "Unique name; the same name is the same worker (default HOST-PID)");
-  app.add_option("--slots", arguments.slots, "Tasks at a time (default: the number of processors)")
+  app.add_option("--name", arguments.name,
+                 "Unique worker name; reusing a name continues as that worker (default HOST-PID)");
+  app.add_option("--slots", arguments.slots, "Number of tasks to run concurrently (default: the number of CPUs)")
       ->check(CLI::Range(1U, slots_max));
   app.add_option("--prefetch-max", arguments.prefetch_max,
-                 "Short tasks are assigned ahead, at most so many beyond the slots (0: none)")
+                 "Maximum number of short tasks to prefetch beyond the slots; 0 turns it off")
       ->check(CLI::Range(0U, slots_max))
       ->capture_default_str();
-  app.add_option("--capability", arguments.capabilities, "What tasks may require of it; may be repeated")
+  app.add_option("--capability", arguments.capabilities, "Capability that tasks can require; repeatable")
       ->allow_extra_args(false);
-  app.add_option("--label", arguments.labels, "KEY=VALUE that tasks may select it by; may be repeated")
+  app.add_option("--label", arguments.labels, "Label that tasks can select the worker by, as KEY=VALUE; repeatable")
       ->allow_extra_args(false);
-  app.add_option("--queue", arguments.queues, "Take tasks of this queue only; may be repeated (default: of all)")
+  app.add_option("--queue", arguments.queues, "Take tasks only from this queue; repeatable (default: all queues)")
       ->allow_extra_args(false);
-  app.add_option("--role", arguments.role, "Free text");
+  app.add_option("--role", arguments.role, "Free-form description of the worker's role");
   app.add_option("--endpoint", arguments.endpoint,
-                 "HOST:PORT of the node, or of several of a cluster: A:7117,B:7117 (default: HIVE_ENDPOINT, hive.toml, "
+                 "HOST:PORT of a node, or a comma-separated list for a cluster (default: HIVE_ENDPOINT, hive.toml, "
                  "127.0.0.1:7117)");
-  app.add_option("--drain-timeout", arguments.drain_timeout, "After SIGTERM, stop what still runs after this time")
+  app.add_option("--drain-timeout", arguments.drain_timeout, "Time that running tasks get to finish after SIGTERM")
       ->capture_default_str();
-  app.add_option(
-         "--secrets-dir", arguments.secrets_folder,
-         "Folder of the files that secret parameters of plans name by file:NAME; each readable by its owner only")
+  app.add_option("--secrets-dir", arguments.secrets_folder,
+                 "Folder of the secrets that plans refer to as file:NAME; only its owner may be able to read each file")
       ->check(CLI::ExistingDirectory);
-  app.add_option("--kill-grace", arguments.kill_grace, "From SIGTERM to SIGKILL of a canceled process")
+  app.add_option("--kill-grace", arguments.kill_grace, "Time between SIGTERM and SIGKILL for a canceled process")
       ->capture_default_str();
   app.footer(
-      "SIGTERM, SIGINT and SIGHUP drain: nothing new is taken, what runs may end. A second one stops at once.\n"
-      "Exit status: 0 drained; 2 wrong usage; else as listed by hivectl --help.");
+      "Examples:\n"
+      "  hive-worker --slots 4\n"
+      "  hive-worker --name gpu-1 --capability gpu --queue training\n"
+      "  hive-worker --endpoint n1:7117,n2:7117,n3:7117\n\n"
+      "SIGTERM, SIGINT and SIGHUP drain the worker: running tasks finish, and no new ones start. A second signal "
+      "stops\n"
+      "it at once.\n"
+      "Exit status: 0 drained; 2 usage error; otherwise as listed in hivectl --help.");
   command_line::refuse_nonsense(app, {"--role"});
   if (const std::string bad = command_line::find_bad_argument(argc, argv); !bad.empty()) {
     std::cerr << "error: " << bad << "\n";

@@ -15,27 +15,25 @@ namespace {
 std::string next_step(errc code, const std::string& endpoint) {
   switch (code) {
     case errc::unavailable:
-      return (endpoint.find(',') == std::string::npos ? "is hived running at " : "is hived running at most of ") +
+      return (endpoint.find(',') == std::string::npos ? "is hived running at " : "is hived running on a majority of ") +
              endpoint +
              "? Point to it with --endpoint HOST:PORT or HIVE_ENDPOINT "
              "(hived writes its port to DATA_DIR/ports.json)";
     case errc::not_leader:
-      return "only the node that leads takes changes: name it, or several nodes, with --endpoint, and let "
-             "client.prefer be "
-             "leader";
+      return "only the leader accepts writes: list it or all nodes in --endpoint, and set client.prefer to leader";
     case errc::permission_denied:
-      return "which roles does the certificate have? See hivectl tls show, and docs/operate/security.md";
+      return "check the certificate's roles with hivectl tls show; see docs/operate/security.md";
     case errc::not_found:
-      return "see what there is: hivectl task list, hivectl plan list, hivectl worker list";
+      return "list what exists: hivectl task list, hivectl plan list, hivectl worker list";
     case errc::deadline_exceeded:
-      return "try again with a longer --timeout, or look at the node: hivectl status";
+      return "try again with a longer --timeout, or check the node: hivectl status";
     case errc::resource_exhausted:
-      return "the node is at a limit; see hivectl status, and try again";
+      return "the node has reached a limit; check hivectl status, and try again";
     case errc::failed_precondition:
-      return "see the state it is in: hivectl task get ID, hivectl plan status ID";
+      return "check its state: hivectl task get ID, hivectl plan status ID";
     case errc::data_loss:
     case errc::internal:
-      return "this should not happen; check the node with hivectl debug check and see hived's log";
+      return "run hivectl debug check, and read hived's log";
     default:
       return {};
   }
@@ -88,7 +86,7 @@ std::shared_ptr<client> session::connect_with(std::vector<config::setting_overri
   }
   is_node_asked = true;
   if (!settings->tls_key.empty() && gate::is_open_to_others(settings->tls_key))
-    std::cerr << "warning: others than the owner may read the private key " << settings->tls_key << ": chmod 600\n";
+    std::cerr << "warning: other users can read the private key " << settings->tls_key << ": run chmod 600 on it\n";
   auto connected =
       connect_within(*settings, timeout.empty() ? usual_patience : milliseconds{settings->total_timeout_ms});
   if (connected) {
@@ -125,13 +123,14 @@ int fail(const session& from, const error& failure) {
   // What is wrong here says nothing about the node.
   if (failure.field.starts_with("client.tls_"))
     return fail(failure,
-                "hivectl tls show tells what is wrong with certificates; docs/operate/security.md makes new ones");
+                "check the certificates with hivectl tls show; to issue new ones, see docs/operate/security.md");
   if (failure.field.starts_with("client.")) return fail(failure, std::string{});
   if (failure.code == errc::resource_exhausted && failure.field == "storage")
-    return fail(failure, "make room, or purge what has ended: hivectl task purge --finished-before 1d");
-  if (failure.code == errc::unavailable && failure.message.find("does not lead") != std::string::npos)
-    return fail(failure,
-                "hivectl cluster status tells who is missing; to read without a leader, set HIVE_CLIENT_PREFER=any");
+    return fail(failure, "free some disk space, or purge finished tasks: hivectl task purge --finished-before 1d");
+  if (failure.code == errc::unavailable && failure.field == "leader")
+    return fail(
+        failure,
+        "find the missing nodes with hivectl cluster status; to read without a leader, set HIVE_CLIENT_PREFER=any");
   return fail(failure, from.is_node_asked ? next_step(failure.code, from.endpoint) : std::string{});
 }
 

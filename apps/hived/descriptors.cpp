@@ -17,8 +17,8 @@ result<void> raise_descriptor_limit() {
   const unsigned long limit = file_limit();
   if (limit >= descriptors_min) return {};
   return error{errc::failed_precondition,
-               "this process may have " + std::to_string(limit) + " open files, and needs at least " +
-                   std::to_string(descriptors_min) + ": raise the limit (ulimit -n, LimitNOFILE= of systemd)",
+               "the open file limit is " + std::to_string(limit) + ", but hived needs at least " +
+                   std::to_string(descriptors_min) + ": raise it (ulimit -n, or LimitNOFILE= in systemd)",
                {}};
 }
 

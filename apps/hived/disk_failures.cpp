@@ -25,8 +25,8 @@ result<void> check_disk_failures(const std::filesystem::path& data_dir) {
   const auto [first, last] = std::minmax_element(times.end() - failures_max, times.end());
   if (*last - *first > window_ms) return {};
   return error{errc::failed_precondition,
-               "the disk has failed in a write three times within ten minutes: look at the kernel's log, replace the "
-               "disk if it is at fault, and then remove " +
+               "disk writes failed three times within ten minutes: check the kernel log, replace the disk if it is "
+               "faulty, and then remove " +
                    (data_dir / file_name).string(),
                "node.data_dir"};
 }

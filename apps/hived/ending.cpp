@@ -28,9 +28,8 @@ constexpr int unavailable_exit_status = 16;
 std::atomic<const char*> stopping_part{"the node"};
 
 void end_now(int) {
-  for (const std::string_view text :
-       {"hived: something does not come to an end, such as a write to the disk, while stopping ", stopping_part.load(),
-        ": gone without it\n"})
+  for (const std::string_view text : {"hived: shutdown timed out, possibly on a disk write, while stopping ",
+                                      stopping_part.load(), ": exiting anyway\n"})
     static_cast<void>(!::write(STDERR_FILENO, text.data(), text.size()));
   ::_exit(unavailable_exit_status);
 }

@@ -53,22 +53,22 @@ constexpr int usage_exit_status = 2;
 constexpr int actor_ended_exit_status = 30;
 
 constexpr const char* help_footer = R"(Examples:
-  hived                                       data in ./hive-data, clients on 127.0.0.1:7117
+  # Keep data in ./hive-data and listen on 127.0.0.1:7117:
+  hived
   hived --data-dir /var/lib/hive --config /etc/hive/hive.toml
+  # Pick free ports, and write them to DATA_DIR/ports.json:
   hived --listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0
-                                              free ports; DATA_DIR/ports.json says which
-  hived --set plain.users=alice,bob           serves them besides its own user and root; --trust-loopback: everybody
+  # Accept two more local users besides the node's user and root:
+  hived --set plain.users=alice,bob
+  # Serve other machines over TLS (see hivectl tls --help):
   hived --listen 0.0.0.0:7117 --set tls.certificate=node1.crt --set tls.key=node1.key --set tls.authority=authority.crt
-                                              for other machines, with TLS; hivectl tls --help makes the files
   hived --set ledger.batch_commands_max=1024 --print-config
-                                              shows the configuration in force and ends
 
-Settings come from, in this order: defaults, the file, the environment (HIVE_SECTION_NAME), the command line.
-Signals: SIGTERM and SIGINT stop in good order within 5 s, or 8 when the disk does not answer; a second one ends at
-once (nothing acknowledged is lost).
-With TLS, SIGHUP reads the certificate files anew; a change of them is also noticed without it.
-Exit codes: 0 stopped in good order; 2 usage; 10 + error code otherwise (11 invalid argument, 12 not found,
-14 failed precondition, 16 unavailable, 20 data loss, 21 internal); 30 a part of the node ended by an error.)";
+Settings: the command line overrides the environment (HIVE_SECTION_NAME), which overrides the configuration file.
+Signals: SIGTERM and SIGINT shut down gracefully within 5 s, or 8 s if the disk hangs. A second signal exits at once;
+no acknowledged write is lost. SIGHUP reloads the TLS files, which are also reloaded when they change.
+Exit codes: 0 clean shutdown; 2 usage error; 10 + the error code otherwise (11 invalid argument, 12 not found,
+14 failed precondition, 16 unavailable, 20 data loss, 21 internal); 30 a component of the node failed.)";
 
 struct options {
   std::string config_file;
@@ -85,10 +85,9 @@ int fail(const error& failure) {
 /// What the storage advises is meant for a node that stands alone.
 int fail_with_data(const config::node_config& settings, const error& failure) {
   const int status = fail(failure);
-  if (settings.cluster.is_on() && failure.code == errc::data_loss &&
-      failure.message.find("backup") != std::string::npos)
-    std::cerr << "hived: if the other members work, restore nothing: empty this node's data folder, start it and run "
-                 "hivectl cluster replace "
+  if (settings.cluster.is_on() && failure.code == errc::data_loss)
+    std::cerr << "hived: if the other members are healthy, do not restore a backup: empty this node's data folder, "
+                 "start it and run hivectl cluster replace "
               << settings.cluster.node_id << '\n';
   return status;
 }
@@ -147,7 +146,7 @@ result<void> write_ports(const std::filesystem::path& folder, const nlohmann::js
 /// Nobody starts an actor of a node again, and without it the node would stand still: whoever watches the process
 /// starts all of it anew. What was acknowledged is on disk.
 void end_process(const std::string& data_dir, const std::string& actor, const std::string& why) {
-  config::logger("node")->error("a part of the node has ended part={} status={}: {}; the process ends, too", actor,
+  config::logger("node")->error("a part of the node has ended part={} status={}: {}; the process exits", actor,
                                 actor_ended_exit_status, why);
   if (actor == "storage") {
     end_within(end_patience);
@@ -213,7 +212,7 @@ int wait_for_end(const sigset_t& signals, listener& clients) {
     if (clients.is_tls())
       clients.reload();
     else
-      config::logger("node")->info("SIGHUP: there is nothing to read anew without TLS; settings need a restart");
+      config::logger("node")->info("SIGHUP: nothing to reload without TLS; changed settings need a restart");
   }
 }
 
@@ -289,15 +288,15 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
   // The pages are served to the end: load balancers read there that the node is stopping.
   note_stopping("the actors");
   (*runtime)->stop(stop_patience);
-  note_stopping("what it sends to others");
+  note_stopping("webhook and trace delivery");
   context->poster.reset();  // its answers are for actors of this system
   member.close();
-  note_stopping("its threads");
+  note_stopping("the threads");
   return done;
 }
 
 result<options> parse_arguments(int argc, char** argv, std::optional<int>& exit_now) {
-  CLI::App app("hived: a node of hive, which runs other people's work: tasks, workers and plans, durably.");
+  CLI::App app("hived runs one node of hive, a durable task queue and workflow engine.");
   app.footer(help_footer);
   app.set_version_flag("--version", std::string("hived ") + HIVE_VERSION);
   options parsed;
@@ -308,30 +307,30 @@ result<options> parse_arguments(int argc, char** argv, std::optional<int>& exit_
   std::string log_level;
   std::string log_format;
   std::vector<std::string> settings;
-  app.add_option("--config", parsed.config_file, "hive.toml to read")->type_name("FILE");
-  app.add_option("--data-dir", data_dir, "folder of the store and of ports.json; created if missing")->type_name("DIR");
+  app.add_option("--config", parsed.config_file, "Configuration file (hive.toml)")->type_name("FILE");
+  app.add_option("--data-dir", data_dir, "Data folder, which also holds ports.json; created if missing")
+      ->type_name("DIR");
   app.add_option("--listen", listen,
-                 "address for clients and workers, beyond loopback only with TLS; port 0 takes a free one")
+                 "Address for clients and workers; non-loopback addresses need TLS; port 0 picks a free port")
       ->type_name("HOST:PORT");
   auto* metrics_option = app.add_option("--metrics-listen", metrics_listen,
-                                        "address of the pages /metrics, /live, /ready and /leader; \"\" turns them off")
+                                        "Address for /metrics, /live, /ready and /leader; \"\" turns them off")
                              ->type_name("HOST:PORT");
-  auto* http_option =
-      app.add_option("--http-listen", http_listen,
-                     "address of the HTTP API, beyond loopback only with TLS; \"\" turns it off; by default the port "
-                     "after that of --metrics-listen")
-          ->type_name("HOST:PORT");
+  auto* http_option = app.add_option("--http-listen", http_listen,
+                                     "Address of the HTTP API and dashboard; non-loopback addresses need TLS; \"\" "
+                                     "turns it off (default: the port after --metrics-listen)")
+                          ->type_name("HOST:PORT");
   bool is_trusting_loopback = false;
   app.add_flag("--trust-loopback", is_trusting_loopback,
-               "without TLS serve every user of this machine, not only its own, root and those of plain.users");
-  app.add_option("--set", settings, "any setting of hive.toml, e.g. workers.grace_ms=3000; may be repeated")
+               "Without TLS, accept every local user, not only the node's user, root and plain.users");
+  app.add_option("--set", settings, "Override a setting of hive.toml, such as workers.grace_ms=3000; repeatable")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
   app.add_option("--log-level", log_level, "trace, debug, info, warn, error or off")->type_name("LEVEL");
   app.add_option("--log-format", log_format, "text or json")->type_name("FORMAT");
   app.add_flag("--upgrade-in-place", parsed.is_upgrading_in_place,
-               "convert data of the former storage format without first copying it to DATA_DIR/format-1");
-  app.add_flag("--print-config", parsed.is_printing_config, "print the configuration in force and end");
+               "Convert data from the previous storage format without first copying it to DATA_DIR/format-1");
+  app.add_flag("--print-config", parsed.is_printing_config, "Print the effective configuration and exit");
   command_line::refuse_nonsense(app, {"--metrics-listen", "--http-listen"});
   if (const std::string bad = command_line::find_bad_argument(argc, argv); !bad.empty()) {
     std::cerr << "hived: " << bad << "\n";
@@ -345,7 +344,7 @@ result<options> parse_arguments(int argc, char** argv, std::optional<int>& exit_
     return parsed;
   } catch (const CLI::ParseError& problem) {
     const std::string unknown = command_line::describe_unknown_word(app, {argv + 1, argv + argc});
-    std::cerr << "hived: " << (unknown.empty() ? problem.what() : unknown) << "\nhived --help says more.\n";
+    std::cerr << "hived: " << (unknown.empty() ? problem.what() : unknown) << "\nSee hived --help.\n";
     exit_now = usage_exit_status;
     return parsed;
   }
@@ -387,7 +386,8 @@ int run(int argc, char** argv) {
   if (!parsed->is_upgrading_in_place) {
     storage.on_conversion_copy = [](const std::filesystem::path& copy) {
       config::logger("node")->info(
-          "the data are copied before they are converted copy=\"{}\": remove it once you will not go back",
+          "the data are copied before they are converted copy=\"{}\": remove the copy once you no longer need to roll "
+          "back",
           copy.string());
     };
   }

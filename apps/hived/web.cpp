@@ -79,7 +79,7 @@ gateway::token_finder find_tokens_of(service_context_ptr context) {
     } catch (const core::table_error& failure) {
       return error{failure.code(), failure.what(), {}};
     }
-    return error{errc::permission_denied, "there is no such token: it was never made, was revoked or has expired", {}};
+    return error{errc::permission_denied, "the token is unknown, revoked or expired", {}};
   };
 }
 

@@ -18,7 +18,7 @@ http_client::http_client(std::uint16_t port) : socket_(::socket(AF_INET, SOCK_ST
   address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   if (socket_ < 0 || ::connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
-    throw std::runtime_error("no connection to the HTTP API");
+    throw std::runtime_error("cannot connect to the HTTP API");
   const int on = 1;
   ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
@@ -30,7 +30,7 @@ http_client::~http_client() {
 void http_client::send(const std::string& text) const {
   for (std::size_t sent = 0; sent < text.size();) {
     const auto count = ::send(socket_, text.data() + sent, text.size() - sent, MSG_NOSIGNAL);
-    if (count <= 0) throw std::runtime_error("the HTTP API has ended the connection");
+    if (count <= 0) throw std::runtime_error("the HTTP API closed the connection");
     sent += static_cast<std::size_t>(count);
   }
 }
@@ -38,7 +38,7 @@ void http_client::send(const std::string& text) const {
 void http_client::receive_more() {
   std::array<char, 16'384> part{};
   const auto count = ::recv(socket_, part.data(), part.size(), 0);
-  if (count <= 0) throw std::runtime_error("the HTTP API has ended the connection");
+  if (count <= 0) throw std::runtime_error("the HTTP API closed the connection");
   received_.append(part.data(), static_cast<std::size_t>(count));
 }
 
@@ -47,7 +47,7 @@ std::string http_client::receive_head() {
   while ((end = received_.find("\r\n\r\n")) == std::string::npos) receive_more();
   std::string head = received_.substr(0, end + 2);
   received_.erase(0, end + 4);
-  if (head.compare(0, 10, "HTTP/1.1 2") != 0) throw std::runtime_error("the HTTP API refuses: " + head);
+  if (head.compare(0, 10, "HTTP/1.1 2") != 0) throw std::runtime_error("the HTTP API rejected a request: " + head);
   return head;
 }
 
@@ -58,7 +58,7 @@ std::string http_client::ask(const std::string& method, const std::string& path,
   const std::string head = receive_head();
   const std::string name = "Content-Length: ";
   const auto at = head.find(name);
-  if (at == std::string::npos) throw std::runtime_error("an answer without a length");
+  if (at == std::string::npos) throw std::runtime_error("the HTTP response has no Content-Length");
   const std::size_t length = std::strtoul(head.c_str() + at + name.size(), nullptr, 10);
   while (received_.size() < length) receive_more();
   std::string answer = received_.substr(0, length);

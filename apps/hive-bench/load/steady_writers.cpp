@@ -59,9 +59,10 @@ void steady_writers::check_node(std::size_t index) const {
       const auto& task = tasks[i - first];
       const auto which = "task " + std::to_string(acknowledged_[i].id.value);
       if (!task)
-        throw std::runtime_error("LOST: " + node + " on acknowledged " + which + ": " + to_string(task.failure()));
+        throw std::runtime_error("LOST: " + node + " cannot read acknowledged " + which + ": " +
+                                 to_string(task.failure()));
       if (task->spec().idempotency_key() != acknowledged_[i].key)
-        throw std::runtime_error("WRONG: " + node + " holds another create as " + which);
+        throw std::runtime_error("WRONG: " + node + " has a different idempotency key for " + which);
     }
   }
   std::uint64_t held = 0;

@@ -111,7 +111,7 @@ std::size_t bench_cluster::leader_of(client& connection) const {
       connect_patience);
   const auto found =
       std::find_if(nodes_.begin(), nodes_.end(), [&](const bench_node& one) { return one.endpoint() == at; });
-  if (found == nodes_.end()) throw std::runtime_error("none of the nodes leads");
+  if (found == nodes_.end()) throw std::runtime_error("the cluster has no leader");
   return static_cast<std::size_t>(found - nodes_.begin());
 }
 
@@ -127,7 +127,7 @@ void bench_cluster::wait_caught_up(client& connection) const {
       return member.is_leader() || (member.is_linked() && member.match_index() >= wanted);
     });
   };
-  if (!poll_until(is_done, catch_up_patience)) throw std::runtime_error("a node does not catch up");
+  if (!poll_until(is_done, catch_up_patience)) throw std::runtime_error("a node did not catch up");
 }
 
 std::filesystem::path bench_cluster::next_file(const std::string& kind) {
@@ -179,7 +179,7 @@ void bench_cluster::stop_workers() {
   workers_.clear();
   for (const auto& file : worker_files_) {
     // Missing if the process had to be killed.
-    if (!std::filesystem::exists(file)) throw std::runtime_error("a worker process did not end well");
+    if (!std::filesystem::exists(file)) throw std::runtime_error("a worker process failed");
     dispatch_latencies_.merge(latency_histogram::load(file));
   }
   worker_files_.clear();
@@ -227,7 +227,7 @@ latency_histogram bench_cluster::stop_subscribers() {
   subscribers_.clear();
   latency_histogram all;
   for (const auto& file : subscriber_files_) {
-    if (!std::filesystem::exists(file)) throw std::runtime_error("a subscriber process did not end well");
+    if (!std::filesystem::exists(file)) throw std::runtime_error("a subscriber process failed");
     all.merge(latency_histogram::load(file));
   }
   subscriber_files_.clear();

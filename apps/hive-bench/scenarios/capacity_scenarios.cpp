@@ -125,8 +125,7 @@ figures run_workers(const bench_options& options, const progress& tell) {
   const auto memory = static_cast<double>(cluster.server_memory_bytes()) - static_cast<double>(memory_before);
   taken["server_bytes_per_worker"] = memory / options.workers;
   const auto active = take(cluster.connect()->status()).workers_active();
-  if (active != options.workers)
-    throw std::runtime_error("of the workers only " + std::to_string(active) + " stayed active");
+  if (active != options.workers) throw std::runtime_error("only " + std::to_string(active) + " workers stayed active");
   return taken;
 }
 

@@ -65,7 +65,7 @@ figures run_transfer(const bench_options& options, const progress& tell) {
     requests.add(monotonic_ns() - start);
     writers.write();
     writes.add(monotonic_ns() - start);
-    if (cluster.leader_of(*connection) == before) throw std::runtime_error("the leader is still the same");
+    if (cluster.leader_of(*connection) == before) throw std::runtime_error("the leader did not change");
   }
   figures taken;
   taken["transfer_acknowledged_tasks_count"] = static_cast<double>(writers.stop_and_check());
@@ -102,7 +102,8 @@ figures run_read_consistency(const bench_options& options, const progress& tell)
   }
   for (std::size_t index = 0; index < ways.size(); ++index) {
     const auto role = take(ways[index].connection->cluster_status()).role();
-    if (role != (index < 2 ? "leader" : "follower")) throw std::runtime_error("the leader changed meanwhile");
+    if (role != (index < 2 ? "leader" : "follower"))
+      throw std::runtime_error("the leader changed during the measurement");
   }
   figures taken;
   for (const auto& one : ways) add_latencies(taken, one.name + "_latency", one.samples);

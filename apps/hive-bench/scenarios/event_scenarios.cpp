@@ -72,7 +72,7 @@ figures run_fanout(const bench_options& options, const progress& tell) {
   publishing.finish();
   if (!poll_until([&] { return cluster.delivered_count() >= expected; }, delivery_patience))
     throw std::runtime_error("only " + std::to_string(cluster.delivered_count()) + " of " + std::to_string(expected) +
-                             " deliveries came");
+                             " deliveries arrived");
   const double took = seconds_since(start);
   tell(expected, expected);
   taken["fanout_deliveries_per_second"] = static_cast<double>(expected) / took;

@@ -41,7 +41,7 @@ latency_histogram measure(const bench_options& options, const Action& action, in
 }
 
 void expect(bool is_done, const char* what) {
-  if (!is_done) throw std::runtime_error(std::string{"the disk refuses to "} + what);
+  if (!is_done) throw std::runtime_error(std::string{"the disk test failed to "} + what);
 }
 
 /// Behind each other into a file that has its length already: a database's log at its best.

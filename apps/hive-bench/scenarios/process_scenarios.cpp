@@ -50,7 +50,7 @@ double bare_rate(std::uint64_t count, unsigned threads_count) {
       });
     }
   }
-  if (has_failed) throw std::runtime_error("true cannot be run");
+  if (has_failed) throw std::runtime_error("cannot run the program `true`");
   return static_cast<double>(count) / seconds_since(start);
 }
 

@@ -42,7 +42,8 @@ result<json> read_list(const std::string& path) {
   if (!text) return text.failure();
   json list = json::parse(*text, nullptr, false);
   if (list.is_array()) return list;
-  return error{errc::invalid_argument, list.is_discarded() ? "is no JSON" : "must hold a JSON list", "--from-json"};
+  return error{errc::invalid_argument, list.is_discarded() ? "is not valid JSON" : "must hold a JSON list",
+               "--from-json"};
 }
 
 }  // namespace
@@ -56,14 +57,14 @@ result<void> set_items(const item_options& options, v1::TaskSpec& spec) {
     const char* const option = has_lines ? "--each-line" : "--from-json";
     const auto list = has_lines ? read_lines(options.lines) : read_list(options.json_list);
     if (!list) return list.failure();
-    if (list->empty()) return error{errc::invalid_argument, "has no items, and an array needs one at least", option};
+    if (list->empty()) return error{errc::invalid_argument, "has no items; an array needs at least one", option};
     try {
       items.set_items(list->dump());
     } catch (const json::exception&) {
-      return error{errc::invalid_argument, "holds bytes that are not UTF-8", option};
+      return error{errc::invalid_argument, "is not valid UTF-8", option};
     }
   } else if (options.max_parallel != 0 || !options.max_failures.empty()) {
-    return error{errc::invalid_argument, "is for arrays: give --array, --each-line or --from-json",
+    return error{errc::invalid_argument, "applies only to arrays: add --array, --each-line or --from-json",
                  options.max_parallel != 0 ? "--max-parallel" : "--max-failures"};
   } else {
     return {};

@@ -31,7 +31,8 @@ result<void> set_fairness(const std::string& text, v1::TaskSpec& spec) {
   if (equals == std::string::npos) return {};
   fairness.set_weight(parse_count(std::string_view{text}.substr(equals + 1)));
   if (fairness.weight() != 0) return {};
-  return error{errc::invalid_argument, "'" + text + "' must end with a weight of 1 to 1000 behind the =", "--fair-key"};
+  return error{errc::invalid_argument, "'" + text + "' must be KEY or KEY=WEIGHT, with a weight from 1 to 1000",
+               "--fair-key"};
 }
 
 result<void> set_unique(const unique_options& options, v1::TaskSpec& spec) {
@@ -53,7 +54,7 @@ result<v1::Rate> parse_rate(const std::string& text, std::uint32_t burst) {
   const auto per = slash == std::string::npos ? result<std::int64_t>{std::int64_t{0}}
                                               : parse_duration_ms(std::string_view{text}.substr(slash + 1));
   if (count == 0 || !per || *per == 0)
-    return error{errc::invalid_argument, "'" + text + "' must be a number in a time, such as 100/1m", "--rate"};
+    return error{errc::invalid_argument, "'" + text + "' must be COUNT/DURATION, such as 100/1m", "--rate"};
   v1::Rate rate;
   rate.set_count(count);
   rate.set_per_ms(*per);

@@ -32,10 +32,11 @@ result<void> set_times(const life_options& options, Request& request) {
 }  // namespace
 
 void add_life_options(CLI::App& command, life_options& options) {
-  command.add_option("--created-after", options.created_after, "A time (2026-11-22T16:39:07Z), or so long ago (1h)");
-  command.add_option("--created-before", options.created_before, "The same");
-  command.add_option("--finished-after", options.finished_after, "The same; leaves out what has not ended");
-  command.add_option("--finished-before", options.finished_before, "The same");
+  command.add_option("--created-after", options.created_after,
+                     "Only if created after this time: a timestamp (2026-11-22T16:39:07Z) or an age (1h)");
+  command.add_option("--created-before", options.created_before, "Only if created before this time");
+  command.add_option("--finished-after", options.finished_after, "Only if finished after this time");
+  command.add_option("--finished-before", options.finished_before, "Only if finished before this time");
 }
 
 result<void> set_life(const life_options& options, v1::ListTasksRequest& request) {
@@ -46,7 +47,7 @@ result<void> set_life(const life_options& options, v1::ListPlansRequest& request
 }
 
 void add_revision_option(CLI::App& command, std::string& revision) {
-  command.add_option("--if-revision", revision, "Only if it still has this revision, which get -o json shows");
+  command.add_option("--if-revision", revision, "Apply only if the revision is still this one (shown by -o json)");
 }
 
 }  // namespace hive::hivectl

@@ -23,7 +23,8 @@ result<std::string> read_all(std::istream& from, const std::string& name) {
   if (from.bad()) return error{errc::invalid_argument, name + " cannot be read", field};
   bytes.resize(static_cast<std::size_t>(from.gcount()));
   if (bytes.size() > payload_bytes_max)
-    return error{errc::invalid_argument, name + " is larger than 8 MiB, which no node takes", field};
+    return error{errc::invalid_argument, name + " is larger than 8 MiB, the largest payload that a node can accept",
+                 field};
   return bytes;
 }
 
@@ -55,7 +56,7 @@ result<void> check_payload(const std::string& payload, const std::string& conten
     if (const auto end = why.find("] "); end != std::string_view::npos)
       why.remove_prefix(end + 2);  // a number of theirs
     return error{errc::invalid_argument,
-                 "is not JSON: " + std::string{why} + "; for plain text say --content-type text/plain", field};
+                 "is not valid JSON: " + std::string{why} + "; for plain text, add --content-type text/plain", field};
   }
 }
 

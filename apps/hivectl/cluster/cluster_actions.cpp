@@ -27,18 +27,17 @@ constexpr std::uint64_t lag_max = 1'000;
 std::string next_step(errc code) {
   switch (code) {
     case errc::permission_denied:
-      return "this takes a certificate with the role operator: hivectl tls issue operator NAME";
+      return "this command needs a certificate with the operator role: hivectl tls issue operator NAME";
     case errc::unavailable:
     case errc::not_leader:
-      return "ask the nodes one by one: hivectl --endpoint HOST:PORT cluster status; most of the voters must be up, "
-             "and if "
-             "they are lost for ever see hivectl cluster recover --help";
+      return "check each node with hivectl --endpoint HOST:PORT cluster status. A quorum of voters must be up; if it "
+             "is permanently lost, see hivectl cluster recover --help";
     case errc::deadline_exceeded:
-      return "it may have happened, or may yet: look with hivectl cluster status before you repeat it";
+      return "the change may still take effect: check hivectl cluster status before you repeat it";
     case errc::not_found:
     case errc::already_exists:
     case errc::failed_precondition:
-      return "see the members: hivectl cluster status";
+      return "list the members: hivectl cluster status";
     default:
       return {};
   }
@@ -46,7 +45,7 @@ std::string next_step(errc code) {
 
 int fail_change(const error& failure) {
   return fail(failure, failure.field == "cluster.name"
-                           ? "give the node cluster.name and cluster.node_id in its hive.toml and start it anew"
+                           ? "set cluster.name and cluster.node_id in the node's hive.toml, and restart it"
                            : next_step(failure.code));
 }
 
@@ -87,16 +86,16 @@ result<found_leader> find_leader(session& context, steady_clock::time_point dead
     if (!status) {
       if (node.empty()) return status.failure();
       if (is_named)
-        last = {errc::unavailable, "the leader at " + node + " is not reached: " + status.failure().message, {}};
+        last = {errc::unavailable, "the leader at " + node + " is unreachable: " + status.failure().message, {}};
       node.clear();
     } else if (status->role() == "standalone") {
-      return error{errc::failed_precondition, "the node at " + context.endpoint + " stands alone", "cluster.name"};
+      return error{errc::failed_precondition, "the node at " + context.endpoint + " is standalone", "cluster.name"};
     } else if (status->role() == "waiting") {
-      last = {errc::failed_precondition,
-              "the node at " + context.endpoint +
-                  " is in no cluster yet: ask a member with --endpoint; if there is none, make it the first one with "
-                  "cluster init",
-              {}};
+      last = {
+          errc::failed_precondition,
+          "the node at " + context.endpoint +
+              " is not in a cluster yet: point --endpoint at a member, or create the cluster with hivectl cluster init",
+          {}};
       // It may be the one that is to be added, at the address of one that was a member: the others know more.
       if (others.empty() && !std::exchange(has_asked_all, true)) {
         others = endpoints_of_others(*status);
@@ -110,7 +109,7 @@ result<found_leader> find_leader(session& context, steady_clock::time_point dead
       return found_leader{*connection, *status};
     } else {
       has_asked_all = false;  // there is a member, if without a leader now
-      last = {errc::unavailable, id_text(status->node_id()) + " knows of no leader", {}};
+      last = {errc::unavailable, id_text(status->node_id()) + " knows no leader", {}};
       const bool is_news = !status->leader_endpoint().empty() && status->leader_endpoint() != node;
       node = status->leader_endpoint();
       is_named = is_news;
@@ -176,8 +175,8 @@ class progress_line {
 std::string describe_catching_up(const v1::ClusterMember& member) {
   const std::string who = id_text(member.node_id()) + " at " + member.endpoint();
   if (!member.is_linked())
-    return who + " is not reached yet" + (member.trouble().empty() ? "" : ": " + member.trouble());
-  if (member.match_index() == 0) return who + " gets a copy of the state";
+    return who + " is not connected yet" + (member.trouble().empty() ? "" : ": " + member.trouble());
+  if (member.match_index() == 0) return who + " is receiving a snapshot";
   return who + " is " + std::to_string(member.lag()) + " entries behind";
 }
 
@@ -187,7 +186,7 @@ std::string failure_of(session& context, const v1::ClusterMember& member) {
   const auto connection = context.connect_to(member.endpoint(), named_patience);
   if (!connection) return {};
   const auto status = (*connection)->cluster_status();
-  return !status || status->failure().empty() ? "" : ", but says: " + status->failure();
+  return !status || status->failure().empty() ? "" : ", but reports: " + status->failure();
 }
 
 /// Waits until the stand-by has nearly all of the log, then makes it a voter.
@@ -196,7 +195,7 @@ result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluste
   v1::ChangeClusterRequest request;
   request.mutable_promote()->set_node_id(told.node_id);
   progress_line progress;
-  std::string last = "it was not looked at";
+  std::string last = "its progress is unknown";
   auto missing_since = steady_clock::now();
   std::optional<error> refusal;
   while (steady_clock::now() < deadline) {
@@ -205,7 +204,7 @@ result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluste
     const auto* const member = find_member(leader->status, told.node_id);
     if (member == nullptr) {
       if (steady_clock::now() - missing_since > status_age_max)
-        return error{errc::not_found, id_text(told.node_id) + " is not a member any more", {}};
+        return error{errc::not_found, id_text(told.node_id) + " is no longer a member", {}};
       std::this_thread::sleep_for(look_again_after);
       continue;
     }
@@ -226,7 +225,7 @@ result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluste
     std::this_thread::sleep_for(catch_up_look_after);
   }
   return error{errc::deadline_exceeded,
-               id_text(told.node_id) + " stays a stand-by: " + last +
+               id_text(told.node_id) + " remains a standby: " + last +
                    "; promote it later with hivectl cluster promote " + std::to_string(told.node_id),
                {}};
 }
@@ -238,8 +237,9 @@ result<bool> add_stand_by(session& context, const cluster_arguments& told, stead
   if (const auto* const member = find_member(leader->status, told.node_id)) {
     if (member->endpoint() != told.endpoint)
       return error{errc::already_exists,
-                   id_text(told.node_id) + " is a member at " + member->endpoint() +
-                       "; one that moves, or lost its data, needs a new id: remove the old one first",
+                   id_text(told.node_id) + " is already a member at " + member->endpoint() +
+                       "; to change its address, remove it and add it with a new id. If it lost its data, use hivectl "
+                       "cluster replace",
                    "NODE_ID"};
     if (!member->refusal().empty())
       return error{errc::failed_precondition, id_text(told.node_id) + " is a member, but " + member->refusal(),
@@ -255,11 +255,11 @@ result<bool> add_stand_by(session& context, const cluster_arguments& told, stead
 }
 
 void explain_recovery(const stored_cluster& found, const cluster_arguments& told) {
-  std::cerr << "This makes " << id_text(told.node_id) << " at " << told.endpoint
-            << " the only member of its cluster, by force, with the data in\n"
-            << told.data_dir << ". It is for when most voters are lost for ever.\n\n"
-            << "It has the log up to entry " << found.log.last << " of term " << found.log.term << ", applied up to "
-            << found.log.applied.index << ". Members as it knows them:\n";
+  std::cerr << "This forces " << id_text(told.node_id) << " at " << told.endpoint
+            << " to be the only member of its cluster, using the data in\n"
+            << told.data_dir << ". Do this only if a majority of the voters is permanently lost.\n\n"
+            << "Its log ends at entry " << found.log.last << " of term " << found.log.term << ", applied up to "
+            << found.log.applied.index << ". Its last known members:\n";
   for (const auto& one : found.members.members)
     std::cerr << "  " << id_text(one.id.value) << " at " << one.address
               << (one.role == replication::member_role::voter ? "  voter" : "  stand-by") << "\n";
@@ -267,10 +267,11 @@ void explain_recovery(const stored_cluster& found, const cluster_arguments& told
     std::cerr << "\nIts endpoint changes from " << own->address << ": clients and new members will be sent to "
               << told.endpoint << ".\n";
   std::cerr
-      << "\nLost is what only the others had: changes that were acknowledged but never reached this node. If several\n"
-         "nodes are left, recover the one with the highest term, and of those the highest entry.\n"
-         "Every other node of the cluster must never start with its old data again: empty its folder, give it a new\n"
-         "id, take cluster.peers out of its settings, and add it.\n";
+      << "\n"
+         "Acknowledged writes that never reached this node will be lost. If several nodes survive, recover the one\n"
+         "with the highest term and, among those, the highest entry.\n"
+         "Never start another node of the cluster with its old data again. Empty its data folder, give it a new id,\n"
+         "remove cluster.peers from its settings, and add it.\n";
 }
 
 }  // namespace
@@ -279,17 +280,16 @@ int init_cluster(session& context) {
   const auto connection = context.connect_to({});
   if (!connection) return fail(context, connection.failure());
   if (context.endpoint.find(',') != std::string::npos)
-    return fail_usage("init is for one node, not for the first that answers of " + context.endpoint,
+    return fail_usage("cluster init needs exactly one endpoint, not " + context.endpoint,
                       "hivectl --endpoint HOST:PORT cluster init");
   v1::ChangeClusterRequest request;
   request.mutable_init();
   const auto done = (*connection)->change_cluster(request, context.call_timeout());
-  return tell_change(
-      context, done,
-      "the node at " + context.endpoint +
-          " is the first member of its cluster now, with all that it had\n"
-          "next:  start another node with the same cluster.name, a cluster.node_id of its own and an empty\n"
-          "       folder, then hivectl cluster add NODE_ID HOST:PORT");
+  return tell_change(context, done,
+                     "the node at " + context.endpoint +
+                         " is now the first member of its cluster, and keeps its data\n"
+                         "next:  start another node with the same cluster.name, its own cluster.node_id and an empty\n"
+                         "       data folder, then run hivectl cluster add NODE_ID HOST:PORT");
 }
 
 int add_member(session& context, const cluster_arguments& told) {
@@ -298,11 +298,12 @@ int add_member(session& context, const cluster_arguments& told) {
   const auto is_voter = add_stand_by(context, told, call_deadline(context));
   if (!is_voter) return fail_change(is_voter.failure());
   const std::string who = id_text(told.node_id) + " at " + told.endpoint;
-  if (*is_voter) return tell_change(context, v1::ChangeClusterResponse{}, who + " is a voter already");
+  if (*is_voter) return tell_change(context, v1::ChangeClusterResponse{}, who + " is already a voter");
   if (told.is_stand_by)
-    return tell_change(context, v1::ChangeClusterResponse{}, who + " is a stand-by: it gets the log and does not vote");
+    return tell_change(context, v1::ChangeClusterResponse{},
+                       who + " is a standby: it replicates the log but does not vote");
   const auto promoted = promote_in_time(context, told, steady_clock::now() + milliseconds{*wait_ms});
-  return tell_change(context, promoted, who + " is a voter now");
+  return tell_change(context, promoted, who + " is now a voter");
 }
 
 int replace_member(session& context, const cluster_arguments& told) {
@@ -312,12 +313,12 @@ int replace_member(session& context, const cluster_arguments& told) {
   if (!leader) return fail_change(leader.failure());
   const auto* const member = find_member(leader->status, told.node_id);
   if (member == nullptr)
-    return fail_change({errc::not_found,
-                        id_text(told.node_id) +
-                            " is not a member: if an earlier try removed it, go on with hivectl "
-                            "cluster add " +
-                            std::to_string(told.node_id) + " HOST:PORT",
-                        "NODE_ID"});
+    return fail_change(
+        {errc::not_found,
+         id_text(told.node_id) +
+             " is not a member; if an interrupted replace removed it, continue with hivectl cluster add " +
+             std::to_string(told.node_id) + " HOST:PORT",
+         "NODE_ID"});
   v1::ChangeClusterRequest request;
   request.mutable_replace()->set_node_id(told.node_id);
   request.mutable_replace()->set_is_forced(told.is_forced);
@@ -326,17 +327,18 @@ int replace_member(session& context, const cluster_arguments& told) {
   const std::string who = id_text(told.node_id);
   const std::string promotion = "hivectl cluster promote " + std::to_string(told.node_id);
   if (!done && done.failure().field == "node_id" && member->is_linked() && !member->is_leader()) {
-    return fail({errc::failed_precondition, who + " takes part with the data that it has", "NODE_ID"},
+    return fail({errc::failed_precondition, who + " is a working member and still has its data", "NODE_ID"},
                 member->role() == v1::MEMBER_ROLE_VOTER
-                    ? "to replace it all the same, stop it, empty its data folder and start it, then repeat this"
-                    : "it is a stand-by; if an earlier try was interrupted, go on with " + promotion);
+                    ? "to replace it anyway, stop it, empty its data folder, start it, and repeat this command"
+                    : "it is a standby; if an earlier replace was interrupted, continue with " + promotion);
   }
   if (!done) return fail_change(done.failure());
   if (member->role() != v1::MEMBER_ROLE_VOTER)
-    return tell_change(context, done,
-                       who + " is replaced and gets the log; it is a stand-by, as it was, until " + promotion);
+    return tell_change(
+        context, done,
+        who + " was replaced and is replicating the log; it remains a standby until you run " + promotion);
   const auto promoted = promote_in_time(context, told, steady_clock::now() + milliseconds{*wait_ms});
-  return tell_change(context, promoted, who + " is replaced, and a voter again");
+  return tell_change(context, promoted, who + " was replaced and is a voter again");
 }
 
 int change_member(session& context, const v1::ChangeClusterRequest& request, const std::string& words) {
@@ -350,12 +352,12 @@ int transfer_leadership(session& context, const cluster_arguments& told) {
   const auto before = find_leader(context, deadline);
   if (!before) return fail_change(before.failure());
   if (before->status.node_id() == told.node_id)
-    return tell_change(context, v1::ChangeClusterResponse{}, id_text(told.node_id) + " leads already");
+    return tell_change(context, v1::ChangeClusterResponse{}, id_text(told.node_id) + " is already the leader");
   const auto done = change(context, request, deadline);
   if (!done) return fail_change(done.failure());
   const auto leader = find_leader(context, deadline);
   return tell_change(context, done,
-                     leader ? id_text(leader->status.node_id()) + " leads now" : "leadership was handed over");
+                     leader ? id_text(leader->status.node_id()) + " is now the leader" : "leadership was transferred");
 }
 
 int recover_member(const session& context, const cluster_arguments& told) {
@@ -365,11 +367,12 @@ int recover_member(const session& context, const cluster_arguments& told) {
       case errc::unavailable:
         return "stop hived first: recovery works on the data of a stopped node";
       case errc::not_found:
-        return "--data-dir is node.data_dir of the node's hive.toml";
+        return "set --data-dir to node.data_dir from the node's hive.toml";
       case errc::failed_precondition:
-        return "recover a member that has its data; a node that stands alone needs no recovery: just start it";
+        return "run this on a cluster member that still has its data; a standalone node needs no recovery, so just "
+               "start it";
       case errc::invalid_argument:
-        return "--node-id is cluster.node_id of the node's hive.toml, --endpoint its cluster.endpoint";
+        return "set --node-id to cluster.node_id and --endpoint to cluster.endpoint from the node's hive.toml";
       default:
         return "restore a backup instead: docs/operate/backup.md";
     }
@@ -388,9 +391,9 @@ int recover_member(const session& context, const cluster_arguments& told) {
     return 0;
   }
   std::cout
-      << id_text(told.node_id) << " is the only member now\n"
-      << "next:  start hived with this folder, look with hivectl cluster status, then add the others, emptied and\n"
-         "       with new ids: hivectl cluster add NODE_ID HOST:PORT\n";
+      << id_text(told.node_id) << " is now the only member\n"
+      << "next:  start hived with this data folder and check hivectl cluster status. Then add the other nodes, each\n"
+         "       with an empty data folder and a new id: hivectl cluster add NODE_ID HOST:PORT\n";
   return 0;
 }
 

@@ -29,7 +29,7 @@ CLI::Option* add_node_id(CLI::App& command, const arguments_ptr& told, const std
 }
 
 void require_node_id(CLI::App& command, const arguments_ptr& told) {
-  add_node_id(command, told, "NODE_ID", "cluster.node_id of the node")->required();
+  add_node_id(command, told, "NODE_ID", "The node's cluster.node_id")->required();
 }
 
 /// Where others are to find the node: a port that a person could mistype is looked at before anything is asked.
@@ -52,98 +52,91 @@ void add_role_commands(CLI::App& group, session& context) {
       return change_member(context, request, id_text(told->node_id) + words);
     };
   };
-  auto* promote = group.add_subcommand("promote", "Let a stand-by vote; waits until it has the log.");
+  auto* promote = group.add_subcommand("promote", "Promote a standby to a voter, once it has caught up.");
   require_node_id(*promote, told);
   promote->callback([run, told] {
     run([told](v1::ChangeClusterRequest& request) { request.mutable_promote()->set_node_id(told->node_id); },
-        " is a voter now");
+        " is now a voter");
   });
-  auto* demote = group.add_subcommand("demote", "Make a voter a stand-by.");
+  auto* demote = group.add_subcommand("demote", "Demote a voter to a standby.");
   require_node_id(*demote, told);
-  demote->add_flag("--force", told->is_forced, "also if fewer than three voters are left");
+  demote->add_flag("--force", told->is_forced, "Proceed even if fewer than three voters would remain");
   demote->callback([run, told] {
     run(
         [told](v1::ChangeClusterRequest& request) {
           request.mutable_demote()->set_node_id(told->node_id);
           request.mutable_demote()->set_is_forced(told->is_forced);
         },
-        " is a stand-by now");
+        " is now a standby");
   });
-  auto* remove = group.add_subcommand("remove", "Remove a member; its id is not to be used again.");
+  auto* remove = group.add_subcommand("remove", "Remove a member. Never reuse its id.");
   require_node_id(*remove, told);
-  remove->add_flag("--force", told->is_forced, "also if fewer than three voters are left");
+  remove->add_flag("--force", told->is_forced, "Proceed even if fewer than three voters would remain");
   remove->callback([run, told] {
     run(
         [told](v1::ChangeClusterRequest& request) {
           request.mutable_remove()->set_node_id(told->node_id);
           request.mutable_remove()->set_is_forced(told->is_forced);
         },
-        " is a member no more; stop it, and never start it with this data again");
+        " was removed; stop it, and never start it with this data again");
   });
 }
 
 void add_recover_command(CLI::App& group, session& context) {
   auto told = std::make_shared<cluster_arguments>();
   auto* command = group.add_subcommand(
-      "recover",
-      "Last resort when most voters are lost for ever: make a stopped node the only member. Works on its data.");
-  command->add_option("--data-dir", told->data_dir, "node.data_dir of the node")->required()->type_name("DIR");
-  add_node_id(*command, told, "--node-id", "cluster.node_id of the node")->required();
-  require_endpoint(*command, told, "--endpoint", "where the node will be reached");
-  command->add_flag("--yes", told->is_agreed, "do it; without this the command only says what would be lost");
+      "recover", "Force a stopped node to be the only member. Last resort after permanent loss of the quorum.");
+  command->add_option("--data-dir", told->data_dir, "The node's node.data_dir")->required()->type_name("DIR");
+  add_node_id(*command, told, "--node-id", "The node's cluster.node_id")->required();
+  require_endpoint(*command, told, "--endpoint", "Address at which clients and other nodes will reach this node");
+  command->add_flag("--yes", told->is_agreed, "Confirm the recovery; without it, only show what would be lost");
   command->callback([&context, told] { context.action = [&context, told] { return recover_member(context, *told); }; });
 }
 
 }  // namespace
 
 void add_cluster_commands(CLI::App& app, session& context) {
-  auto* group = app.add_subcommand("cluster", "Look at the cluster and change it.");
+  auto* group = app.add_subcommand("cluster", "Show the cluster and change its members.");
   group->require_subcommand(1);
-  group->footer(
-      "Examples:\n"
-      "  hivectl cluster status                                 who leads, who is linked, how far each is\n"
-      "  hivectl cluster add 4 n4.example.org:7117              a node that runs, empty, with node_id = 4\n"
-      "  hivectl cluster remove 3                               a dead one; its id is not to be used again\n"
-      "  hivectl cluster replace 3                              one that runs again, with an empty folder\n"
-      "  hivectl cluster transfer                               before the restart of the leader\n"
-      "docs/operate/cluster.md leads through it.");
+  group->footer("Guide: docs/operate/cluster.md");
 
-  auto* status =
-      group->add_subcommand("status",
-                            "Show the members, who leads, and how far each has come, as the leader knows it; "
-                            "without one, as the first node that answers does.");
+  auto* status = group->add_subcommand(
+      "status",
+      "Show the members, the leader and replication lag. Without a leader, the first reachable node answers.");
   status->callback([&context] { context.action = [&context] { return show_cluster_status(context); }; });
 
   auto* initializing = group->add_subcommand(
-      "init", "Make the node that is asked the first member of its cluster; it keeps all that it has.");
+      "init", "Create a cluster with the node at --endpoint as its first member. The node keeps its data.");
   initializing->callback([&context] { context.action = [&context] { return init_cluster(context); }; });
 
   auto told = std::make_shared<cluster_arguments>();
-  auto* adding = group->add_subcommand("add", "Add a node that runs, empty, and let it vote once it has caught up.");
+  auto* adding =
+      group->add_subcommand("add", "Add a running, empty node, and promote it to a voter once it has caught up.");
   require_node_id(*adding, told);
-  require_endpoint(*adding, told, "ENDPOINT", "cluster.endpoint of the node");
-  adding->add_flag("--stand-by", told->is_stand_by, "leave it without a vote");
-  adding->add_option("--for", told->wait, "Longest time to catch up, e.g. 30m")->capture_default_str();
-  adding->footer("May be repeated: what is done already is left as it is.");
+  require_endpoint(*adding, told, "ENDPOINT", "The node's cluster.endpoint");
+  adding->add_flag("--stand-by", told->is_stand_by, "Keep it as a standby, which does not vote");
+  adding->add_option("--for", told->wait, "How long to wait for it to catch up, such as 30m")->capture_default_str();
+  adding->footer("This command is safe to repeat: it skips the steps that are already done.");
   adding->callback([&context, told] { context.action = [&context, told] { return add_member(context, *told); }; });
 
   add_role_commands(*group, context);
 
   auto lost = std::make_shared<cluster_arguments>();
-  auto* replacing = group->add_subcommand(
-      "replace", "Take a member that lost its data in again, with an empty folder and what the others have.");
+  auto* replacing =
+      group->add_subcommand("replace", "Rejoin a member that lost its data. It gets a copy from the leader.");
   require_node_id(*replacing, lost);
-  replacing->add_flag("--force", lost->is_forced, "also while another voter is away");
-  replacing->add_option("--for", lost->wait, "Longest time to catch up, e.g. 30m")->capture_default_str();
+  replacing->add_flag("--force", lost->is_forced, "Proceed even if another voter is down");
+  replacing->add_option("--for", lost->wait, "How long to wait for it to catch up, such as 30m")->capture_default_str();
   replacing->footer(
-      "For a node that the others refuse because its data folder was emptied or put back from a copy: stop it, empty\n"
-      "its folder, start it, then replace it. It is removed and added again in one go.");
+      "Use this when the cluster rejects a node because its data folder was emptied or restored from a copy. First "
+      "stop\n"
+      "the node, empty its data folder and start it. The command removes the member and adds it again.");
   replacing->callback(
       [&context, lost] { context.action = [&context, lost] { return replace_member(context, *lost); }; });
 
   auto target = std::make_shared<cluster_arguments>();
-  auto* transferring = group->add_subcommand("transfer", "Hand leadership over, before a restart for example.");
-  add_node_id(*transferring, target, "NODE_ID", "the voter to lead (default: the one with the most of the log)");
+  auto* transferring = group->add_subcommand("transfer", "Transfer leadership, for example before a restart.");
+  add_node_id(*transferring, target, "NODE_ID", "The voter that should lead (default: the most up-to-date one)");
   transferring->callback(
       [&context, target] { context.action = [&context, target] { return transfer_leadership(context, *target); }; });
 

@@ -21,7 +21,7 @@ result<std::unique_ptr<store>> open_stopped(const std::filesystem::path& data_di
   std::error_code failure;
   const auto file = data_dir / "data.mdb";
   const auto bytes = std::filesystem::file_size(file, failure);
-  if (failure) return error{errc::not_found, "there is no node's data at " + data_dir.string(), "--data-dir"};
+  if (failure) return error{errc::not_found, "there is no hive data at " + data_dir.string(), "--data-dir"};
   persistence::store_options options;
   options.folder = data_dir;
   constexpr std::uint64_t room = 1ULL << 30U;
@@ -35,7 +35,7 @@ result<stored_cluster> read_cluster(core::table_transaction& tables) {
   if (const auto row = tables.get(core::table::log_meta, replication::member_row); row && row->size() >= 8)
     found.owner = core::read_u64(*row, 0);
   if (found.log.snapshot.index == 0 && found.log.last == 0)
-    return error{errc::failed_precondition, "this folder has no log of a cluster", "--data-dir"};
+    return error{errc::failed_precondition, "this data folder has no cluster log", "--data-dir"};
   found.members = found.log.applied.members;
   std::optional<error> unreadable;
   const auto from = std::max(found.log.first, found.log.applied.index + 1);
@@ -49,7 +49,8 @@ result<stored_cluster> read_cluster(core::table_transaction& tables) {
         unreadable = members.failure();
     });
   }
-  if (unreadable) return error{errc::data_loss, "a change of the members is unreadable: " + unreadable->message, {}};
+  if (unreadable)
+    return error{errc::data_loss, "cannot read a membership change in the log: " + unreadable->message, {}};
   return found;
 }
 
@@ -70,12 +71,14 @@ result<stored_cluster> read_stored_cluster(const std::filesystem::path& data_dir
 
 result<void> check_known(const stored_cluster& found, std::uint64_t node_id) {
   if (found.owner != 0 && found.owner != node_id)
-    return error{errc::invalid_argument, "this is the folder of node " + std::to_string(found.owner), "--node-id"};
+    return error{errc::invalid_argument, "this data folder belongs to node " + std::to_string(found.owner),
+                 "--node-id"};
   if (found.members.find(replication::node_id{node_id}) != nullptr) return {};
   std::string known;
   for (const auto& one : found.members.members)
     known += (known.empty() ? "" : ", ") + std::to_string(one.id.value) + " at " + one.address;
-  return error{errc::invalid_argument, "this data knows no member " + std::to_string(node_id) + ", but " + known,
+  return error{errc::invalid_argument,
+               "this data folder lists no member " + std::to_string(node_id) + "; its members are " + known,
                "--node-id"};
 }
 

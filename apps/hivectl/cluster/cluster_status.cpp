@@ -9,7 +9,7 @@ namespace hive::hivectl {
 namespace {
 
 std::string leader_text(const v1::ClusterStatusResponse& status) {
-  if (status.leader_id() == 0) return "none known: changes must wait for an election";
+  if (status.leader_id() == 0) return "none known: writes must wait for an election";
   return id_text(status.leader_id()) + (status.leader_endpoint().empty() ? "" : " at " + status.leader_endpoint());
 }
 
@@ -18,9 +18,9 @@ std::string under_way(const v1::ClusterStatusResponse& status) {
   const auto add = [&text](bool is_so, const std::string& what) {
     if (is_so) text += (text.empty() ? "" : ", ") + what;
   };
-  add(status.is_change_pending(), "a change of the members");
-  add(status.is_installing(), "a copy of the leader's state is coming in");
-  add(status.is_transferring(), "leadership is being handed over");
+  add(status.is_change_pending(), "membership change");
+  add(status.is_installing(), "receiving a snapshot");
+  add(status.is_transferring(), "leadership transfer");
   return text;
 }
 
@@ -34,8 +34,9 @@ std::string rules_text(const v1::ClusterStatusResponse& status) {
     if (!knows_next || !one.is_linked()) behind += (behind.empty() ? "" : ", ") + id_text(one.node_id());
   }
   if (!is_next_known) return {};
-  return "those of level " + std::to_string(status.rules_level()) +
-         ", until all members are there and know the next ones" + (behind.empty() ? "" : "; missing: " + behind);
+  return "level " + std::to_string(status.rules_level()) +
+         ", until all members are connected and support the next level" +
+         (behind.empty() ? "" : "; missing: " + behind);
 }
 
 /// Only a leader knows how far the others are.
@@ -81,7 +82,7 @@ std::string linked_text(const v1::ClusterMember& member) {
 }
 
 table member_table(const v1::ClusterStatusResponse& status) {
-  table rows{{"ID", "ENDPOINT", "ROLE", "LEADS", "LINKED", "LAG", "VERSION"}, {}};
+  table rows{{"ID", "ENDPOINT", "ROLE", "LEADER", "CONNECTED", "LAG", "VERSION"}, {}};
   for (const auto& one : status.members()) {
     rows.rows.push_back({std::to_string(one.node_id()), one.endpoint(), name_of(one.role()),
                          one.is_leader() ? "leader" : "-", linked_text(one),
@@ -118,7 +119,7 @@ int show_cluster_status(session& context) {
   context.out.print_fields(
       {{"cluster", status->cluster()},
        {"answered by", id_text(status->node_id()) + "  " + status->role() +
-                           (status->role() == "leader" ? "" : "  (how far the others are, only a leader knows)")},
+                           (status->role() == "leader" ? "" : "  (only the leader knows the other members' progress)")},
        {"leader", leader_text(*status)},
        {"term", std::to_string(status->term())},
        {"log", (last < first ? "empty" : std::to_string(first) + " to " + std::to_string(last)) + ", committed to " +
@@ -133,9 +134,9 @@ int show_cluster_status(session& context) {
   context.out.print(member_table(*status));
   for (const auto& one : status->members()) {
     if (!one.refusal().empty())
-      context.out.print_line("\n" + id_text(one.node_id()) + " is refused by the others: " + one.refusal());
+      context.out.print_line("\n" + id_text(one.node_id()) + " is rejected by the cluster: " + one.refusal());
     else if (!one.trouble().empty())
-      context.out.print_line("\n" + id_text(one.node_id()) + " is not reached: " + one.trouble());
+      context.out.print_line("\n" + id_text(one.node_id()) + " is unreachable: " + one.trouble());
     if (const auto skew = skew_text(one.clock_skew_ms(), id_text(status->node_id()) + "'s"); !skew.empty())
       context.out.print_line("\nthe clock of " + id_text(one.node_id()) + " is " + skew);
   }

@@ -34,7 +34,7 @@ class transfer_line {
               << std::flush;
   }
   void begin() const {
-    if (is_shown_) std::cerr << "the node copies its state ..." << std::flush;
+    if (is_shown_) std::cerr << "the node is copying its state ..." << std::flush;
   }
   ~transfer_line() {
     if (is_shown_) std::cerr << "\r\x1b[K" << std::flush;
@@ -49,7 +49,8 @@ int back_up(session& context, const backup_arguments& told) {
   std::error_code ignored;
   const auto there = std::filesystem::symlink_status(told.file, ignored);  // a link is there, wherever it leads
   if (!told.is_overwriting && std::filesystem::exists(there))
-    return fail(context, {errc::already_exists, told.file + " exists: name another file, or say --overwrite", "FILE"});
+    return fail(context,
+                {errc::already_exists, told.file + " already exists: choose another file, or add --overwrite", "FILE"});
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   const auto begun_at = std::chrono::steady_clock::now();
@@ -60,7 +61,7 @@ int back_up(session& context, const backup_arguments& told) {
   }();
   if (!bytes && bytes.failure().field == "file")
     return fail(bytes.failure(), bytes.failure().code == errc::resource_exhausted
-                                     ? "make room on this machine's disk, or name a file on another one"
+                                     ? "free some disk space on this machine, or choose a file on another disk"
                                      : std::string{});
   if (!bytes) return fail(context, bytes.failure());
   const auto took_ms =
@@ -100,22 +101,22 @@ int restore(const session& context, const backup_arguments& told) {
                              {"log_entries_removed", restored->log_entries}});
     return 0;
   }
-  context.out.print_fields({{"restored", told.data_dir},
-                            {"size", byte_count(restored->bytes)},
-                            {"as of", describe_moment(*restored)},
-                            {"rules", "level " + std::to_string(restored->rules_level)},
-                            {"tasks", std::to_string(restored->tasks)},
-                            {"plans", std::to_string(restored->plans)},
-                            {"check", restored->has_checksum ? "every byte is as it was backed up, and its tables agree"
-                                                             : "its tables agree; it has no checksum"}});
+  context.out.print_fields(
+      {{"restored", told.data_dir},
+       {"size", byte_count(restored->bytes)},
+       {"as of", describe_moment(*restored)},
+       {"rules", "level " + std::to_string(restored->rules_level)},
+       {"tasks", std::to_string(restored->tasks)},
+       {"plans", std::to_string(restored->plans)},
+       {"check", restored->has_checksum ? "checksum matches, and the tables are consistent"
+                                        : "the tables are consistent; the backup has no checksum"}});
   context.out.print_line("");
   if (restored->was_member)
     context.out.print_line(
-        "This is the state of a member of a cluster. Its log and its vote were taken out: the folder is for a node "
-        "that\n"
-        "stands alone. To make a cluster of it again, start it with cluster.name and a cluster.node_id that the old\n"
-        "cluster never had, run hivectl cluster init, and add nodes with empty folders.\n"
-        "If the old cluster still works, do not use this folder for one of its members: hivectl cluster replace "
+        "This backup is from a cluster member. Its Raft log and vote were removed, so the data folder now starts as a\n"
+        "standalone node. To build a cluster from it, start it with cluster.name and a cluster.node_id that the old\n"
+        "cluster never used, run hivectl cluster init, and add nodes with empty data folders.\n"
+        "If the old cluster still works, do not use this folder for one of its members: see hivectl cluster replace "
         "--help");
   context.out.print_line("next:  hived --data-dir " + told.data_dir);
   return 0;
@@ -125,24 +126,24 @@ int restore(const session& context, const backup_arguments& told) {
 
 void add_backup_commands(CLI::App& app, session& context) {
   const auto told = std::make_shared<backup_arguments>();
-  auto* backing = app.add_subcommand("backup", "Copy the node's whole state into a file while it serves.");
-  backing->add_option("FILE", told->file, "Where to: written as FILE.part, then renamed")->required();
+  auto* backing = app.add_subcommand("backup", "Back up a running node's whole state to a file.");
+  backing->add_option("FILE", told->file, "Backup file; written as FILE.part, then renamed")->required();
   backing->add_flag("--overwrite", told->is_overwriting, "Replace FILE if it exists, once the new one is complete");
   backing->footer(
-      "Everything that was acknowledged before the command began is in the file. The node needs room on its disk\n"
-      "for the copy while the command runs.");
+      "The backup contains every write that was acknowledged before the command began. While it runs, the node needs\n"
+      "free disk space for a copy of its data.");
   backing->callback([&context, told] { context.action = [&context, told] { return back_up(context, *told); }; });
 
-  auto* restoring = app.add_subcommand("restore", "Make a data folder of a backup, without a node.");
-  restoring->add_option("FILE", told->file, "Of hivectl backup")->required();
-  restoring->add_option("--data-dir", told->data_dir, "Folder that hived is to use; created if missing")
+  auto* restoring = app.add_subcommand("restore", "Restore a backup into a data folder. Needs no running node.");
+  restoring->add_option("FILE", told->file, "File written by hivectl backup")->required();
+  restoring->add_option("--data-dir", told->data_dir, "Data folder for hived; created if missing")
       ->required()
       ->type_name("DIR");
   restoring->footer(
-      "Run it where the node will run, as the user that it runs as (or as root: the files get the folder's owner).\n"
-      "Its checksum and its tables are checked first. Tasks and plans go on from the moment of the backup: what was "
-      "done\n"
-      "after it is done again.");
+      "Run this on the node's machine, as the node's user or as root (the files then get the folder's owner).\n"
+      "The checksum and the tables are verified first. Tasks and plans resume from the time of the backup, so work "
+      "that\n"
+      "finished after it runs again.");
   restoring->callback([&context, told] { context.action = [&context, told] { return restore(context, *told); }; });
 }
 

@@ -106,7 +106,10 @@ void add_completion_command(CLI::App& app, session& context) {
   auto* command = app.add_subcommand("completion", "Print a completion script for your shell.");
   auto shell = std::make_shared<std::string>();
   command->add_option("shell", *shell, "bash or zsh")->required()->check(CLI::IsMember({"bash", "zsh"}));
-  command->footer("Use:\n  source <(hivectl completion bash)\n  source <(hivectl completion zsh)");
+  command->footer(
+      "To enable completion in the current shell:\n"
+      "  source <(hivectl completion bash)\n"
+      "  source <(hivectl completion zsh)");
   command->callback([&context, &app, shell] {
     context.action = [&app, shell] {
       if (*shell == "zsh")

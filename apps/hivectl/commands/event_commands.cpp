@@ -53,7 +53,7 @@ std::string describe_schedule(const v1::ScheduleEvent& event) {
   std::string line = event.name() + "  " + event.schedule_name();
   if (event.task_id() > 0) line += "  " + to_string(task_id{event.task_id()});
   if (event.skipped() > 1) line += "  " + std::to_string(event.skipped()) + " times";
-  if (event.fire_unix_ms() > 0) line += "  of " + short_time(event.fire_unix_ms());
+  if (event.fire_unix_ms() > 0) line += "  for " + short_time(event.fire_unix_ms());
   return event.message().empty() ? line : line + "  " + event.message();
 }
 
@@ -202,31 +202,28 @@ void add_event_commands(CLI::App& app, session& context) {
   auto* events = app.add_subcommand("events", "Follow and publish events.");
   events->require_subcommand(1);
 
-  auto* tailing = events->add_subcommand("tail", "Print events as they happen, one a line, until Ctrl-C.");
+  auto* tailing = events->add_subcommand("tail", "Print events as they happen, one per line, until Ctrl-C.");
   auto options = std::make_shared<tail_options>();
-  tailing->add_option("--name", options->names, "Only these names; 'task.*' matches all that begin so; may be repeated")
+  tailing->add_option("--name", options->names, "Only events with this name; 'task.*' matches a prefix; repeatable")
       ->allow_extra_args(false);
-  tailing->add_option("--task", options->tasks, "Only of this task")->allow_extra_args(false);
-  tailing->add_option("--plan", options->plans, "Only of this plan and its steps")->allow_extra_args(false);
-  tailing->add_option("--worker", options->workers, "Only of this worker (its id or name)")->allow_extra_args(false);
-  tailing->add_option("--type", options->types, "Only of tasks of this type")->allow_extra_args(false);
-  auto* after = tailing->add_option("--after", options->after, "Begin after this event number, then go on live");
-  tailing->add_flag("--from-start", options->is_from_start, "Begin with the oldest event that is kept")
-      ->excludes(after);
-  tailing->add_flag("--no-follow", options->is_ending, "Print what is there (from --after or the start) and end");
-  tailing->add_option("--limit", options->limit, "End after so many events (default 0: no limit)");
-  tailing->footer(
-      "Examples:\n  hivectl events tail --name 'task.*' --type process\n"
-      "  hivectl events tail --plan ID --no-follow -o json");
+  tailing->add_option("--task", options->tasks, "Only events of this task")->allow_extra_args(false);
+  tailing->add_option("--plan", options->plans, "Only events of this plan and its steps")->allow_extra_args(false);
+  tailing->add_option("--worker", options->workers, "Only events of this worker (id or name)")->allow_extra_args(false);
+  tailing->add_option("--type", options->types, "Only events of tasks of this type")->allow_extra_args(false);
+  auto* after = tailing->add_option("--after", options->after, "Start after this event number");
+  tailing->add_flag("--from-start", options->is_from_start, "Start with the oldest retained event")->excludes(after);
+  tailing->add_flag("--no-follow", options->is_ending, "Print stored events (from --after or the start) and exit");
+  tailing->add_option("--limit", options->limit, "Exit after this many events (default 0: no limit)");
   tailing->callback([&context, options] { context.action = [&context, options] { return tail(context, *options); }; });
 
-  auto* publishing = events->add_subcommand("publish", "Put an event of your own into the log; prints its number.");
+  auto* publishing = events->add_subcommand("publish", "Publish a custom event and print its number.");
   auto given = std::make_shared<publish_options>();
-  publishing->add_option("name", given->name, "entity.past_tense, e.g. report.mailed")->required();
-  auto* task = publishing->add_option("--task", given->task, "Task that it is about, if any");
-  publishing->add_option("--plan", given->plan, "Plan that it is about, if any")->excludes(task);
-  publishing->add_option("--message", given->message, "Text for people");
-  publishing->add_option("--data", given->data, "Bytes for programs, at most 64 KiB");
+  publishing->add_option("name", given->name, "Event name in the form entity.past_tense, such as report.mailed")
+      ->required();
+  auto* task = publishing->add_option("--task", given->task, "Task that the event is about");
+  publishing->add_option("--plan", given->plan, "Plan that the event is about")->excludes(task);
+  publishing->add_option("--message", given->message, "Human-readable message");
+  publishing->add_option("--data", given->data, "Custom data, at most 64 KiB");
   publishing->callback([&context, given] { context.action = [&context, given] { return publish(context, *given); }; });
 }
 

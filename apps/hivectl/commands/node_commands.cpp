@@ -56,7 +56,7 @@ int show_status(session& context) {
                       plural(status->subscribers(), "subscriber")},
        {"storage", byte_count(status->storage_used_bytes()) + " of " + byte_count(status->storage_map_bytes()) +
                        (status->is_storage_full() ? "  FULL: new work is refused" : "") + "  in " + status->data_dir()},
-       {"clock", skew_text(status->clock_ahead_of_log_ms(), "the log's time, by which timers go")}});
+       {"clock", skew_text(status->clock_ahead_of_log_ms(), "the log's time, which drives timers")}});
   table rows{
       {"TYPE", "SCHEDULED", "BLOCKED", "QUEUED", "LEASED", "RUNNING", "COMPLETED", "FAILED", "CANCELED", "SKIPPED"},
       {}};
@@ -79,7 +79,7 @@ int show_health(session& context, core::health_question question) {
   const auto status = connection->cluster_status();
   if (!status) return fail(context, status.failure());
   const auto problem = core::health_problem(question, *status);
-  if (problem) return fail({errc::unavailable, *problem, {}}, "hivectl cluster status tells more");
+  if (problem) return fail({errc::unavailable, *problem, {}}, "see hivectl cluster status");
   if (!context.out.is_table()) {
     context.out.print(*status);
   } else {
@@ -113,28 +113,30 @@ void add_node_commands(CLI::App& app, session& context, const std::string& versi
   status->callback([&context] { context.action = [&context] { return show_status(context); }; });
 
   auto* health = app.add_subcommand(
-      "health", "For load balancers and probes: status 0 if the node at --endpoint (name one) is so, else 16 and why.");
+      "health",
+      "Check the health of one node, for load balancers and probes. Exits with 0, or with 16 and the reason.");
   health->require_subcommand(1);
   const auto ask = [&](const char* name, const char* help, core::health_question question) {
     health->add_subcommand(name, help)->callback([&context, question] {
       context.action = [&context, question] { return show_health(context, question); };
     });
   };
-  ask("live", "It answers.", core::health_question::live);
-  ask("ready", "It serves: it leads, knows who does, or stands alone.", core::health_question::ready);
-  ask("leader", "Changes are taken here.", core::health_question::leader);
+  ask("live", "Check that the node answers.", core::health_question::live);
+  ask("ready", "Check that the node is the leader, knows the leader, or is standalone.", core::health_question::ready);
+  ask("leader", "Check that the node accepts writes.", core::health_question::leader);
 
-  auto* debug = app.add_subcommand("debug", "Look inside a node.");
+  auto* debug = app.add_subcommand("debug", "Inspect a node's storage.");
   debug->require_subcommand(1);
-  auto* checking = debug->add_subcommand("check", "Prove the node's tables consistent; status 20 if they are not.");
+  auto* checking = debug->add_subcommand(
+      "check", "Check the node's tables for consistency. Exits with 20 if they are inconsistent.");
   checking->callback([&context] { context.action = [&context] { return check(context); }; });
 
   const auto told = std::make_shared<log_arguments>();
-  auto* logged = debug->add_subcommand("log", "Print the redo log of a data folder: the newest commits, row by row.");
-  logged->add_option("--data-dir", told->data_dir, "Of a node on this machine, whether it runs or not")
+  auto* logged = debug->add_subcommand("log", "Print a data folder's write-ahead log: the newest commits, row by row.");
+  logged->add_option("--data-dir", told->data_dir, "Data folder of a running or stopped node on this machine")
       ->required()
       ->type_name("DIR");
-  logged->add_flag("--values", told->has_values, "With what stands in the rows: payloads and results, too");
+  logged->add_flag("--values", told->has_values, "Also print row values, including payloads and results");
   logged->callback([&context, told] { context.action = [&context, told] { return show_redo_log(context, *told); }; });
 
   auto* telling = app.add_subcommand("version", "Print the version.");

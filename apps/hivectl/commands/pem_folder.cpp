@@ -11,7 +11,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "wire/gate/streams/tls_context.hpp"
+#include "wire/gate/relay/tunnel.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -77,20 +77,19 @@ std::string pem_folder::problem_of(const std::string& name, const std::string& a
   if (file < 0) return std::string{"cannot be checked: "} + std::strerror(errno);
   const bool is_written = ::write(file, authority.data(), authority.size()) == static_cast<ssize_t>(authority.size());
   const std::string path = "/proc/self/fd/" + std::to_string(file);
-  const auto loaded =
-      gate::tls_context::load({certificate_path(name).string(), key_path(name).string(), path}, gate::tls_end::client);
+  const auto loaded = gate::tunnel::check({certificate_path(name).string(), key_path(name).string(), path});
   ::close(file);
   if (!is_written) return "cannot be checked";
   if (loaded) return {};
   const std::string& why = loaded.failure().message;
   const auto reason = why.rfind(": ");
-  const bool is_of_key = why.find("key " + key_path(name).string()) != std::string::npos;
+  const bool is_of_key = loaded.failure().field == "key";
   return (is_of_key ? "key: " : "") + (reason == std::string::npos ? why : why.substr(reason + 2));
 }
 
 result<void> pem_folder::make() const {
   if (::mkdir(path_.c_str(), S_IRWXU) == 0 || errno == EEXIST) return {};
-  return cannot("make the folder", path_, errno);
+  return cannot("create the folder", path_, errno);
 }
 
 result<gate::key_pair> pem_folder::read(const std::string& name) const {

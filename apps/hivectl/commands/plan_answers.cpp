@@ -35,8 +35,8 @@ result<std::string> only_question(client& connection, plan_id plan) {
   const auto waiting = find_questions(connection, plan);
   if (!waiting) return waiting.failure();
   if (waiting->size() == 1) return to_string(task_id{waiting->front().id()});
-  if (waiting->empty()) return error{errc::failed_precondition, "no step of the plan waits for an answer", {}};
-  return error{errc::invalid_argument, "several steps wait for an answer: " + names_of(*waiting) + "; name one",
+  if (waiting->empty()) return error{errc::failed_precondition, "no step of the plan is waiting for approval", {}};
+  return error{errc::invalid_argument, "several steps are waiting for approval: " + names_of(*waiting) + "; name one",
                "step"};
 }
 
@@ -46,7 +46,7 @@ int answer(session& context, const answer_options& options) {
   const auto data = read_payload(options.data);
   if (!data) return fail(context, {data.failure().code, data.failure().message, "--data"});
   if (!data->empty() && !nlohmann::json::accept(*data)) {
-    return fail(context, {errc::invalid_argument, "is no JSON; a text is written '\"like this\"'", "--data"});
+    return fail(context, {errc::invalid_argument, "is not valid JSON; write a string '\"like this\"'", "--data"});
   }
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
@@ -64,7 +64,7 @@ int answer(session& context, const answer_options& options) {
   const std::string id = to_string(task_id{answered->task_id()});
   if (context.out.is_table()) {
     context.out.print_line(id + "  " + (options.is_rejected ? "rejected" : "approved") +
-                           (answered->state() == v1::TASK_STATE_BLOCKED ? ", as soon as it waits" : ""));
+                           (answered->state() == v1::TASK_STATE_BLOCKED ? ", effective when the step is reached" : ""));
   } else {
     context.out.print_value({{"plan_id", to_string(*plan)}, {"task_id", id}, {"state", name_of(answered->state())}});
   }
@@ -74,18 +74,15 @@ int answer(session& context, const answer_options& options) {
 }  // namespace
 
 void add_approve(CLI::App& plans, session& context) {
-  auto* command = plans.add_subcommand("approve", "Answer a step that waits for somebody's approval.");
+  auto* command = plans.add_subcommand("approve", "Approve or reject a step that is waiting for approval.");
   auto options = std::make_shared<answer_options>();
   command->add_option("id", options->plan, "Plan")->required();
   command->add_option("step", options->step,
-                      "Name or id of the step, NAME[INDEX] of an item; may be left out if only one waits");
-  command->add_flag("--reject", options->is_rejected, "Say no: the step fails");
-  command->add_option("--data", options->data,
-                      "JSON for the steps behind it: text, @FILE, or - for the standard input");
-  command->add_option("--message", options->message, "Why, kept with the step");
-  command->add_option("--as", options->answered_as, "For whom you answer: kept beside your own name");
-  command->footer(
-      "Examples:\n  hivectl plan approve ID\n  hivectl plan approve ID ship --reject --message 'not on a Friday'");
+                      "Step name or id, or NAME[INDEX] for an item; optional if only one is waiting");
+  command->add_flag("--reject", options->is_rejected, "Reject the step, which makes it fail");
+  command->add_option("--data", options->data, "JSON to pass to later steps: text, @FILE, or - for standard input");
+  command->add_option("--message", options->message, "Reason, stored with the step");
+  command->add_option("--as", options->answered_as, "Person on whose behalf you answer; recorded with your own name");
   command->callback(
       [&context, options] { context.action = [&context, options] { return answer(context, *options); }; });
 }

@@ -102,7 +102,7 @@ int check_document(const session& context, const packed_plan& plan) {
     if (needs > limits.plan_edges_max) {
       return fail(context,
                   {errc::invalid_argument,
-                   "a plan has at most " + std::to_string(limits.plan_edges_max) + " needs in all", path + "needs"});
+                   "a plan has at most " + std::to_string(limits.plan_edges_max) + " needs in total", path + "needs"});
     }
     if (const auto checked = core::check_step(step, limits); !checked) {
       return fail(context, {checked.failure().code, checked.failure().message, path + checked.failure().field});
@@ -110,7 +110,7 @@ int check_document(const session& context, const packed_plan& plan) {
   }
   if (context.out.is_table()) {
     context.out.print_line(one_line(name) + "  " + std::to_string(steps) + " steps, " + std::to_string(needs) +
-                           " needs: fine; nothing was sent");
+                           " needs: valid; nothing was submitted");
   } else {
     context.out.print_value({{"name", name}, {"step_count", steps}, {"need_count", needs}, {"is_dry_run", true}});
   }
@@ -166,7 +166,7 @@ int submit(session& context, const submit_options& options) {
   }
   if (context.out.is_table()) {
     context.out.print_line(to_string(id) + "  " + std::to_string(created->step_count()) + " steps" +
-                           (created->is_replay() ? "  (the key was known: nothing new)" : ""));
+                           (created->is_replay() ? "  (already submitted with this idempotency key)" : ""));
     std::cerr << "follow it: hivectl plan status --watch " << to_string(id) << "\n";
   } else {
     context.out.print(*created);
@@ -254,7 +254,7 @@ int list_plans(session& context, const list_plans_options& options) {
     if (!v1::PlanState_Parse("PLAN_STATE_" + name, &state) || state == v1::PLAN_STATE_UNSPECIFIED) {
       return fail(context, {errc::invalid_argument,
                             "there is no state '" + given +
-                                "'; there are running, paused, failing, canceling, completed, failed, canceled",
+                                "'; the states are running, paused, failing, canceling, completed, failed, canceled",
                             "--state"});
     }
     request.add_states(state);
@@ -334,12 +334,12 @@ void add_change(CLI::App& plans, session& context, const char* name, const char*
   auto id = std::make_shared<std::string>();
   auto message = std::make_shared<std::string>();
   auto revision = std::make_shared<std::string>();
-  command->add_option("id", *id, "Plan, e.g. task-0000000000001 or plan-0000000000001")->required();
-  command->add_option("--message", *message, "Why, kept with the plan");
+  command->add_option("id", *id, "Plan id, such as task-0000000000001 or plan-0000000000001")->required();
+  command->add_option("--message", *message, "Reason, stored with the plan");
   add_revision_option(*command, *revision);
   auto is_whole = std::make_shared<bool>(false);
   if (whole != nullptr) {
-    command->add_flag("--all", *is_whole, "Also the steps that run after a cancel, such as those under `finally`");
+    command->add_flag("--all", *is_whole, "Also cancel cleanup steps, such as those under `finally`");
   }
   command->callback([&context, id, message, revision, change, whole, is_whole] {
     context.action = [&context, id, message, revision, change = *is_whole ? whole : change] {
@@ -363,61 +363,53 @@ void add_change(CLI::App& plans, session& context, const char* name, const char*
 void add_source_options(CLI::App& command, submit_options& options) {
   auto* from = command
                    .add_option("--from", options.from,
-                               "Format of the file: hive (YAML or JSON), argo (a Workflow) or wfformat (WfFormat 1.4 "
-                               "to 1.6)")
+                               "File format: hive (YAML or JSON), argo (a Workflow) or wfformat (WfFormat 1.4 to 1.6)")
                    ->check(CLI::IsMember({"hive", "argo", "wfformat"}));
-  command.add_flag("--partial", options.is_partial, "argo: leave out what a plan cannot say, and list it")->needs(from);
+  command.add_flag("--partial", options.is_partial, "With --from argo: skip unsupported features and list them")
+      ->needs(from);
   command
       .add_option("--time-scale", options.time_scale,
-                  "wfformat: each step sleeps its recorded run time times this (default 1)")
+                  "With --from wfformat: multiply each step's recorded run time by this factor (default 1)")
       ->needs(from);
 }
 
 void add_submit(CLI::App& plans, session& context) {
-  auto* command = plans.add_subcommand("submit", "Run a plan file; prints the plan's id.");
+  auto* command = plans.add_subcommand("submit", "Submit a plan file and print the plan's id.");
   auto options = std::make_shared<submit_options>();
-  command->add_option("file", options->file, "Plan in YAML or JSON, or - for the standard input")->required();
+  command->add_option("file", options->file, "Plan file in YAML or JSON, or - for standard input")->required();
   add_source_options(*command, *options);
-  auto* parent =
-      command->add_option("--parent", options->parent, "Make this task the plan's parent instead of a new one");
-  command->add_option("--title", options->title, "Of the new parent task")->excludes(parent);
-  command->add_option("-p,--param", options->parameters, "NAME=VALUE for a parameter of the plan; repeatable")
+  auto* parent = command->add_option("--parent", options->parent, "Use this existing task as the plan's parent task");
+  command->add_option("--title", options->title, "Title of the new parent task")->excludes(parent);
+  command->add_option("-p,--param", options->parameters, "Set a plan parameter, as NAME=VALUE; repeatable")
       ->allow_extra_args(false);
   command
       ->add_option("--target", options->targets,
-                   "Run only this step and what it needs; repeatable. Steps under `finally` run all the same")
+                   "Run only this step, its dependencies and the `finally` steps; repeatable")
       ->allow_extra_args(false);
-  command
-      ->add_option("--limit", options->limits,
-                   "NAME, NAME:KEY, and =UNITS: the plan as a whole waits for it and holds it to its end; repeatable")
+  command->add_option("--limit", options->limits, "Hold a limit for the whole plan, as NAME[:KEY][=UNITS]; repeatable")
       ->excludes(parent)
       ->allow_extra_args(false);
-  auto* unique = command->add_option("--unique", options->unique.key, "Only one plan of this key runs at a time");
+  auto* unique = command->add_option("--unique", options->unique.key,
+                                     "Uniqueness key: only one plan with this key runs at a time");
   unique->excludes(parent);
   command
-      ->add_option(
-          "--on-conflict", options->unique.on_conflict,
-          "If another has the key: return that plan (default), reject this one, or restart: cancel that one, and\n"
-          "start this one when it has ended")
+      ->add_option("--on-conflict", options->unique.on_conflict,
+                   "If another plan has the --unique key: return it (default), reject this one, or restart\n"
+                   "(cancel the other, then start this one)")
       ->check(CLI::IsMember({"return", "reject", "restart"}))
       ->needs(unique);
   command->add_option("--key", options->key,
-                      "Idempotency key: the same key submits once, and is refused for another plan");
-  auto* dry_run = command->add_flag("--dry-run", options->is_dry_run, "Only check the file; needs no node");
-  command->add_flag("--wait", options->is_waiting, "Wait for its end; status 3 if it did not complete")
+                      "Idempotency key: a repeat returns the original plan; a different plan is rejected");
+  auto* dry_run = command->add_flag("--dry-run", options->is_dry_run, "Only validate the file; needs no node");
+  command->add_flag("--wait", options->is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
-  command->add_flag("--watch", options->is_watching, "The same with live progress")->excludes(dry_run);
-  command->footer(
-      "Examples:\n  hivectl plan submit --watch examples/plans/text_map_reduce.yaml\n"
-      "  hivectl plan submit -p target=docs release.yaml\n"
-      "  hivectl plan submit --target test release.yaml\n"
-      "  hivectl plan submit --from wfformat --time-scale 0.001 montage.json");
+  command->add_flag("--watch", options->is_watching, "Like --wait, with live progress")->excludes(dry_run);
   command->callback(
       [&context, options] { context.action = [&context, options] { return submit(context, *options); }; });
 }
 
 void add_status(CLI::App& plans, session& context) {
-  auto* command = plans.add_subcommand("status", "Show a plan, its counts and its critical path so far.");
+  auto* command = plans.add_subcommand("status", "Show a plan's state, step counts and critical path.");
   struct status_options {
     std::string id;
     bool with_steps = false;
@@ -425,8 +417,9 @@ void add_status(CLI::App& plans, session& context) {
   };
   auto options = std::make_shared<status_options>();
   command->add_option("id", options->id, "Plan")->required();
-  command->add_flag("--steps", options->with_steps, "Every step with its state");
-  command->add_flag("--watch", options->is_watching, "Live until it ends; status 3 if it did not complete");
+  command->add_flag("--steps", options->with_steps, "List every step with its state");
+  command->add_flag("--watch", options->is_watching,
+                    "Show live progress until the plan finishes; exit with 3 if it did not complete");
   command->callback([&context, options] {
     context.action = [&context, options] {
       return show_status(context, options->id, options->with_steps, options->is_watching);
@@ -438,27 +431,29 @@ void add_list(CLI::App& plans, session& context) {
   auto* command = plans.add_subcommand("list", "List plans, newest first.");
   auto options = std::make_shared<list_plans_options>();
   command
-      ->add_option("--state", options->states,
-                   "Only these: running, paused, failing, canceling, completed, failed, canceled; separated by commas")
+      ->add_option(
+          "--state", options->states,
+          "Only these states, comma-separated: running, paused, failing, canceling, completed, failed, canceled")
       ->delimiter(',')
       ->allow_extra_args(false);
-  command->add_option("--name-contains", options->name_contains, "Only with this text in the name");
+  command->add_option("--name-contains", options->name_contains, "Only plans whose name contains this text");
   add_life_options(*command, options->life);
-  command->add_option("--limit", options->limit, "At most so many (default 100)")->check(CLI::Range(1, 1'000'000));
+  command->add_option("--limit", options->limit, "Maximum number of plans to list (default 100)")
+      ->check(CLI::Range(1, 1'000'000));
   command->add_flag("--oldest", options->is_oldest_first, "Oldest first");
   command->callback(
       [&context, options] { context.action = [&context, options] { return list_plans(context, *options); }; });
 }
 
 void add_graph(CLI::App& plans, session& context) {
-  auto* command = plans.add_subcommand("graph", "Print a plan's graph, of the node with states or of a file.");
+  auto* command =
+      plans.add_subcommand("graph", "Print the graph of a plan file, or of a submitted plan with its step states.");
   auto plan = std::make_shared<std::string>();
   auto format = std::make_shared<std::string>("dot");
   auto source = std::make_shared<submit_options>();
   command->add_option("plan", *plan, "Plan id, or a plan file")->required();
   command->add_option("-o,--output", *format, "dot (Graphviz) or mermaid")->check(CLI::IsMember({"dot", "mermaid"}));
   add_source_options(*command, *source);
-  command->footer("Example:\n  hivectl plan graph ID -o dot | dot -Tsvg > plan.svg");
   command->callback([&context, plan, format, source] {
     context.action = [&context, plan, format, source] { return show_graph(context, *plan, *format, *source); };
   });
@@ -475,12 +470,13 @@ void add_plan_commands(CLI::App& app, session& context) {
   add_graph(*plans, context);
   add_explain(*plans, context);
   add_approve(*plans, context);
-  add_change(*plans, context, "cancel", "Cancel a plan: running steps are asked to stop.", &client::cancel_plan,
+  add_change(*plans, context, "cancel", "Cancel a plan. Running steps are asked to stop.", &client::cancel_plan,
              &client::cancel_whole_plan);
-  add_change(*plans, context, "pause", "Start no further step; running ones end.", &client::pause_plan);
-  add_change(*plans, context, "resume", "Go on with a paused plan.", &client::resume_plan);
+  add_change(*plans, context, "pause", "Pause a plan. Running steps finish, and no new ones start.",
+             &client::pause_plan);
+  add_change(*plans, context, "resume", "Resume a paused plan.", &client::resume_plan);
   add_change(*plans, context, "retry",
-             "Run the failed steps of a failed or canceled plan again; completed ones keep their results.",
+             "Retry the failed steps of a failed or canceled plan. Completed steps keep their results.",
              &client::retry_plan);
 }
 

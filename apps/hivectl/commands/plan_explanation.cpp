@@ -26,6 +26,7 @@ bool is_in_front(const v1::StepView& step) {
 struct chosen_steps {
   std::vector<std::string> steps;
   bool has_more = false;
+  std::string failed_at = {};  // the first failed step of a failed plan; empty if some failures were tolerated
 };
 
 /// The one that is named, or those that the plan waits for.
@@ -36,7 +37,11 @@ result<chosen_steps> choose_steps(client& connection, plan_id plan, const std::s
   do {
     const auto page = connection.get_execution_plan_status(plan, true, offset, explained_steps_page);
     if (!page) return page.failure();
+    const v1::PlanStatus& status = page->plan().status();
+    const bool is_blamed = status.state() == v1::PLAN_STATE_FAILED && status.steps_tolerated() == 0;
     for (const v1::StepView& step : page->steps()) {
+      if (is_blamed && chosen.failed_at.empty() && step.state() == v1::TASK_STATE_FAILED)
+        chosen.failed_at = step.name();
       if (!is_in_front(step)) continue;
       chosen.has_more = chosen.steps.size() == steps_explained_max;
       if (chosen.has_more) return chosen;
@@ -55,8 +60,9 @@ int explain(session& context, const explain_options& options) {
   const auto chosen = choose_steps(*connection, *plan, options.step);
   if (!chosen) return fail(context, chosen.failure());
   if (chosen->steps.empty() && context.out.is_table()) {
-    context.out.print_line(to_string(*plan) + " waits for none of its steps: see hivectl plan status --steps " +
-                           to_string(*plan));
+    const std::string ending = chosen->failed_at.empty() ? " has no unfinished steps"
+                                                         : " failed at step `" + one_line(chosen->failed_at) + "`";
+    context.out.print_line(to_string(*plan) + ending + ": see hivectl plan status --steps " + to_string(*plan));
   }
   for (const std::string& step : chosen->steps) {
     const auto why = connection->explain_step(*plan, step);
@@ -69,7 +75,8 @@ int explain(session& context, const explain_options& options) {
     print_explanation(context, task_id{why->task_id()}, *why);
   }
   if (chosen->has_more && context.out.is_table()) {
-    context.out.print_line("and more: name one, or see hivectl plan status --steps " + to_string(*plan));
+    context.out.print_line("more steps are not shown: name one, or see hivectl plan status --steps " +
+                           to_string(*plan));
   }
   return 0;
 }
@@ -78,11 +85,11 @@ int explain(session& context, const explain_options& options) {
 
 void add_explain(CLI::App& plans, session& context) {
   auto* command = plans.add_subcommand(
-      "explain", "Say what a plan waits for, and what the expressions of its steps give by what is known now.");
+      "explain", "Explain what a plan is waiting for, with the current values of its steps' expressions.");
   auto options = std::make_shared<explain_options>();
   command->add_option("id", options->plan, "Plan")->required();
   command->add_option("step", options->step,
-                      "Name or id of one step, NAME[INDEX] of an item; default: those that hold the plan up");
+                      "Step name or id, or NAME[INDEX] for an item (default: the steps that the plan is waiting for)");
   command->callback(
       [&context, options] { context.action = [&context, options] { return explain(context, *options); }; });
 }

@@ -62,8 +62,8 @@ class staging_area {
     for (const char* name : {data_name, "redo.0", "redo.1"}) {
       if (!fs::exists(fs::symlink_status(folder_ / name, ignored))) continue;
       return error{errc::already_exists,
-                   folder_.string() + " has a " + name +
-                       ": restore into an empty folder, or move all its files away, which belong together",
+                   folder_.string() + " already contains " + name +
+                       ": restore into an empty folder, or first move all of its files away together",
                    "--data-dir"};
     }
     if (auto made = persistence::create_folder(folder_); !made) return made;
@@ -141,10 +141,8 @@ result<restored_store> copy_state(const fs::path& from, const fs::path& to) {
     bytes += static_cast<std::uint64_t>(got);
   }
   if (*seal && ((*seal)->bytes != bytes || (*seal)->sha256 != digest.finish()))
-    return error{
-        errc::data_loss,
-        from.string() + " is damaged: it is not what was backed up, by the SHA-256 at its end; use another backup",
-        "FILE"};
+    return error{errc::data_loss,
+                 from.string() + " is damaged: its SHA-256 checksum does not match; use another backup", "FILE"};
   if (::fsync(target.get()) != 0) return system_error("write", to);
   restored_store copied;
   copied.bytes = bytes;
@@ -168,7 +166,7 @@ void clear(core::table_transaction& tables, core::table where) {
 result<restored_store> check_tables(const core::table_reader& tables) {
   const auto checked = core::check(tables);
   if (!checked.violations().empty()) {
-    std::string text = "the backup is not consistent, and is not restored:";
+    std::string text = "the backup is inconsistent and was not restored:";
     for (int i = 0; i < std::min(checked.violations_size(), violations_shown_max); ++i)
       text += "\n  " + checked.violations(i);
     return error{errc::data_loss, text, {}};

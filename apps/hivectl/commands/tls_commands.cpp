@@ -51,7 +51,8 @@ result<gate::role_set> parse_roles(const std::string& text) {
     const auto one = gate::parse_role(text.substr(at, comma - at));
     if (one.is_empty())
       return error{errc::invalid_argument,
-                   "\"" + text.substr(at, comma - at) + "\" is no role: node, worker, client, operator, reader, admin",
+                   "\"" + text.substr(at, comma - at) +
+                       "\" is not a role; the roles are node, worker, client, operator, reader, admin",
                    "ROLE"};
     roles = roles | one;
     at = comma + 1;
@@ -82,12 +83,13 @@ void tell_use(const session& context, const pem_folder& folder, const gate::cert
   const auto authority = std::filesystem::absolute(folder.certificate_path(authority_name)).string();
   context.out.print_line("");
   if (facts.roles.has_any_of(gate::role::node)) {
-    context.out.print_line("next: copy the three files to the node and put into its hive.toml:");
+    context.out.print_line("next: copy the three files to the node, and add this to its hive.toml:");
     context.out.print_line("  [node]\n  listen = \"0.0.0.0:7117\"");
     context.out.print_line("  [tls]\n  certificate = \"" + certificate + "\"\n  key = \"" + key +
                            "\"\n  authority = \"" + authority + "\"");
   } else {
-    context.out.print_line("next: copy the three files to where it runs and set there (or in [client] of hive.toml):");
+    context.out.print_line(
+        "next: copy the three files to the program's machine, and set these variables (or [client] in hive.toml):");
     context.out.print_line("  export HIVE_CLIENT_TLS_CERTIFICATE=" + certificate);
     context.out.print_line("  export HIVE_CLIENT_TLS_KEY=" + key);
     context.out.print_line("  export HIVE_CLIENT_TLS_AUTHORITY=" + authority);
@@ -118,20 +120,19 @@ int init(const session& context, const tls_arguments& told) {
   if (auto done = folder.make(); !done) return fail(context, done.failure());
   if (auto done = folder.add(authority_name, *made); !done) {
     if (done.failure().code != errc::already_exists) return fail(context, done.failure());
-    return fail(
-        {errc::already_exists,
-         told.folder + " holds an authority already; a new one would not know its certificates",
-         {}},
-        "issue more certificates of it with hivectl tls issue, replace it with hivectl tls rotate --authority, or "
-        "name another folder with --dir");
+    return fail({errc::already_exists,
+                 told.folder + " already contains a CA; a new CA would not trust the existing certificates",
+                 {}},
+                "issue certificates with hivectl tls issue, replace the CA with hivectl tls rotate --authority, or "
+                "choose another folder with --dir");
   }
   if (!context.out.is_table()) {
     context.out.print_value(describe_authority(folder, told.cluster));
     return 0;
   }
   context.out.print_fields({{"authority", folder.certificate_path(authority_name).string()},
-                            {"key", folder.key_path(authority_name).string() + "  (keep it offline: whoever has it can "
-                                                                               "make any certificate)"},
+                            {"key", folder.key_path(authority_name).string() +
+                                        "  (keep it offline: anyone with this key can issue certificates)"},
                             {"cluster", told.cluster},
                             {"valid for", std::to_string(told.authority_days) + " days"}});
   context.out.print_line("");
@@ -146,7 +147,7 @@ int issue(const session& context, const tls_arguments& told) {
   const auto roles = parse_roles(told.roles);
   if (!roles) return fail(context, roles.failure());
   if (told.name == authority_name)
-    return fail(context, {errc::invalid_argument, "\"authority\" is the name of the authority's own files", "NAME"});
+    return fail(context, {errc::invalid_argument, "the name \"authority\" is reserved for the CA's files", "NAME"});
   const auto authority = folder.read(authority_name);
   if (!authority) return fail(context, authority.failure());
   gate::certificate_request request{told.name, *roles, told.hosts, gate::valid_for_days(told.days)};
@@ -194,8 +195,8 @@ int rotate(const session& context, const tls_arguments& told) {
     return 0;
   }
   context.out.print_line(names.empty() ? "there is no certificate to renew"
-                                       : "next: copy the new files over the old ones; nodes notice within seconds, "
-                                         "clients at their next connection");
+                                       : "next: copy the new files over the old ones; nodes reload them within "
+                                         "seconds, clients when they reconnect");
   return 0;
 }
 
@@ -215,21 +216,22 @@ int tell_authority(const session& context, const pem_folder& folder, const std::
 int finish_authority(const session& context, const pem_folder& folder, const std::vector<std::string>& authorities,
                      const std::string& cluster) {
   if (authorities.size() < 2)
-    return fail({errc::failed_precondition, "no change of the authority is under way", {}},
-                "hivectl tls rotate --authority begins one");
+    return fail({errc::failed_precondition, "no CA rotation is in progress", {}},
+                "start one with hivectl tls rotate --authority");
   std::string left;
   for (const std::string& name : folder.names()) {
     if (!folder.problem_of(name, authorities.front()).empty()) left += " " + name;
   }
   if (!left.empty())
-    return fail(
-        {errc::failed_precondition, "these do not hold against the new authority, and would end to work:" + left, {}},
-        "renew them with hivectl tls rotate" + left +
-            " and copy the files; who is to lose its access needs no new one: move its files out of the folder");
+    return fail({errc::failed_precondition,
+                 "these certificates are not valid under the new CA and would stop working:" + left,
+                 {}},
+                "renew them with hivectl tls rotate" + left +
+                    " and copy the files; to revoke a certificate instead, move its files out of the folder");
   if (auto done = folder.replace_certificate(authority_name, authorities.front()); !done)
     return fail(context, done.failure());
   return tell_authority(context, folder, cluster, true,
-                        "next: copy authority.crt everywhere again; certificates of the old authority end to work");
+                        "next: copy authority.crt everywhere again; certificates from the old CA then stop working");
 }
 
 /// Until --finish both authorities are trusted, so that certificates can be exchanged one by one.
@@ -242,18 +244,18 @@ int rotate_authority(const session& context, const tls_arguments& told) {
   if (!cluster) return fail(context, cluster.failure());
   if (told.is_finish) return finish_authority(context, folder, authorities, *cluster);
   if (authorities.size() > 1)
-    return fail({errc::failed_precondition, "the last change of the authority is not finished", {}},
-                "hivectl tls rotate, copy the certificates, then hivectl tls rotate --authority --finish");
+    return fail({errc::failed_precondition, "the previous CA rotation is not finished", {}},
+                "run hivectl tls rotate, copy the certificates, then run hivectl tls rotate --authority --finish");
   auto made = gate::make_authority(
       *cluster, gate::valid_for_days(told.renewed_days > 0 ? told.renewed_days : told.authority_days));
   if (!made) return fail(context, made.failure());
   made->certificate += old->certificate;
   if (auto done = folder.replace(authority_name, *made); !done) return fail(context, done.failure());
   return tell_authority(context, folder, *cluster, false,
-                        "authority.crt now holds the new and the old authority. next:\n"
+                        "authority.crt now contains both the new and the old CA. next:\n"
                         "  1. copy authority.crt to all nodes, workers and clients\n"
-                        "  2. hivectl tls rotate, and copy the new certificates to all of them\n"
-                        "  3. hivectl tls rotate --authority --finish, and copy authority.crt again");
+                        "  2. run hivectl tls rotate, and copy the new certificates to all of them\n"
+                        "  3. run hivectl tls rotate --authority --finish, and copy authority.crt again");
 }
 
 /// "ok", or what is wrong with it.
@@ -264,7 +266,7 @@ std::string describe_standing(const pem_folder& folder, const std::string& name,
   std::string problem = folder.problem_of(name, whole);
   if (!problem.empty()) return problem;
   const bool is_of_old = authorities.size() > 1 && !folder.problem_of(name, authorities.front()).empty();
-  return is_of_old ? "of the old authority" : "ok";
+  return is_of_old ? "issued by the old CA" : "ok";
 }
 
 int show(const session& context, const tls_arguments& told) {
@@ -310,58 +312,49 @@ int show(const session& context, const tls_arguments& told) {
 
 void add_tls_commands(CLI::App& app, session& context) {
   const auto told = std::make_shared<tls_arguments>();
-  auto* tls =
-      app.add_subcommand("tls", "Make certificates: a private authority, and nodes, workers and clients of it.");
+  auto* tls = app.add_subcommand("tls", "Manage a private certificate authority (CA) and TLS certificates.");
   tls->require_subcommand(1);
-  tls->footer(
-      "Begin with:\n"
-      "  hivectl tls init demo                                  an authority for the cluster \"demo\"\n"
-      "  hivectl tls issue node n1 --host n1.example.org        for hived; clients connect to that name\n"
-      "  hivectl tls issue worker w1                            for hive-worker\n"
-      "  hivectl tls issue client me                            for hivectl and the SDK\n"
-      "No command of this group talks to a node. docs/operate/security.md leads through it.");
+  tls->footer("These commands work on local files and do not contact a node. Guide: docs/operate/security.md");
   const auto add = [&](const std::string& name, const std::string& about,
                        int (*run)(const session&, const tls_arguments&)) {
     auto* command = tls->add_subcommand(name, about);
-    command->add_option("--dir", told->folder, "Folder of the files")->capture_default_str()->type_name("DIR");
+    command->add_option("--dir", told->folder, "Folder of the certificates and keys")
+        ->capture_default_str()
+        ->type_name("DIR");
     command->callback(
         [&context, told, run] { context.action = [&context, told, run] { return run(context, *told); }; });
     return command;
   };
   const CLI::Range years(std::int64_t{1}, std::int64_t{36'500});
-  auto* starting = add("init", "Make a private certificate authority for a cluster.", init);
-  starting->add_option("CLUSTER", told->cluster, "Name of the cluster: letters, digits, '-', '_', '.'")->required();
-  starting->add_option("--days", told->authority_days, "How long it is valid")->check(years)->capture_default_str();
+  auto* starting = add("init", "Create a private CA for a cluster.", init);
+  starting->add_option("CLUSTER", told->cluster, "Cluster name: letters, digits, '-', '_' and '.'")->required();
+  starting->add_option("--days", told->authority_days, "Validity in days")->check(years)->capture_default_str();
 
-  auto* issuing = add("issue", "Make a key and a certificate.", issue);
+  auto* issuing = add("issue", "Issue a certificate and its private key.", issue);
   issuing
-      ->add_option("ROLE", told->roles,
-                   "node, worker, client, operator, reader or admin; several with commas: client,worker")
+      ->add_option("ROLE", told->roles, "node, worker, client, operator, reader or admin; separate several with commas")
       ->required();
-  issuing->add_option("NAME", told->name, "Who holds it; also the name of the files")->required();
+  issuing->add_option("NAME", told->name, "Name of the holder; also names the files")->required();
   issuing
-      ->add_option(
-          "--host", told->hosts,
-          "Host name or address that clients connect to; may be repeated (for a node; default: this machine's name "
-          "and its loopback addresses)")
+      ->add_option("--host", told->hosts,
+                   "Host name or address that clients connect to; repeatable (nodes only; default: this machine's name "
+                   "and loopback addresses)")
       ->allow_extra_args(false);
-  issuing->add_option("--days", told->days, "How long it is valid")->check(years)->capture_default_str();
+  issuing->add_option("--days", told->days, "Validity in days")->check(years)->capture_default_str();
 
   auto* rotating =
       add("rotate", "Renew certificates, each with a new key.", [](const session& from, const tls_arguments& how) {
         return how.is_authority || how.is_finish ? rotate_authority(from, how) : rotate(from, how);
       });
-  auto* whose = rotating->add_option("NAME", told->names, "Whose; none for all of the folder");
-  rotating->add_option("--days", told->renewed_days, "How long they are valid (default 365, an authority 3650)")
-      ->check(years);
-  auto* authority = rotating->add_flag("--authority", told->is_authority, "Replace the authority, in two steps");
-  rotating->add_flag("--finish", told->is_finish, "The second step: the old authority is trusted no more")
+  auto* whose = rotating->add_option("NAME", told->names, "Certificates to renew (default: all in the folder)");
+  rotating->add_option("--days", told->renewed_days, "Validity in days (default 365, or 3650 for a CA)")->check(years);
+  auto* authority = rotating->add_flag("--authority", told->is_authority,
+                                       "Start replacing the CA; both CAs are trusted until --finish");
+  rotating->add_flag("--finish", told->is_finish, "Finish replacing the CA: stop trusting the old one")
       ->needs(authority);
   authority->excludes(whose);
 
-  add("show",
-      "List the authority and the certificates of the folder, how long they are valid, and whether they fit together.",
-      show);
+  add("show", "List the CA and the certificates with their expiry dates, and verify them.", show);
 }
 
 }  // namespace hive::hivectl

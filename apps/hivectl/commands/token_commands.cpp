@@ -54,7 +54,7 @@ int create_token(session& context, const new_token& told) {
   }
   // The secret alone goes to the output, so that TOKEN=$(hivectl token create ...) has it.
   std::cerr << "token " << made->token().name() << ", " << role_word(made->token().role()) << ", expires "
-            << expiry_text(made->token(), made->token().created_unix_ms()) << ". It is shown this once:\n"
+            << expiry_text(made->token(), made->token().created_unix_ms()) << ". The secret is shown only once:\n"
             << std::flush;
   context.out.print_line(made->secret());
   return 0;
@@ -91,35 +91,36 @@ int revoke_token(session& context, const std::string& name) {
 
 constexpr const char* roles_help =
     "Roles:\n"
-    "  reader      sees everything, changes nothing\n"
-    "  submitter   creates tasks and plans, and controls them\n"
-    "  worker      executes tasks\n"
-    "  operator    what a submitter may, and changes of the cluster\n"
-    "  admin       everything, tokens too\n"
-    "Use:\n"
-    "  TOKEN=$(hivectl token create ci --role submitter --expires 30d)\n"
+    "  reader      read everything, change nothing\n"
+    "  submitter   create and control tasks and plans\n"
+    "  worker      run tasks\n"
+    "  operator    everything a submitter can do, plus cluster changes\n"
+    "  admin       everything, including tokens\n\n"
+    "Send the secret as a bearer token:\n"
     "  curl -H \"Authorization: Bearer $TOKEN\" http://127.0.0.1:7119/api/v1/status";
 
 }  // namespace
 
 void add_token_commands(CLI::App& app, session& context) {
-  auto* tokens = app.add_subcommand("token", "Let programs and people use the HTTP API, each as far as its role goes.");
+  auto* tokens = app.add_subcommand("token", "Manage authentication tokens for the HTTP API.");
   tokens->require_subcommand(1);
 
-  auto* create = tokens->add_subcommand("create", "Make a token and print its secret, this once.");
+  auto* create = tokens->add_subcommand("create", "Create a token and print its secret, which is shown only once.");
   auto told = std::make_shared<new_token>();
-  create->add_option("name", told->name, "What it is for, such as ci; made up if it is left out");
-  create->add_option("--role", told->role, "What it may do")->required()->check(CLI::IsMember(role_words()));
-  create->add_option("--expires", told->expires, "After this time, such as 30d; default: when it is revoked");
+  create->add_option("name", told->name, "Token name, such as ci (default: generated)");
+  create->add_option("--role", told->role, "Role that the token grants")
+      ->required()
+      ->check(CLI::IsMember(role_words()));
+  create->add_option("--expires", told->expires, "Lifetime, such as 30d (default: until revoked)");
   create->footer(roles_help);
   create->callback([&context, told] { context.action = [&context, told] { return create_token(context, *told); }; });
 
   auto* list = tokens->add_subcommand("list", "List the tokens, without their secrets.");
   list->callback([&context] { context.action = [&context] { return list_tokens(context); }; });
 
-  auto* revoke = tokens->add_subcommand("revoke", "Make a token useless, within a second on every node.");
+  auto* revoke = tokens->add_subcommand("revoke", "Revoke a token. Takes effect on every node within a second.");
   auto name = std::make_shared<std::string>();
-  revoke->add_option("name", *name, "As token list shows it")->required();
+  revoke->add_option("name", *name, "Token name")->required();
   revoke->callback([&context, name] { context.action = [&context, name] { return revoke_token(context, *name); }; });
   tokens->footer(roles_help);
 }

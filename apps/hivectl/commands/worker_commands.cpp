@@ -63,7 +63,7 @@ int get_worker(session& context, const std::string& text) {
        {"state", name_of(worker->state())},
        {"role", worker->spec().role()},
        {"slots", std::to_string(worker->slots_used()) + " of " + std::to_string(worker->spec().slots()) + " used" +
-                     (worker->tasks_ahead() > 0 ? ", " + std::to_string(worker->tasks_ahead()) + " tasks assigned ahead"
+                     (worker->tasks_ahead() > 0 ? ", " + std::to_string(worker->tasks_ahead()) + " tasks prefetched"
                                                 : std::string{})},
        {"capabilities", joined(worker->spec().capabilities())},
        {"types", worker->spec().task_types().empty() ? "any" : joined(worker->spec().task_types())},
@@ -133,19 +133,20 @@ int drain_worker(session& context, const std::string& text, bool is_undone, cons
 
 /// For workers that are neither hive-worker nor made with an SDK: they drive their tasks by `PATCH /tasks/ID`.
 void add_commands_by_hand(CLI::App& workers, session& context) {
-  auto* enter =
-      workers.add_subcommand("register", "Register a worker by hand: it gets no tasks, and lives by heartbeats.");
+  auto* enter = workers.add_subcommand(
+      "register", "Register a worker manually. It gets no tasks, and must send heartbeats to stay active.");
   auto told = std::make_shared<new_worker>();
-  enter->add_option("name", told->name, "The same name is the same worker")->required();
-  enter->add_option("--role", told->role, "Free text");
-  enter->add_option("--capability", told->capabilities, "May be repeated")->allow_extra_args(false);
+  enter->add_option("name", told->name, "Worker name; reusing a name updates that worker")->required();
+  enter->add_option("--role", told->role, "Free-form description of the worker's role");
+  enter->add_option("--capability", told->capabilities, "Capability of the worker; repeatable")
+      ->allow_extra_args(false);
   enter->callback([&context, told] { context.action = [&context, told] { return register_worker(context, *told); }; });
 
-  auto* beat = workers.add_subcommand("heartbeat", "Say that a worker registered by hand lives.");
+  auto* beat = workers.add_subcommand("heartbeat", "Send a heartbeat for a manually registered worker.");
   auto name = std::make_shared<std::string>();
   auto is_draining = std::make_shared<bool>(false);
-  beat->add_option("name", *name, "Its name")->required();
-  beat->add_flag("--draining", *is_draining, "It takes nothing new from now on; without this it does again");
+  beat->add_option("name", *name, "Worker name")->required();
+  beat->add_flag("--draining", *is_draining, "Mark the worker as draining; omit to make it active again");
   beat->callback([&context, name, is_draining] {
     context.action = [&context, name, is_draining] { return beat_for_worker(context, *name, *is_draining); };
   });
@@ -154,29 +155,30 @@ void add_commands_by_hand(CLI::App& workers, session& context) {
 }  // namespace
 
 void add_worker_commands(CLI::App& app, session& context) {
-  auto* workers = app.add_subcommand("worker", "See, drain and register workers.");
+  auto* workers = app.add_subcommand("worker", "List, drain and register workers.");
   workers->require_subcommand(1);
   add_commands_by_hand(*workers, context);
 
   auto* list = workers->add_subcommand("list", "List workers.");
   auto is_active_only = std::make_shared<bool>(false);
   auto limit = std::make_shared<std::uint32_t>(100);
-  list->add_flag("--active", *is_active_only, "Leave out the lost and the gone");
-  list->add_option("--limit", *limit, "At most so many (default 100)")->check(CLI::Range(1, 1'000'000));
+  list->add_flag("--active", *is_active_only, "Omit workers that are lost or gone");
+  list->add_option("--limit", *limit, "Maximum number of workers to list (default 100)")
+      ->check(CLI::Range(1, 1'000'000));
   list->callback([&context, is_active_only, limit] {
     context.action = [&context, is_active_only, limit] { return list_workers(context, *is_active_only, *limit); };
   });
 
   auto* get = workers->add_subcommand("get", "Show one worker.");
   auto shown = std::make_shared<std::string>();
-  get->add_option("worker", *shown, "Id or name")->required();
+  get->add_option("worker", *shown, "Worker id or name")->required();
   get->callback([&context, shown] { context.action = [&context, shown] { return get_worker(context, *shown); }; });
 
-  auto* drain = workers->add_subcommand("drain", "Give a worker nothing new; it finishes what it has.");
+  auto* drain = workers->add_subcommand("drain", "Drain a worker: it finishes its tasks and gets no new ones.");
   auto drained = std::make_shared<std::string>();
   auto is_undone = std::make_shared<bool>(false);
-  drain->add_option("worker", *drained, "Id or name")->required();
-  drain->add_flag("--undo", *is_undone, "Give it work again");
+  drain->add_option("worker", *drained, "Worker id or name")->required();
+  drain->add_flag("--undo", *is_undone, "Stop draining, so that it gets tasks again");
   auto revision = std::make_shared<std::string>();
   add_revision_option(*drain, *revision);
   drain->callback([&context, drained, is_undone, revision] {

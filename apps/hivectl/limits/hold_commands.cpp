@@ -23,8 +23,9 @@ struct held_options {
 int change_hold(session& context, const held_options& told, bool is_released) {
   const std::string name = told.hold();
   if (name.empty())
-    return is_released ? fail_usage("say which hold, as hold list shows it", "hivectl hold release --help")
-                       : fail_usage("say what to hold: --queue, --type or --label", "hivectl hold create --help");
+    return is_released
+               ? fail_usage("name the hold to release, as shown by hivectl hold list", "hivectl hold release --help")
+               : fail_usage("select the tasks to hold with --queue, --type or --label", "hivectl hold create --help");
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   const auto changed =
@@ -45,7 +46,7 @@ int list_holds(session& context) {
     context.out.print_list({all->holds().pointer_begin(), all->holds().pointer_end()});
     return 0;
   }
-  table rows{{"NAME", "SINCE", "BY", "WHY"}, {}};
+  table rows{{"NAME", "SINCE", "BY", "REASON"}, {}};
   for (const v1::Hold& hold : all->holds())
     rows.rows.push_back({hold.name(), short_time(hold.created_unix_ms()), text_or_dash(hold.created_by()),
                          text_or_dash(hold.reason())});
@@ -56,33 +57,29 @@ int list_holds(session& context) {
 }  // namespace
 
 void add_hold_commands(CLI::App& app, session& context) {
-  auto* holds = app.add_subcommand("hold", "Start no more tasks of a queue, of a type or with a label, for a while.");
+  auto* holds = app.add_subcommand("hold", "Temporarily stop tasks from starting, by queue, type or label.");
   holds->require_subcommand(1);
   for (const bool is_released : {false, true}) {
-    auto* command =
-        holds->add_subcommand(is_released ? "release" : "create",
-                              is_released ? "Let what was held start again."
-                                          : "Start nothing more of what the options say; what runs goes on.");
+    auto* command = holds->add_subcommand(is_released ? "release" : "create",
+                                          is_released ? "Release a hold, so that its tasks can start."
+                                                      : "Stop matching tasks from starting. Running tasks continue.");
     auto told = std::make_shared<held_options>();
-    auto* queue = command->add_option("--queue", told->queue, "All tasks of this queue, as queue pause does");
+    auto* queue = command->add_option("--queue", told->queue, "All tasks in this queue (same as queue pause)");
     auto* type = command->add_option("--type", told->type, "All tasks of this type, such as process");
-    auto* label = command->add_option("--label", told->label, "KEY=VALUE: all tasks with this label");
+    auto* label = command->add_option("--label", told->label, "All tasks with this label, as KEY=VALUE");
     type->excludes(queue);
     label->excludes(queue)->excludes(type);
     if (is_released) {
-      auto* name = command->add_option("name", told->name, "As hold list shows it; or use an option");
+      auto* name =
+          command->add_option("name", told->name, "Hold name, as shown by hold list; or use one of the options");
       name->excludes(queue)->excludes(type)->excludes(label);
     }
-    command->add_option("--message", told->message, "Why, for people");
-    if (!is_released)
-      command->footer(
-          "Examples:\n  hivectl hold create --type resize --message 'a bad release'\n"
-          "  hivectl hold create --label customer=acme\n  hivectl hold release type:resize");
+    command->add_option("--message", told->message, "Reason, shown with the hold");
     command->callback([&context, told, is_released] {
       context.action = [&context, told, is_released] { return change_hold(context, *told, is_released); };
     });
   }
-  auto* list = holds->add_subcommand("list", "List what is held, with who holds it and why.");
+  auto* list = holds->add_subcommand("list", "List holds, with who created each and why.");
   list->callback([&context] { context.action = [&context] { return list_holds(context); }; });
 }
 

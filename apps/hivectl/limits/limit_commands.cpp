@@ -113,7 +113,7 @@ int show_limit(session& context, const std::string& name) {
       {{"name", limit.name()},
        {"set", all.limit().is_set() ? short_time(limit.changed_unix_ms()) +
                                           (limit.changed_by().empty() ? "" : " by " + limit.changed_by())
-                                    : "no: it holds up nothing"},
+                                    : "no: tasks are not limited"},
        {"max running", limit.max_running() == 0 ? "" : std::to_string(limit.max_running())},
        {"rate", rate_text(limit.rate())},
        {"total",
@@ -148,45 +148,41 @@ int hold_limit(session& context, const hold_options& told, bool is_released) {
 }  // namespace
 
 void add_limit_commands(CLI::App& app, session& context) {
-  auto* limits = app.add_subcommand("limit", "Let only so many tasks run at a time, or start in a time.");
+  auto* limits = app.add_subcommand("limit", "Manage concurrency and rate limits.");
   limits->require_subcommand(1);
 
-  auto* set = limits->add_subcommand("set", "Make a limit, or change what is said of it; the rest stays.");
+  auto* set = limits->add_subcommand("set", "Create or update a limit. Omitted settings keep their values.");
   auto told = std::make_shared<limit_settings>();
-  add_settings(*set, *told, "Units that tasks of one key may hold at a time; 0: any number");
-  auto* key = set->add_option("--key", told->key, "For this key alone, instead of what holds for all");
-  set->add_option("--total", told->total, "Units that tasks of all keys together may hold at a time; 0: any number")
+  add_settings(*set, *told, "Concurrency limit per key, in units; 0 for unlimited");
+  auto* key = set->add_option("--key", told->key, "Override the limit's settings for this key only");
+  set->add_option("--total", told->total, "Concurrency limit across all keys, in units; 0 for unlimited")
       ->excludes(key)
       ->check(CLI::Range(0U, 4'000'000'000U));
-  set->add_flag("--remove", told->is_removed, "Of a key: what holds for all holds for it again")->needs(key);
+  set->add_flag("--remove", told->is_removed, "Remove the override for --key")->needs(key);
   set->callback([&context, told, key] {
     told->has_key = key->count() > 0;
     context.action = [&context, told] { return set_limit(context, *told); };
   });
-  set->footer(
-      "Examples:\n  hivectl limit set gpu --max-running 2\n  hivectl limit set api --rate 100/1m --burst 10\n"
-      "  hivectl limit set api --key acme --max-running 5\n"
-      "  hivectl task create --limit gpu --limit api:acme -- ./train.sh");
 
-  auto* list = limits->add_subcommand("list", "List limits: what is used of each, and how many tasks wait.");
+  auto* list = limits->add_subcommand("list", "List limits with their usage and waiting tasks.");
   list->callback([&context] { context.action = [&context] { return list_limits(context); }; });
-  add_named(*limits, context, "show", "Show a limit with its keys, and which tasks hold them.", show_limit);
+  add_named(*limits, context, "show", "Show a limit, its keys and the tasks that hold them.", show_limit);
 
   for (const bool is_released : {false, true}) {
     auto* hold = limits->add_subcommand(
         is_released ? "release" : "hold",
-        is_released ? "End a hold."
-                    : "Start nothing that asks for a key for a while, as after \"429 Too Many Requests\".");
+        is_released ? "Release a hold on a limit's key."
+                    : "Temporarily stop tasks that use a limit's key, for example after \"429 Too Many Requests\".");
     auto what = std::make_shared<hold_options>();
-    hold->add_option("name", what->name, "The limit")->required();
-    hold->add_option("key", what->key, "The key; left out: the one without a name");
-    if (!is_released) hold->add_option("--for", what->duration, "How long, such as 30s")->required();
-    hold->add_option("--message", what->message, "Why, for people");
+    hold->add_option("name", what->name, "Limit name")->required();
+    hold->add_option("key", what->key, "Key (default: the empty key)");
+    if (!is_released) hold->add_option("--for", what->duration, "Duration of the hold, such as 30s")->required();
+    hold->add_option("--message", what->message, "Reason, shown with the hold");
     hold->callback([&context, what, is_released] {
       context.action = [&context, what, is_released] { return hold_limit(context, *what, is_released); };
     });
   }
-  add_named(*limits, context, "delete", "Delete a limit: it holds up nothing any more.", delete_limit);
+  add_named(*limits, context, "delete", "Delete a limit. Its tasks are no longer limited.", delete_limit);
 }
 
 }  // namespace hive::hivectl

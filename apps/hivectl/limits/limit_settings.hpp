@@ -53,7 +53,7 @@ result<void> apply(const limit_settings& told, Settings& to) {
     if (!rate) return rate.failure();
     *to.mutable_rate() = *rate;
   } else if (told.burst != 0) {
-    return error{errc::invalid_argument, "says how many may start at once of a rate: give --rate as well", "--burst"};
+    return error{errc::invalid_argument, "applies only to a rate limit: add --rate", "--burst"};
   }
   return {};
 }
@@ -71,10 +71,11 @@ int print_change(const session& context, const result<Settings>& changed, const 
 }
 
 inline void add_settings(CLI::App& command, limit_settings& told, const char* max_help) {
-  command.add_option("name", told.name, "Its name")->required();
+  command.add_option("name", told.name, "Name")->required();
   command.add_option("--max-running", told.max_running, max_help)->check(CLI::Range(0U, 4'000'000'000U));
-  command.add_option("--rate", told.rate, "So many in so long, such as 100/1m; none takes it away");
-  command.add_option("--burst", told.burst, "Of a rate: so many may start at once after a pause (default 1)")
+  command.add_option("--rate", told.rate, "Rate limit, such as 100/1m; none removes it");
+  command
+      .add_option("--burst", told.burst, "Tasks that may start at once after an idle period; needs --rate (default 1)")
       ->check(CLI::Range(1U, 1'000'000U));
 }
 
@@ -96,7 +97,7 @@ template <class Action>
 CLI::App& add_named(CLI::App& parent, session& context, const char* name, const char* about, Action action) {
   auto* command = parent.add_subcommand(name, about);
   auto text = std::make_shared<std::string>();
-  command->add_option("name", *text, "Its name")->required();
+  command->add_option("name", *text, "Name")->required();
   command->callback(
       [&context, text, action] { context.action = [&context, text, action] { return action(context, *text); }; });
   return *command;

@@ -58,7 +58,7 @@ int set_queue(session& context, const limit_settings& told, bool is_new) {
   const auto before = find_queue(*connection, told.name);
   if (!before) return fail(context, before.failure());
   if (is_new && *before && (*before)->queue().changed_unix_ms() != 0)
-    return fail({errc::already_exists, "queue " + told.name + " has settings already", "name"},
+    return fail({errc::already_exists, "queue " + told.name + " already exists", "name"},
                 "hivectl queue update " + told.name);
   v1::Queue queue = *before ? (*before)->queue() : v1::Queue{};
   queue.set_name(told.name);
@@ -73,13 +73,13 @@ int pause_queue(session& context, const hold_options& told, bool is_resumed) {
   if (!connection) return context.failed_status;
   const auto changed =
       is_resumed ? connection->resume_queue(told.name, told.message) : connection->pause_queue(told.name, told.message);
-  return print_change(context, changed, "queue " + told.name + (is_resumed ? "  goes on" : "  paused"));
+  return print_change(context, changed, "queue " + told.name + (is_resumed ? "  resumed" : "  paused"));
 }
 
 int delete_queue(session& context, const std::string& name) {
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  return print_change(context, connection->delete_queue(name), "queue " + name + "  has no settings any more",
+  return print_change(context, connection->delete_queue(name), "queue " + name + "  settings deleted",
                       "hivectl queue list");
 }
 
@@ -143,25 +143,26 @@ int show_queue(session& context, const std::string& name) {
 }
 
 void add_set(CLI::App& queues, session& context, bool is_new) {
-  auto* set = queues.add_subcommand(is_new ? "create" : "update",
-                                    is_new ? "Make a queue with settings. Without, its first task makes it."
-                                           : "Change what is said of a queue; the rest stays.");
+  auto* set = queues.add_subcommand(
+      is_new ? "create" : "update",
+      is_new ? "Create a queue with settings. A queue without settings is created by its first task."
+             : "Update a queue. Omitted settings keep their values.");
   auto told = std::make_shared<limit_settings>();
-  add_settings(*set, *told, "Tasks of it that workers may have at a time; 0: any number");
-  set->add_option("--max-queued", told->max_queued, "Refuse new tasks once so many wait; 0: any number")
+  add_settings(*set, *told, "Concurrency limit of the queue; 0 for unlimited");
+  set->add_option("--max-queued", told->max_queued, "Reject new tasks once this many are waiting; 0 for unlimited")
       ->check(CLI::Range(0U, 4'000'000'000U));
-  set->add_option("--weight", told->weight, "Its share of the slots, once any queue has one; 0: 1, as of all others")
+  set->add_option("--weight", told->weight,
+                  "Relative share of worker slots; 0 unsets it (counts as 1 if other queues have weights)")
       ->check(CLI::Range(0U, 1'000U));
-  set->add_option("--aging", told->aging, "A task's priority grows by 1 each time it has waited so long; none: never");
-  set->add_option("--max-attempts", told->attempts_max, "Of tasks that say nothing themselves; 0: the node's default")
+  set->add_option("--aging", told->aging, "Raise a waiting task's priority by 1 at this interval; none turns it off");
+  set->add_option("--max-attempts", told->attempts_max,
+                  "Default maximum attempts for its tasks; 0 for the node's default")
       ->check(CLI::Range(0U, 1'000U));
-  set->add_option("--backoff", told->backoff, "The same: before the second attempt; none: the node's default");
-  set->add_option("--queue-timeout", told->queue_timeout, "The same: fail if no worker takes it in time; none: never");
-  set->add_option("--run-timeout", told->run_timeout, "The same: stop an attempt that runs longer");
-  set->add_option("--total-timeout", told->total_timeout, "The same: fail what has not ended in time");
-  set->footer(is_new ? "Examples:\n  hivectl queue create night --max-running 10 --max-queued 10000 --run-timeout 1h\n"
-                       "  hivectl task create --queue night -- ./report.sh\n  hive-worker --queue night"
-                     : "Examples:\n  hivectl queue update web --weight 3\n  hivectl queue update night --aging 10m");
+  set->add_option("--backoff", told->backoff, "Default delay before the first retry; none for the node's default");
+  set->add_option("--queue-timeout", told->queue_timeout,
+                  "Default timeout for waiting for a worker; none turns it off");
+  set->add_option("--run-timeout", told->run_timeout, "Default timeout for each attempt");
+  set->add_option("--total-timeout", told->total_timeout, "Default timeout from creation to finish");
   set->callback([&context, told, is_new] {
     context.action = [&context, told, is_new] { return set_queue(context, *told, is_new); };
   });
@@ -170,11 +171,11 @@ void add_set(CLI::App& queues, session& context, bool is_new) {
 }  // namespace
 
 void add_queue_commands(CLI::App& app, session& context) {
-  auto* queues = app.add_subcommand("queue", "See and steer queues: tasks in lines of their own.");
+  auto* queues = app.add_subcommand("queue", "List, configure and pause queues.");
   queues->require_subcommand(1);
 
   add_set(*queues, context, true);
-  auto* list = queues->add_subcommand("list", "List queues: what waits, since when, and what runs.");
+  auto* list = queues->add_subcommand("list", "List queues with their waiting and running tasks.");
   list->callback([&context] { context.action = [&context] { return list_queues(context); }; });
   add_named(*queues, context, "show", "Show one queue.", show_queue);
   add_set(*queues, context, false);
@@ -182,15 +183,16 @@ void add_queue_commands(CLI::App& app, session& context) {
   for (const bool is_resumed : {false, true}) {
     auto* pause = queues->add_subcommand(
         is_resumed ? "resume" : "pause",
-        is_resumed ? "Let a paused queue go on." : "Start nothing more of a queue; what runs goes on.");
+        is_resumed ? "Resume a paused queue." : "Pause a queue. Running tasks continue, and no new ones start.");
     auto what = std::make_shared<hold_options>();
-    pause->add_option("name", what->name, "The queue; default is that of tasks which name none")->required();
-    pause->add_option("--message", what->message, "Why, for people");
+    pause->add_option("name", what->name, "Queue name; tasks without a queue are in the queue named default")
+        ->required();
+    pause->add_option("--message", what->message, "Reason, shown with the queue");
     pause->callback([&context, what, is_resumed] {
       context.action = [&context, what, is_resumed] { return pause_queue(context, *what, is_resumed); };
     });
   }
-  add_named(*queues, context, "delete", "Forget the settings of a queue. Its tasks stay.", delete_queue);
+  add_named(*queues, context, "delete", "Delete a queue's settings. Its tasks are kept.", delete_queue);
 }
 
 }  // namespace hive::hivectl

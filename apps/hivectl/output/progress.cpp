@@ -91,7 +91,8 @@ class pace {
 };
 
 error limit_is_over(const std::string& what) {
-  return {errc::deadline_exceeded, what + " is not final yet; it goes on, and can be waited for again", "--for"};
+  return {errc::deadline_exceeded, what + " has not finished yet; it continues, and you can wait for it again",
+          "--for"};
 }
 
 std::uint32_t count_of(const v1::Plan& plan, v1::TaskState state) {
@@ -200,7 +201,7 @@ std::string describe_items(const v1::ItemCounts& items) {
   add(items.failed(), "failed");
   add(items.canceled(), "canceled");
   add(items.skipped(), "skipped");
-  add(items.under_way(), "under way");
+  add(items.under_way(), "in progress");
   return text;
 }
 
@@ -261,7 +262,7 @@ result<v1::BulkChange> watch_bulk_change(client& connection, const v1::BulkChang
     if (!change || change->ended_unix_ms() != 0) return change;
     if (screen.is_live())
       screen.draw(describe(*change) + ", " + std::to_string(change->looked_at()) +
-                      " tasks looked at; hivectl bulk stop " + std::to_string(change->id()) + " ends it",
+                      " tasks scanned; hivectl bulk stop " + std::to_string(change->id()) + " stops it",
                   "  " + elapsed(change->created_unix_ms()), {});
     next.wait();
   }

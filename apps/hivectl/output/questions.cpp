@@ -64,7 +64,7 @@ result<std::vector<v1::Task>> look_for_questions(client& connection, const v1::P
 }
 
 std::string describe_question(plan_id plan, task_id step, const std::string& name, const std::string& prompt) {
-  return one_line(name) + " waits for an answer: hivectl plan approve " + to_string(plan) + " " + to_string(step) +
+  return one_line(name) + " is waiting for approval: hivectl plan approve " + to_string(plan) + " " + to_string(step) +
          (prompt.empty() ? std::string{} : "  (" + one_line(prompt) + ")");
 }
 

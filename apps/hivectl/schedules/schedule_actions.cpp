@@ -74,7 +74,7 @@ result<void> set_policies(const set_schedule_options& options, v1::ScheduleSpec&
 result<void> set_work(const set_schedule_options& options, v1::ScheduleSpec& spec) {
   if (!options.plan_file.empty()) {
     if (options.has_task_options)
-      return error{errc::invalid_argument, "a plan file says itself what its steps are: leave the task out", "--plan"};
+      return error{errc::invalid_argument, "cannot be combined with a command or task options", "--plan"};
     auto plan = plan_files::read_plan_file(options.plan_file);
     if (!plan) return plan.failure();
     for (const std::string& line : plan_files::find_warnings(*plan)) std::cerr << "warning: " << one_line(line) << "\n";
@@ -84,7 +84,7 @@ result<void> set_work(const set_schedule_options& options, v1::ScheduleSpec& spe
     return {};
   }
   if (!options.parameters.empty())
-    return error{errc::invalid_argument, "is for the parameters of a plan: give it with --plan", "--param"};
+    return error{errc::invalid_argument, "applies only to a plan: add --plan", "--param"};
   if (!options.has_task_options && (spec.has_task() || spec.has_plan())) return {};
   auto task = make_spec(options.task);
   if (!task) return task.failure();
@@ -136,7 +136,7 @@ void print_set(const session& context, const v1::SetScheduleResponse& made, bool
                                ? describe_state(made.schedule().status())
                                : "next " + made.next(0).local() + "  " + in_time(made.next(0).unix_ms());
   context.out.print_line(one_line(made.schedule().spec().name()) + "  " + next +
-                         (is_dry_run ? "  (fine; nothing was changed)" : ""));
+                         (is_dry_run ? "  (valid; nothing was changed)" : ""));
   if (is_dry_run) print_times(context, made.next());
   for (const std::string& note : made.notes()) std::cerr << "note: " << one_line(note) << "\n";
 }
@@ -172,9 +172,9 @@ int print_change(const session& context, const result<Response>& changed, const 
 }
 
 void print_firings(const session& context, const v1::ScheduleStatus& status) {
-  table rows{{"TIME", "MADE", "STATE", "WHY"}, {}};
+  table rows{{"TIME", "TASK", "STATE", "REASON"}, {}};
   for (const v1::ScheduleFiring& waiting : status.waiting())
-    rows.rows.push_back({short_time(waiting.fire_unix_ms()), "-", "waits", "what was made before still runs"});
+    rows.rows.push_back({short_time(waiting.fire_unix_ms()), "-", "waits", "the previous run has not finished"});
   for (int i = status.recent_size() - 1; i >= 0; --i) {
     const v1::ScheduleFiring& one = status.recent(i);
     const bool is_skipped = one.skipped() != 0;
@@ -209,7 +209,7 @@ int set_schedule(session& context, const set_schedule_options& options) {
   }
   const auto made = connection->set_schedule(std::move(request));
   if (!made && made.failure().code == errc::already_exists)
-    return fail(made.failure(), "hivectl schedule update " + options.name + " changes it");
+    return fail(made.failure(), "use hivectl schedule update " + options.name + " to change it");
   if (!made) return fail(context, by_option(made.failure()));
   if (context.out.is_table()) {
     print_set(context, *made, options.is_dry_run);
@@ -278,7 +278,7 @@ int list_schedules(session& context, std::uint32_t limit) {
     context.out.print(all);
     return 0;
   }
-  table rows{{"NAME", "STATE", "NEXT", "WHEN", "MAKES", "FIRED", "SKIPPED", "RUNNING"}, {}};
+  table rows{{"NAME", "STATE", "NEXT", "WHEN", "CREATES", "FIRED", "SKIPPED", "RUNNING"}, {}};
   for (const v1::Schedule& schedule : all.schedules()) {
     const v1::ScheduleStatus& status = schedule.status();
     rows.rows.push_back({schedule.spec().name(), describe_state(status), in_time(status.next_fire_unix_ms()),
@@ -287,7 +287,7 @@ int list_schedules(session& context, std::uint32_t limit) {
                          std::to_string(status.under_way())});
   }
   context.out.print(rows);
-  if (!all.next_after_name().empty()) std::cerr << "there are more: raise --limit (now " << limit << ")\n";
+  if (!all.next_after_name().empty()) std::cerr << "more schedules exist: raise --limit (now " << limit << ")\n";
   return 0;
 }
 
@@ -308,7 +308,7 @@ int resume_schedule(session& context, const std::string& name) {
 int delete_schedule(session& context, const std::string& name) {
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  return print_change(context, connection->delete_schedule(name), "deleted; what it has made stays");
+  return print_change(context, connection->delete_schedule(name), "deleted; its tasks and plans are kept");
 }
 
 int trigger_schedule(session& context, const trigger_schedule_options& options) {
@@ -342,7 +342,7 @@ int print_next_times(session& context, const next_times_options& options) {
     auto found = connection->get_schedule(options.name, options.count);
     if (!found) return fail(context, found.failure());
     answer.mutable_next()->Swap(found->mutable_next());
-    if (answer.next().empty()) std::cerr << "it is " << describe_state(found->schedule().status()) << "\n";
+    if (answer.next().empty()) std::cerr << "the schedule is " << describe_state(found->schedule().status()) << "\n";
   } else {
     v1::ScheduleSpec spec;
     if (const auto set = set_times(options.times, spec); !set) return fail(context, set.failure());

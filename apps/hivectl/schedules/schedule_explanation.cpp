@@ -22,27 +22,28 @@ std::string name_those_that_run(const v1::ScheduleStatus& status) {
     const bool is_there = one.task_id() != 0 && one.state() != v1::TASK_STATE_UNSPECIFIED;
     if (is_there && !is_final(one.state())) text += (text.empty() ? "" : ", ") + to_string(task_id{one.task_id()});
   }
-  return text.empty() ? "what it made before" : text;
+  return text.empty() ? "The previous run" : text;
 }
 
 std::string explain_end(const v1::ScheduleSpec& spec, const v1::ScheduleStatus& status) {
   if (spec.max_firings() != 0 && status.firings() >= spec.max_firings())
-    return "Has ended: it has fired as often as it may (" + std::to_string(status.firings()) + ").";
-  if (spec.end_unix_ms() != 0) return "Has ended: it has no time before " + short_time(spec.end_unix_ms()) + ".";
-  return "Has ended: it has no further time.";
+    return "The schedule has ended: it reached its maximum number of runs (" + std::to_string(status.firings()) + ").";
+  if (spec.end_unix_ms() != 0)
+    return "The schedule has ended: it has no more runs before " + short_time(spec.end_unix_ms()) + ".";
+  return "The schedule has ended: it has no more runs.";
 }
 
 std::string explain_overlap(v1::OverlapPolicy overlap) {
   switch (overlap) {
     case v1::OVERLAP_POLICY_QUEUE_ONE:
     case v1::OVERLAP_POLICY_QUEUE_ALL:
-      return "a time that comes before that waits";
+      return "a run that comes due meanwhile will wait";
     case v1::OVERLAP_POLICY_CANCEL_OTHER:
-      return "the next time cancels it";
+      return "the next run will cancel it";
     case v1::OVERLAP_POLICY_ALLOW:
-      return "the next time starts beside it";
+      return "the next run will start alongside it";
     default:
-      return "a time that comes before that is skipped";
+      return "a run that comes due meanwhile will be skipped";
   }
 }
 
@@ -57,7 +58,7 @@ void explain_last(const v1::ScheduleStatus& status, std::vector<std::string>& de
   const auto made = std::find_if(recent.rbegin(), recent.rend(), [](const auto& one) { return one.task_id() != 0; });
   if (made != recent.rend() && made->state() == v1::TASK_STATE_FAILED) {
     const std::string id = to_string(task_id{made->task_id()});
-    details.push_back("What it made last has failed: hivectl task explain " + id);
+    details.push_back("The last run failed: hivectl task explain " + id);
   }
 }
 
@@ -66,21 +67,21 @@ explanation explain(const v1::GetScheduleResponse& found) {
   const v1::ScheduleStatus& status = found.schedule().status();
   explanation why;
   if (status.is_paused()) {
-    why.summary = "Is paused" + (status.paused_by().empty() ? "" : " by " + status.paused_by()) +
+    why.summary = "Paused" + (status.paused_by().empty() ? "" : " by " + status.paused_by()) +
                   (status.pause_text().empty() ? "." : ": " + status.pause_text() + ".");
-    why.details.push_back("It goes on with: hivectl schedule resume " + spec.name());
+    why.details.push_back("To resume it: hivectl schedule resume " + spec.name());
   } else if (status.next_fire_unix_ms() == 0 || found.next().empty()) {
     why.summary = explain_end(spec, status);
   } else {
     why.summary = "Fires next at " + found.next(0).local() + ".";
     if (status.next_start_unix_ms() > status.next_fire_unix_ms())
-      why.details.push_back("Its jitter lets it start at " + short_time(status.next_start_unix_ms()) + ".");
+      why.details.push_back("With jitter, the run starts at " + short_time(status.next_start_unix_ms()) + ".");
   }
   if (!status.waiting().empty()) {
-    why.details.push_back("The time of " + short_time(status.waiting(0).fire_unix_ms()) + " waits for the end of " +
-                          name_those_that_run(status) + ".");
+    why.details.push_back("The run due at " + short_time(status.waiting(0).fire_unix_ms()) +
+                          " is waiting for the end of " + name_those_that_run(status) + ".");
   } else if (status.under_way() != 0 && status.next_fire_unix_ms() != 0) {
-    why.details.push_back(name_those_that_run(status) + " has not ended: " + explain_overlap(spec.overlap()) + ".");
+    why.details.push_back(name_those_that_run(status) + " has not finished: " + explain_overlap(spec.overlap()) + ".");
   }
   explain_last(status, why.details);
   return why;

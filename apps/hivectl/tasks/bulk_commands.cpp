@@ -59,7 +59,7 @@ int list_changes(session& context) {
     context.out.print_list({page->changes().pointer_begin(), page->changes().pointer_end()});
     return 0;
   }
-  table rows{{"ID", "STATE", "ACTION", "STARTED", "BY", "LOOKED AT", "CHANGED", "REFUSED", "WHICH"}, {}};
+  table rows{{"ID", "STATE", "ACTION", "STARTED", "BY", "SCANNED", "CHANGED", "REFUSED", "FILTER"}, {}};
   for (const v1::BulkChange& change : page->changes())
     rows.rows.push_back({std::to_string(change.id()), state_of(change), word_of(change),
                          short_time(change.created_unix_ms()), change.created_by().empty() ? "-" : change.created_by(),
@@ -103,23 +103,25 @@ std::string describe(const v1::BulkChange& change) {
 int follow_change(session& context, client& connection, const v1::BulkChange& started) {
   const auto change = watch_bulk_change(connection, started);
   if (!change) {
-    return fail(change.failure(), "the cluster goes on with it: hivectl bulk show " + std::to_string(started.id()));
+    return fail(change.failure(),
+                "the change continues on the server: hivectl bulk show " + std::to_string(started.id()));
   }
   print_change(context, *change);
   return change->refused() == 0 && !change->is_stopped() ? 0 : exit_not_completed;
 }
 
 void add_bulk_commands(CLI::App& app, session& context) {
-  auto* bulk = app.add_subcommand("bulk", "See and stop changes of many tasks, such as task cancel --type resize.");
+  auto* bulk =
+      app.add_subcommand("bulk", "Show and stop bulk changes, such as those started by task cancel --type resize.");
   bulk->require_subcommand(1);
-  auto* list = bulk->add_subcommand("list", "List them, the newest first; those that have ended for a day.");
+  auto* list = bulk->add_subcommand("list", "List bulk changes, newest first. Finished ones are kept for a day.");
   list->callback([&context] { context.action = [&context] { return list_changes(context); }; });
   for (const bool is_stopped : {false, true}) {
-    auto* command = bulk->add_subcommand(is_stopped ? "stop" : "show",
-                                         is_stopped ? "Stop one: what it has not come to stays as it is."
-                                                    : "Show how far one is, and why tasks were refused.");
+    auto* command = bulk->add_subcommand(
+        is_stopped ? "stop" : "show", is_stopped ? "Stop a bulk change. Tasks that it has not reached stay unchanged."
+                                                 : "Show a bulk change's progress, and why any tasks were refused.");
     auto id = std::make_shared<std::uint64_t>(0);
-    command->add_option("id", *id, "As bulk list shows it")->required();
+    command->add_option("id", *id, "Bulk change id, as shown by bulk list")->required();
     command->callback([&context, id, is_stopped] {
       context.action = [&context, id, is_stopped] { return show_or_stop(context, *id, is_stopped); };
     });

@@ -183,8 +183,8 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
     if (!v1::TaskState_Parse("TASK_STATE_" + name, &state) || state == v1::TASK_STATE_UNSPECIFIED) {
       return error{errc::invalid_argument,
                    "there is no state '" + given +
-                       "'; there are pending, scheduled, blocked, queued, leased, running, completed, "
-                       "failed, canceled, skipped",
+                       "'; the states are pending, scheduled, blocked, queued, leased, running, completed, failed, "
+                       "canceled, skipped",
                    "--state"};
     }
     request.add_states(state);
@@ -225,7 +225,8 @@ result<v1::TaskSpec> make_spec(const create_task_options& options) {
   spec.set_trace_parent(own_trace());
   if (!options.command.empty()) {
     if (!options.payload.empty())
-      return error{errc::invalid_argument, "a command after -- makes the payload itself", "--payload"};
+      return error{errc::invalid_argument, "cannot be combined with a command after --, which sets the payload",
+                   "--payload"};
     spec.set_payload(
         nlohmann::json{{"argv", options.command}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   } else {
@@ -273,7 +274,7 @@ int create_task(session& context, const create_task_options& options) {
     item.set_is_replay(created->is_replay);
     if (context.out.is_table()) {
       context.out.print_line(to_string(created->id) + "  " + context.out.colored_state(name_of(created->state)) +
-                             (created->is_replay ? "  (the key was known: nothing new)" : ""));
+                             (created->is_replay ? "  (already created with this idempotency key)" : ""));
     } else {
       context.out.print(item);
     }
@@ -324,7 +325,7 @@ int list_tasks(session& context, const list_tasks_options& options) {
   }
   context.out.print(task_table(all.tasks()));
   if (!all.next_page_token().empty())
-    std::cerr << "there are more: raise --limit (now " << options.limit << "), or see the last ones with --newest\n";
+    std::cerr << "more tasks exist: raise --limit (now " << options.limit << "), or see the latest with --newest\n";
   return 0;
 }
 
@@ -336,7 +337,7 @@ int print_result(session& context, const task_result_options& options) {
   const auto task = connection->get_task(*id, {false, true});
   if (!task) return fail(context, task.failure());
   if (task->has_items()) {
-    return fail({errc::failed_precondition, options.id + " is an array: its items have the results", {}},
+    return fail({errc::failed_precondition, options.id + " is an array: each of its items has its own result", {}},
                 "hivectl task list --array " + options.id);
   }
   if (!task->status().has_result()) {
@@ -402,7 +403,7 @@ int print_logs(session& context, const task_logs_options& options) {
     if (page->is_final() || !options.is_following) {
       standard_output.finish();
       standard_error.finish();
-      if (page->is_truncated()) std::cerr << "[the task wrote more than the node keeps]\n";
+      if (page->is_truncated()) std::cerr << "[log truncated: the task wrote more than tasks.log_bytes_max]\n";
       return 0;
     }
     std::this_thread::sleep_for(log_poll_interval);

@@ -10,9 +10,9 @@ namespace {
 template <class Change>
 int change_each(session& context, const change_tasks_options& options, Change change, const std::string& done = {}) {
   if (!options.revision.empty() && options.ids.size() != 1)
-    return fail_usage("--if-revision is of a single task, not of " + std::to_string(options.ids.size()), {});
+    return fail_usage("--if-revision needs exactly one task id, not " + std::to_string(options.ids.size()), {});
   if (options.is_dry_run || options.rate != 0 || !options.filter.is_empty())
-    return fail_usage("name tasks by their ids or by options, not by both; --dry-run and --rate go with options", {});
+    return fail_usage("select tasks by id or by filter, not both; --dry-run and --rate need a filter", {});
   const auto ids = read_task_ids(options.ids);
   if (!ids) return fail(context, ids.failure());
   const auto connection = context.connection();
@@ -85,7 +85,7 @@ int purge_tasks(session& context, const change_tasks_options& options) {
 int move_tasks(session& context, const change_tasks_options& options) {
   const auto to = place_of(options);
   if (!to) return fail(context, to.failure());
-  if (to->queue.empty() && !to->priority && !to->delay) return fail_usage("say where to: --to-queue or --delay", {});
+  if (to->queue.empty() && !to->priority && !to->delay) return fail_usage("give --to-queue or --delay", {});
   if (options.ids.empty()) {
     v1::BulkChange change = change_of(v1::BulkChange::ACTION_MOVE);
     change.set_queue(to->queue);

@@ -36,8 +36,10 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
   const auto known = read_groups(connection, filter);
   if (!known) return fail(context, known.failure());
   if (known->error_groups().empty())
-    return fail({errc::not_found, "there is no group " + filter.error_group() + " (any more)", "--retry"},
-                "hivectl task failures");
+    return fail(
+        {errc::not_found, "there is no group " + filter.error_group() + "; its tasks may have been retried or purged",
+         "--retry"},
+        "hivectl task failures");
   v1::BulkChange change;
   change.set_action(v1::BulkChange::ACTION_RETRY);
   *change.mutable_filter() = filter;
@@ -54,20 +56,21 @@ bool task_filter_options::is_empty() const {
 }
 
 void add_filter_options(CLI::App& command, task_filter_options& options) {
-  command.add_option("--type", options.type, "Only this type");
-  command.add_option("--label", options.labels, "KEY=VALUE; all must match")->allow_extra_args(false);
-  command.add_option("--queue", options.queue, "Only of this queue");
+  command.add_option("--type", options.type, "Only tasks of this type");
+  command.add_option("--label", options.labels, "Only tasks with this label, as KEY=VALUE; repeat to require several")
+      ->allow_extra_args(false);
+  command.add_option("--queue", options.queue, "Only tasks in this queue");
   command.add_option("--plan", options.plan, "Only steps of this plan");
-  command.add_option("--title-contains", options.title_contains, "Only with this text in the title");
+  command.add_option("--title-contains", options.title_contains, "Only tasks whose title contains this text");
   add_life_options(command, options.life);
 }
 
 int change_found(session& context, const change_tasks_options& options, v1::BulkChange change) {
   const task_filter_options& filter = options.filter;
   if (filter.is_empty())
-    return fail_usage(
-        "name tasks by their ids, or say which by --type, --label, --queue, --plan, --title-contains or a time", {});
-  if (!options.revision.empty()) return fail_usage("--if-revision is of a single task, named by its id", {});
+    return fail_usage("give task ids, or a filter: --type, --label, --queue, --plan, --title-contains or a time option",
+                      {});
+  if (!options.revision.empty()) return fail_usage("--if-revision needs exactly one task id", {});
   auto request = make_filter(filter);
   if (!request) return fail(context, request.failure());
   change.mutable_filter()->Swap(&*request);
@@ -103,7 +106,7 @@ int show_failures(session& context, const failures_options& options) {
          short_time(group.last_unix_ms()), to_string(task_id{group.task_id()}),
          group.message().empty() ? name_of(group.reason()) : one_line(cut_utf8(group.message(), error_bytes_shown))});
   context.out.print(rows);
-  if (found->are_error_groups_partial()) std::cerr << "of the newest 100,000 that failed\n";
+  if (found->are_error_groups_partial()) std::cerr << "only the newest 100,000 failed tasks are counted\n";
   return 0;
 }
 

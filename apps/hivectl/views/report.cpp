@@ -96,8 +96,8 @@ std::string as_script(const json& value) {
 
 int write_report(session& context, const std::string& plan, const std::string& path) {
   if (dashboard::report_head.empty())
-    return fail({errc::failed_precondition, "this hivectl was built without the page that a report is", {}},
-                "install nodejs and npm, and build it again; hivectl plan status --steps tells the same as text");
+    return fail({errc::failed_precondition, "this hivectl was built without the report template", {}},
+                "install nodejs and npm and rebuild it, or use hivectl plan status --steps for a text summary");
   const auto id = read_plan_id(plan);
   if (!id) return fail(context, id.failure());
   const auto connection = context.connection();
@@ -132,15 +132,14 @@ void add_report_command(CLI::App& app, session& context) {
   };
   auto options = std::make_shared<report_options>();
   auto* report = app.add_subcommand(
-      "report",
-      "Write one page about a plan: graph, timeline and failures. It needs nothing else, to keep or to send.");
-  report->add_option("plan", options->plan, "Id of the plan")->required();
-  report->add_option("-o,--output", options->file, "Where to, such as report.html (default: the standard output)");
+      "report", "Write a self-contained HTML report of a plan, with its graph, timeline and failures.");
+  report->add_option("plan", options->plan, "Plan id")->required();
+  report->add_option("-o,--output", options->file, "Output file, such as report.html (default: standard output)");
   report->callback([&context, options] {
     context.action = [&context, options] {
       const bool is_format = options->file == "json" || options->file == "table" || options->file == "ndjson";
       if (is_format)
-        return fail_usage("-o is the file to write, such as report.html; " + options->file + " is a format",
+        return fail_usage("-o names the output file here, such as report.html; " + options->file + " is a format",
                           "hivectl -o " + options->file + " report " + options->plan);
       return write_report(context, options->plan, options->file);
     };

@@ -148,7 +148,7 @@ int watch(const session& context, client& connection, std::chrono::milliseconds 
     const auto [columns, rows] = whole_screen::size();
     if (facts) {
       lines = draw_top(*facts, columns, rows - 1);
-      lines.push_back({"q ends; every " + format_duration_ms(interval.count()), false});
+      lines.push_back({"q to quit; refreshes every " + format_duration_ms(interval.count()), false});
     } else {
       // What was known stays to be read.
       if (lines.empty()) lines.emplace_back();
@@ -167,9 +167,9 @@ void add_view_commands(CLI::App& app, session& context) {
     bool is_once = false;
   };
   auto options = std::make_shared<top_options>();
-  auto* top = app.add_subcommand("top", "Watch the node live: rates, waits, workers, plans, failures.");
-  top->add_option("--interval", options->interval, "Time between two looks, such as 500ms")->capture_default_str();
-  top->add_flag("--once", options->is_once, "Print it once; so it is where no terminal is");
+  auto* top = app.add_subcommand("top", "Show a live view of throughput, queue latency, workers, plans and failures.");
+  top->add_option("--interval", options->interval, "Refresh interval, such as 500ms")->capture_default_str();
+  top->add_flag("--once", options->is_once, "Print once and exit (the default when the output is not a terminal)");
   top->callback([&context, options] {
     context.action = [&context, options] {
       const auto interval = parse_duration_option(options->interval, "--interval");

@@ -87,8 +87,7 @@ std::vector<std::string> describe_all(const top_facts& facts) {
     lines.push_back("tasks/s  in " + per_second(last.created()) + "  completed " + per_second(last.completed()) +
                     "  failed " + per_second(last.failed()) + "  retried " + per_second(last.retried()) + "  " +
                     draw_rates(status.activity()));
-    lines.push_back("waited   half of them at most " +
-                    format_duration_ms(static_cast<std::int64_t>(last.wait_p50_ms())) + ", 99 of 100 " +
+    lines.push_back("waited   p50 " + format_duration_ms(static_cast<std::int64_t>(last.wait_p50_ms())) + ", p99 " +
                     format_duration_ms(static_cast<std::int64_t>(last.wait_p99_ms())));
   }
   lines.push_back("tasks    " + describe_tasks(status));

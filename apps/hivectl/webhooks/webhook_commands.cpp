@@ -27,7 +27,7 @@ std::string state_of(const v1::Webhook& webhook) {
 /// "200 in 12ms", "no answer: Connection refused".
 std::string describe(const v1::WebhookPost& post) {
   const std::string told =
-      post.status() == 0 ? "no answer: " + post.error() : "status " + std::to_string(post.status());
+      post.status() == 0 ? "no response: " + post.error() : "status " + std::to_string(post.status());
   return std::to_string(post.events()) + (post.events() == 1 ? " event" : " events") + " from " +
          std::to_string(post.first_seq()) + " to " + std::to_string(post.last_seq()) + ": " + told;
 }
@@ -64,7 +64,7 @@ int list(session& context) {
     context.out.print_list({all->webhooks().pointer_begin(), all->webhooks().pointer_end()});
     return 0;
   }
-  table rows{{"NAME", "STATE", "DELIVERED", "AT EVENT", "URL"}, {}};
+  table rows{{"NAME", "STATE", "DELIVERED", "CURSOR", "URL"}, {}};
   for (const v1::Webhook& one : all->webhooks())
     rows.rows.push_back(
         {one.name(), state_of(one), std::to_string(one.events_delivered()), std::to_string(one.cursor()), one.url()});
@@ -99,8 +99,8 @@ int show(session& context, const std::string& name) {
     for (const v1::WebhookPost& post : posts)
       context.out.print_line("  " + short_time(post.time_unix_ms()) + "  " + describe(post));
   };
-  print_posts("GIVEN UP (hivectl webhook resume NAME --after EVENT posts them again)", one.given_up());
-  print_posts("LAST POSTS", one.recent());
+  print_posts("ABANDONED DELIVERIES (to resend: hivectl webhook resume NAME --after EVENT)", one.given_up());
+  print_posts("RECENT DELIVERIES", one.recent());
   return 0;
 }
 
@@ -111,7 +111,7 @@ int resume(session& context, const webhook_options& told) {
     const char* const end = told.after.data() + told.after.size();
     const auto [stop, code] = std::from_chars(told.after.data() + (told.after.starts_with('e') ? 1 : 0), end, seq);
     if (code != std::errc{} || stop != end)
-      return fail_usage("--after must be the number of an event", "hivectl webhook show " + told.name);
+      return fail_usage("--after must be an event number", "hivectl webhook show " + told.name);
     after = event_seq{seq};
   }
   const auto connection = context.connection();
@@ -122,38 +122,41 @@ int resume(session& context, const webhook_options& told) {
 }  // namespace
 
 void add_webhook_commands(CLI::App& app, session& context) {
-  auto* webhooks = app.add_subcommand("webhook", "Have events posted to an address, in order, signed and tried again.");
+  auto* webhooks = app.add_subcommand(
+      "webhook", "Manage webhooks, which post events to a URL in order, with signatures and retries.");
   webhooks->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, auto action, bool is_about_one = true) {
     auto* command = webhooks->add_subcommand(name, help);
     auto told = std::make_shared<webhook_options>();
-    if (is_about_one) command->add_option("name", told->name, "Its name")->required();
+    if (is_about_one) command->add_option("name", told->name, "Webhook name")->required();
     command->callback(
         [&context, told, action] { context.action = [&context, told, action] { return action(context, *told); }; });
     return std::pair{command, told};
   };
-  const auto [making, made] = add("create", "Make a webhook, or change the one of this name.", create);
-  making->add_option("url", made->url, "Where to: https://...")->required();
-  making->add_option("--event", made->events, "Only these: plan.*, task.failed; may be repeated (default: all)")
+  const auto [making, made] = add("create", "Create a webhook, or update the one with this name.", create);
+  making->add_option("url", made->url, "URL to post events to")->required();
+  making
+      ->add_option("--event", made->events,
+                   "Only events with this name, such as plan.* or task.failed; repeatable (default: all)")
       ->allow_extra_args(false);
-  making->add_option("--type", made->types, "Only of tasks of this type; may be repeated")->allow_extra_args(false);
-  making->add_option("--secret", made->secret, "That signs the posts (default: one is made, or stays)");
-  making->footer("Example:\n  hivectl webhook create chat https://chat.example.org/hook --event 'plan.*'");
+  making->add_option("--type", made->types, "Only events of tasks of this type; repeatable")->allow_extra_args(false);
+  making->add_option("--secret", made->secret, "Signing secret (default: keep the current one, or generate one)");
   add(
-      "list", "List webhooks and how far they are.", [](session& on, const webhook_options&) { return list(on); },
-      false);
-  add("show", "Show a webhook with its last posts, and those that were given up.",
+      "list", "List webhooks with their delivery progress.",
+      [](session& on, const webhook_options&) { return list(on); }, false);
+  add("show", "Show a webhook with its recent and abandoned deliveries.",
       [](session& on, const webhook_options& told) { return show(on, told.name); });
-  const auto [pausing, paused] = add(
-      "pause", "Post nothing until it is resumed; nothing is left out.", [](session& on, const webhook_options& told) {
-        const auto connection = on.connection();
-        if (!connection) return on.failed_status;
-        return print(on, connection->pause_webhook(told.name, told.message), told.name + "  paused");
-      });
-  pausing->add_option("--message", paused->message, "Why, for people");
-  const auto [resuming, resumed] = add("resume", "Go on, or begin again behind an event of the past.", resume);
-  resuming->add_option("--after", resumed->after, "Number of the event behind which to begin, as show has it");
-  add("delete", "Post nothing more there.", [](session& on, const webhook_options& told) {
+  const auto [pausing, paused] =
+      add("pause", "Pause a webhook. Its events are delivered after it is resumed.",
+          [](session& on, const webhook_options& told) {
+            const auto connection = on.connection();
+            if (!connection) return on.failed_status;
+            return print(on, connection->pause_webhook(told.name, told.message), told.name + "  paused");
+          });
+  pausing->add_option("--message", paused->message, "Reason, shown with the webhook");
+  const auto [resuming, resumed] = add("resume", "Resume a webhook, optionally from an earlier event.", resume);
+  resuming->add_option("--after", resumed->after, "Deliver the events after this event number (see webhook show)");
+  add("delete", "Delete a webhook.", [](session& on, const webhook_options& told) {
     const auto connection = on.connection();
     if (!connection) return on.failed_status;
     return print(on, connection->delete_webhook(told.name), told.name + "  deleted");

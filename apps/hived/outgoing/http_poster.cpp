@@ -79,7 +79,7 @@ http_answer answer_of(const transfer& one, CURLcode code) {
   if (code == CURLE_OK) {
     answer.status = static_cast<unsigned>(status);
   } else if (one.is_private) {
-    answer.error = "the address is of this machine or of a private network (webhooks.allow_private_addresses)";
+    answer.error = "the address is local or private; to allow it, set webhooks.allow_private_addresses";
   } else {
     answer.error = one.error[0] != '\0' ? one.error.data() : curl_easy_strerror(code);
   }
@@ -123,7 +123,7 @@ struct http_poster::state {
     }
     for (auto& one : fresh) {
       if (!prepare(*one) || curl_multi_add_handle(multi, one->easy) != CURLM_OK) {
-        one->done({0, "libcurl cannot begin", {}});
+        one->done({0, "libcurl could not start the request", {}});
         continue;
       }
       CURL* const easy = one->easy;

@@ -94,7 +94,7 @@ void sender::add_spans(std::vector<trace_span> spans) {
   if (options_.traces_url.empty()) return;
   const std::lock_guard lock(mutex_);
   spans_.insert(spans_.end(), std::make_move_iterator(spans.begin()), std::make_move_iterator(spans.end()));
-  drop_oldest("more come than are taken");
+  drop_oldest("the collector cannot keep up");
 }
 
 void sender::drop_oldest(const std::string& why) {

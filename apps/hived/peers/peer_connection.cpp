@@ -65,8 +65,8 @@ void peer_connection::on_link_down(const error& why) {
   if (was_up)
     config::logger("cluster")->warn("peer lost node={} endpoint={}: {}", to_.node_id, to_.endpoint, to_string(why));
   else if (is_new)
-    config::logger("cluster")->warn("peer not reached node={} endpoint={}: {}; trying on", to_.node_id, to_.endpoint,
-                                    to_string(why));
+    config::logger("cluster")->warn("peer not reached node={} endpoint={}: {}; still retrying", to_.node_id,
+                                    to_.endpoint, to_string(why));
 }
 
 void peer_connection::introduce(const v1::PeerStanding& standing, std::uint32_t rules_level) {
@@ -98,7 +98,7 @@ void peer_connection::on_greeted(const link_session_ptr& session, const result<c
   if (!reply) return on_refused(session, reply.failure());
   if (!reply->match_elements<v1::PeerHelloResponse, caf::strong_actor_ptr>() ||
       !reply->get_as<caf::strong_actor_ptr>(1))
-    return on_refused(session, {errc::failed_precondition, "its answer to our hello is of another version", {}});
+    return on_refused(session, {errc::failed_precondition, "its handshake reply uses an incompatible version", {}});
   const auto& answer = reply->get_as<v1::PeerHelloResponse>(0);
   {
     const std::lock_guard lock(mutex_);
@@ -127,7 +127,7 @@ void peer_connection::on_refused(const link_session_ptr& session, const error& w
     if (is_new) tell_trouble(why);
   }
   if (is_new)
-    config::logger("cluster")->warn("peer refuses the connection node={} endpoint={}: {}; trying on", to_.node_id,
+    config::logger("cluster")->warn("peer refuses the connection node={} endpoint={}: {}; still retrying", to_.node_id,
                                     to_.endpoint, to_string(why));
   // What it refuses may be mended over there without the connection ending.
   runtime_->timers().after(pause, [weak = weak_from_this(), session] {

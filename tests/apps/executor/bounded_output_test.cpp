@@ -17,7 +17,7 @@ TEST_CASE("of output beyond its limit the head and the tail are kept, in pieces 
   for (const std::size_t piece : {std::size_t{1}, std::size_t{7}, std::size_t{999}, std::size_t{1'000}}) {
     bounded_output output{21};
     for (std::size_t at = 0; at < all.size(); at += piece) output.append(std::string_view{all}.substr(at, piece));
-    CHECK(output.text() == all.substr(0, 11) + "\n[... 979 bytes left out ...]\n" + all.substr(990));
+    CHECK(output.text() == all.substr(0, 11) + "\n[... 979 bytes omitted ...]\n" + all.substr(990));
     CHECK(output.is_truncated());
     CHECK(output.bytes_total() == 1'000);
   }
@@ -27,5 +27,5 @@ TEST_CASE("a limit of nothing keeps nothing and says so") {
   bounded_output output{0};
   CHECK(output.text().empty());
   output.append("x");
-  CHECK(output.text() == "\n[... 1 bytes left out ...]\n");
+  CHECK(output.text() == "\n[... 1 bytes omitted ...]\n");
 }

@@ -192,7 +192,7 @@ TEST_CASE("a flood of output is bounded, on both streams at once, and streamed u
   CHECK(outcome.stderr_bytes == 3'000'000);
   CHECK(outcome.is_stdout_truncated);
   CHECK(outcome.stdout_text.size() < 10'100);
-  CHECK(outcome.stdout_text.find("[... 4990000 bytes left out ...]") != std::string::npos);
+  CHECK(outcome.stdout_text.find("[... 4990000 bytes omitted ...]") != std::string::npos);
   CHECK(streamed >= 1'000'000);
   CHECK(streamed < 1'000'200);
 }

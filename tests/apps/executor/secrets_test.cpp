@@ -31,8 +31,8 @@ TEST_CASE("references are looked up, and errors name them and no value") {
     return found.failure().message;
   };
   CHECK(wrong("env:NO_SUCH_THING") == "the secret env:NO_SUCH_THING is not in the environment of this worker");
-  CHECK(wrong("abcdPATH") == "the secret abcdPATH is neither env:NAME nor file:NAME");
-  CHECK(wrong("file:../etc/passwd") == "the secret file:../etc/passwd is not the name of a file");
-  CHECK(wrong("file:.hidden") == "the secret file:.hidden is not the name of a file");
-  CHECK(wrong("file:tmp").find("others than its owner") != std::string::npos);
+  CHECK(wrong("abcdPATH") == "the secret abcdPATH must be env:NAME or file:NAME");
+  CHECK(wrong("file:../etc/passwd") == "the secret file:../etc/passwd is not a valid file name");
+  CHECK(wrong("file:.hidden") == "the secret file:.hidden is not a valid file name");
+  CHECK(wrong("file:tmp").find("readable by other users") != std::string::npos);
 }

@@ -223,11 +223,11 @@ TEST_CASE("the benchmark says how many nodes there can be") {
     return refused.output;
   };
   using Catch::Contains;
-  CHECK_THAT(refusal({"lifecycle", "--nodes", "4"}), Contains("1, 3 or 5 nodes, not 4"));
-  CHECK_THAT(refusal({"lifecycle", "--nodes", "9"}), Contains("1, 3 or 5 nodes, not 9"));
-  CHECK_THAT(refusal({"lifecycle", "--nodes", "3", "--connect", "localhost:1"}), Contains("only one of the two"));
-  CHECK_THAT(refusal({"restart", "--nodes", "3"}), Contains("--nodes") && Contains("stands alone"));
-  CHECK_THAT(refusal({"failover", "--nodes", "1"}), Contains("--nodes") && Contains("nobody to take over"));
+  CHECK_THAT(refusal({"lifecycle", "--nodes", "4"}), Contains("must be 1, 3 or 5, not 4"));
+  CHECK_THAT(refusal({"lifecycle", "--nodes", "9"}), Contains("must be 1, 3 or 5, not 9"));
+  CHECK_THAT(refusal({"lifecycle", "--nodes", "3", "--connect", "localhost:1"}), Contains("give only one of them"));
+  CHECK_THAT(refusal({"restart", "--nodes", "3"}), Contains("--nodes") && Contains("restarts a standalone node"));
+  CHECK_THAT(refusal({"failover", "--nodes", "1"}), Contains("--nodes") && Contains("failover needs a cluster"));
 }
 
 TEST_CASE("a report tells how many nodes there were, if it knows") {

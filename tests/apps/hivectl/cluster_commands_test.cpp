@@ -78,9 +78,9 @@ TEST_CASE("cluster status shows the members in columns that line up") {
         "term         7\n"
         "log          41 to 91, committed to 90, applied to 89\n"
         "\n"
-        "ID  ENDPOINT               ROLE      LEADS   LINKED  LAG   VERSION\n"
-        "1   127.0.0.1:7117         voter     leader  yes     -     -\n"
-        "22  host.example.org:7117  stand_by  -       no      1234  1.2.3\n");
+        "ID  ENDPOINT               ROLE      LEADER  CONNECTED  LAG   VERSION\n"
+        "1   127.0.0.1:7117         voter     leader  yes        -     -\n"
+        "22  host.example.org:7117  stand_by  -       no         1234  1.2.3\n");
 }
 
 TEST_CASE("cluster status in JSON holds what the node says") {
@@ -110,7 +110,7 @@ TEST_CASE("cluster status asks the leader that a follower names, and else leaves
   }
   const auto table = run_cluster(follower.endpoint(), {"status"});
   CHECK(table.exit_code == 0);
-  CHECK(table.stdout_text.find("answered by  node 2  follower  (how far") != std::string::npos);
+  CHECK(table.stdout_text.find("answered by  node 2  follower  (only the leader knows") != std::string::npos);
   const auto alone = nlohmann::json::parse(run_cluster(follower.endpoint(), {"status", "-o", "json"}).stdout_text);
   CHECK(alone["role"] == "follower");
   CHECK_FALSE(alone["members"][0].contains("lag"));
@@ -125,8 +125,8 @@ TEST_CASE("a node that stands alone says so, and how it becomes a member") {
   CHECK(shown.stdout_text.find("standalone") != std::string::npos);
   const auto refused = run_cluster(node.endpoint(), {"remove", "3"});
   CHECK(refused.exit_code == failed_precondition);
-  CHECK(refused.stderr_text.find("stands alone") != std::string::npos);
-  CHECK(refused.stderr_text.find("next:  give the node cluster.name and cluster.node_id") != std::string::npos);
+  CHECK(refused.stderr_text.find("is standalone") != std::string::npos);
+  CHECK(refused.stderr_text.find("next:  set cluster.name and cluster.node_id") != std::string::npos);
 }
 
 TEST_CASE("changes go to the leader, whichever node was asked") {
@@ -138,7 +138,7 @@ TEST_CASE("changes go to the leader, whichever node was asked") {
   const auto done = run_cluster(follower.endpoint(), {"remove", "3", "--force"});
   INFO(done.stderr_text);
   CHECK(done.exit_code == 0);
-  CHECK(done.stdout_text.find("node 3 is a member no more") != std::string::npos);
+  CHECK(done.stdout_text.find("node 3 was removed") != std::string::npos);
   CHECK(follower.script().changes.empty());
   REQUIRE(leader.script().changes.size() == 1);
   CHECK(leader.script().changes[0].remove().node_id() == 3);
@@ -151,7 +151,7 @@ TEST_CASE("changes go to the leader, whichever node was asked") {
   CHECK(run_cluster(follower.endpoint(), {"transfer"}).exit_code == 0);
   CHECK(leader.script().changes.back().has_transfer());
   const auto same = run_cluster(follower.endpoint(), {"transfer", "1"});
-  CHECK(same.stdout_text == "node 1 leads already\n");
+  CHECK(same.stdout_text == "node 1 is already the leader\n");
   CHECK(leader.script().changes.back().transfer().node_id() == 0);
   const auto json = run_cluster(follower.endpoint(), {"transfer", "2", "-o", "json"});
   CHECK(nlohmann::json::parse(json.stdout_text)["index"] == 92);
@@ -205,7 +205,7 @@ TEST_CASE("add makes a stand-by, waits until it has caught up, and promotes it")
   const auto done = run_cluster(leader.endpoint(), {"add", "4", "127.0.0.1:7118"});
   INFO(done.stderr_text);
   CHECK(done.exit_code == 0);
-  CHECK(done.stdout_text == "node 4 at 127.0.0.1:7118 is a voter now\n");
+  CHECK(done.stdout_text == "node 4 at 127.0.0.1:7118 is now a voter\n");
   CHECK(done.stderr_text.find("node 4 at 127.0.0.1:7118 is 3 entries behind") != std::string::npos);
   REQUIRE(script.changes.size() == 3);
   CHECK(script.changes[0].add().endpoint() == "127.0.0.1:7118");
@@ -213,7 +213,7 @@ TEST_CASE("add makes a stand-by, waits until it has caught up, and promotes it")
 
   const auto again = run_cluster(leader.endpoint(), {"add", "4", "127.0.0.1:7118"});
   CHECK(again.exit_code == 0);
-  CHECK(again.stdout_text.find("is a voter already") != std::string::npos);
+  CHECK(again.stdout_text.find("is already a voter") != std::string::npos);
   const auto moved = run_cluster(leader.endpoint(), {"add", "4", "127.0.0.1:7119"});
   CHECK(moved.exit_code == already_exists);
   CHECK(script.changes.size() == 3);
@@ -272,11 +272,11 @@ TEST_CASE("a node that does not catch up in time stays a stand-by, and can be le
   };
   const auto late = run_cluster(leader.endpoint(), {"add", "4", "127.0.0.1:7118", "--for", "1s"});
   CHECK(late.exit_code == deadline_exceeded);
-  CHECK(late.stderr_text.find("node 4 stays a stand-by") != std::string::npos);
+  CHECK(late.stderr_text.find("node 4 remains a standby") != std::string::npos);
   CHECK(late.stderr_text.find("hivectl cluster promote 4") != std::string::npos);
   const auto stays = run_cluster(leader.endpoint(), {"add", "5", "127.0.0.1:7119", "--stand-by"});
   CHECK(stays.exit_code == 0);
-  CHECK(stays.stdout_text.find("is a stand-by") != std::string::npos);
+  CHECK(stays.stdout_text.find("is a standby") != std::string::npos);
   CHECK(script.changes.size() == 2);
 }
 
@@ -287,7 +287,7 @@ TEST_CASE("a cluster without a leader is waited for within the timeout, and the 
   node.script().status.set_leader_id(0);
   const auto refused = run_cluster(node.endpoint(), {"--timeout", "1s", "remove", "3"});
   CHECK(refused.exit_code == 16);
-  CHECK(refused.stderr_text.find("node 2 knows of no leader") != std::string::npos);
+  CHECK(refused.stderr_text.find("node 2 knows no leader") != std::string::npos);
   CHECK(refused.stderr_text.find("hivectl cluster recover --help") != std::string::npos);
   CHECK(node.script().changes.empty());
 }

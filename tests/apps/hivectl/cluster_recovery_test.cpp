@@ -73,7 +73,7 @@ TEST_CASE("recovery refuses a node that the data do not know, also without --yes
   const auto unknown =
       run_recover({"--data-dir", folder.path().string(), "--node-id", "7", "--endpoint", "10.0.0.2:7117"});
   CHECK(unknown.exit_code == 11);
-  CHECK(unknown.stderr_text.find("this data knows no member 7") != std::string::npos);
+  CHECK(unknown.stderr_text.find("this data folder lists no member 7") != std::string::npos);
   const auto done = run_recover(
       {"--data-dir", folder.path().string(), "--node-id", "2", "--endpoint", "10.0.0.9:7117", "--yes", "-o", "json"});
   CHECK(done.exit_code == 0);

@@ -36,7 +36,7 @@ TEST_CASE("wrong command lines are refused before anything is sent, each with it
       {{"task"}, 2, "A subcommand is required"},
       {{"tsak", "list"}, 2, "there is no command 'tsak'; did you mean 'task'?"},
       {{"-o", "json", "task", "crate"}, 2, "there is no command 'crate'; did you mean 'create'?"},
-      {{"frobnicate"}, 2, "there is no command 'frobnicate'; there are task, plan"},
+      {{"frobnicate"}, 2, "there is no command 'frobnicate'; the commands are task, plan"},
       {{"task", "get"}, 2, "id is required"},
       {{"task", "get", "1", "2"}, 2, "2"},
       {{"-o", "xml", "status"}, 2, "xml"},
@@ -70,7 +70,7 @@ TEST_CASE("wrong command lines are refused before anything is sent, each with it
       {{"task", "get", "worker-0000000000001"}, invalid_argument, "worker-"},
       {{"task", "create"}, invalid_argument, "give either --type TYPE, or a command"},
       {{"task", "create", "--type", "t", "--", "x"}, invalid_argument, "give either --type TYPE, or a command"},
-      {{"task", "create", "--payload", "{}", "--", "x"}, invalid_argument, "makes the payload itself"},
+      {{"task", "create", "--payload", "{}", "--", "x"}, invalid_argument, "which sets the payload"},
       {{"task", "create", "--type", "t", "--label", "x"}, invalid_argument, "KEY=VALUE"},
       {{"task", "create", "--type", "t", "--worker-label", "=x"}, invalid_argument, "KEY=VALUE"},
       {{"task", "create", "--type", "t", "--delay", "5"}, invalid_argument, "--delay must be a duration"},
@@ -152,7 +152,7 @@ TEST_CASE("a local mistake gives no advice about the node, and each help ends wi
   CHECK(run("hivectl", {"task", "get"}).stderr_text.find("next:  hivectl task get --help") != std::string::npos);
   const std::string help = run("hivectl", {"task", "get", "--help"}).stdout_text;
   CHECK(help.find("Every command also takes --endpoint") != std::string::npos);
-  CHECK(help.find("Begin with") == std::string::npos);
+  CHECK(help.find("Environment:") == std::string::npos);
 }
 
 TEST_CASE("a command whose output is lost does not end as if all were well") {

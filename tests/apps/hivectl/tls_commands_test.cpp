@@ -125,23 +125,23 @@ TEST_CASE("a key that others may read is warned of") {
   CHECK_FALSE(holds(closed.stderr_text, "warning"));
   std::filesystem::permissions(files.path("me.key"), std::filesystem::perms::others_read,
                                std::filesystem::perm_options::add);
-  CHECK(holds(status().stderr_text, "warning: others than the owner may read the private key " + files.path("me.key")));
+  CHECK(holds(status().stderr_text, "warning: other users can read the private key " + files.path("me.key")));
 }
 
 TEST_CASE("a change of the authority ends only when every certificate is of the new one") {
   const pem_files files;
   const auto too_early = files.tls({"rotate", "--authority", "--finish"});
   CHECK(too_early.exit_code == failed_precondition);
-  CHECK(holds(too_early.stderr_text, "no change of the authority is under way"));
+  CHECK(holds(too_early.stderr_text, "no CA rotation is in progress"));
 
   REQUIRE(files.tls({"rotate", "--authority"}).exit_code == 0);
   REQUIRE(files.tls({"rotate", "me"}).exit_code == 0);
   const auto between = files.tls({"show"});
   CHECK(holds(between.stdout_text, "old, trusted until --finish"));
-  CHECK(holds(between.stdout_text, "of the old authority"));
+  CHECK(holds(between.stdout_text, "issued by the old CA"));
   const auto refused = files.tls({"rotate", "--authority", "--finish"});
   CHECK(refused.exit_code == failed_precondition);
-  CHECK(holds(refused.stderr_text, "would end to work: w1"));
+  CHECK(holds(refused.stderr_text, "would stop working: w1"));
   CHECK(holds(refused.stderr_text, "hivectl tls rotate w1 "));
   CHECK(files
             .with(files.path("w1.crt"), files.path("w1.key"), files.path("authority.crt"), "hivectl",
@@ -185,6 +185,6 @@ TEST_CASE("a second tls init says what to do instead") {
   const pem_files files;
   const auto again = files.tls({"init", "demo"});
   CHECK(again.exit_code == already_exists);
-  CHECK(holds(again.stderr_text, "holds an authority already"));
+  CHECK(holds(again.stderr_text, "already contains a CA"));
   CHECK(holds(again.stderr_text, "hivectl tls rotate --authority"));
 }

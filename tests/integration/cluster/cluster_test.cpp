@@ -248,7 +248,7 @@ TEST_CASE("a backup of a cluster restores as a node that stands alone") {
   const auto restored = run({program("hivectl"), "restore", file.string(), "--data-dir", alone.data_folder().string()});
   INFO(restored.output);
   REQUIRE(restored.status == 0);
-  CHECK(restored.output.find("Its log and its vote were taken out") != std::string::npos);
+  CHECK(restored.output.find("Its Raft log and vote were removed") != std::string::npos);
   alone.start();
   const auto stored = alone.connect()->get_tasks(ids, {false, false});
   REQUIRE(stored);

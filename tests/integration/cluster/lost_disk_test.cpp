@@ -65,7 +65,7 @@ void expect_refused(cluster& members, std::size_t lost, const std::string& why) 
   }
   const auto shown = members.ctl({"cluster", "status"});
   INFO(shown.output);
-  CHECK(shown.output.find("node " + id + " is refused by the others") != std::string::npos);
+  CHECK(shown.output.find("node " + id + " is rejected by the cluster") != std::string::npos);
   CHECK(shown.output.find("hivectl cluster replace " + id) != std::string::npos);
   CHECK(eventually([&] {
     const auto ready = page(members, lost, "/ready");

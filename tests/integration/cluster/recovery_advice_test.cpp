@@ -142,7 +142,7 @@ TEST_CASE("a damaged member is told to be replaced, and a backup in its place be
   const auto started = run({program("hived"), "--data-dir", data, "--listen", members.endpoint(lost), "--set",
                             "cluster.name=test", "--set", "cluster.node_id=" + id});
   CHECK(started.status == exit_status(errc::data_loss));
-  CHECK_THAT(started.output, Contains("restore nothing") && Contains("hivectl cluster replace " + id));
+  CHECK_THAT(started.output, Contains("do not restore a backup") && Contains("hivectl cluster replace " + id));
 
   members.wipe(lost);
   CHECK_THAT(run({program("hivectl"), "restore", backup, "--data-dir", data}).output, Contains("cluster replace"));
@@ -213,7 +213,7 @@ TEST_CASE("a survivor is recovered under its own number only, and takes the empt
   };
   const auto mistaken = recover("1", members.endpoint(1));
   CHECK(mistaken.status == exit_status(errc::invalid_argument));
-  CHECK_THAT(mistaken.output, Contains("this is the folder of node 2"));
+  CHECK_THAT(mistaken.output, Contains("this data folder belongs to node 2"));
   CHECK_THAT(recover("2", "127.0.0.1:1").output, Contains("Its endpoint changes from " + members.endpoint(1)));
   require_done(members, recover("2", members.endpoint(1)));
   members.start(1);

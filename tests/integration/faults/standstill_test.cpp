@@ -263,8 +263,8 @@ TEST_CASE("SIGTERM ends a node within seconds while its disk does not answer") {
   const auto asked_at = std::chrono::steady_clock::now();
   CHECK(server.stop(20s) == exit_status(errc::unavailable));
   CHECK(std::chrono::steady_clock::now() - asked_at < 12s);
-  CHECK(log_of(server).find("something does not come to an end") != std::string::npos);
-  CHECK_THAT(log_of(server), Catch::Contains("while stopping its threads"));  // that of the ledger waits for the disk
+  CHECK(log_of(server).find("shutdown timed out") != std::string::npos);
+  CHECK_THAT(log_of(server), Catch::Contains("while stopping the threads"));  // that of the ledger waits for the disk
   faults.clear("hang_sync");
   server.start();
   CHECK(server.ctl({"debug", "check"}).status == 0);
@@ -338,8 +338,7 @@ TEST_CASE("a limit of open files that is too low for a node ends it with a messa
                            program("hived"), (folder.path() / "data").string()});
     CAPTURE(limit, done.output);
     CHECK(done.status == exit_status(errc::failed_precondition));
-    CHECK(done.output.find("this process may have " + limit + " open files, and needs at least 64") !=
-          std::string::npos);
+    CHECK(done.output.find("the open file limit is " + limit + ", but hived needs at least 64") != std::string::npos);
   }
   // The least that is allowed is enough for a client.
   const auto ports = folder.path() / "data/ports.json";

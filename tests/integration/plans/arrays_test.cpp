@@ -115,9 +115,9 @@ TEST_CASE("what is no array is refused before anything is sent") {
   CHECK(refused({"--array", "1-1000001"}).find("more than 1000000") != std::string::npos);
   CHECK(refused({"--each-line", file_with(server, "empty", "")}).find("has no items") != std::string::npos);
   CHECK(refused({"--each-line", "/nowhere"}).find("cannot be opened") != std::string::npos);
-  CHECK(refused({"--each-line", file_with(server, "latin", "\xe4\n")}).find("not UTF-8") != std::string::npos);
+  CHECK(refused({"--each-line", file_with(server, "latin", "\xe4\n")}).find("not valid UTF-8") != std::string::npos);
   CHECK(refused({"--from-json", file_with(server, "map", "{}")}).find("must hold a JSON list") != std::string::npos);
-  CHECK(refused({"--max-parallel", "3"}).find("is for arrays") != std::string::npos);
+  CHECK(refused({"--max-parallel", "3"}).find("applies only to arrays") != std::string::npos);
   CHECK(refused({"--array", "1-3", "--max-failures", "101%"}).find("0% to 100%") != std::string::npos);
   CHECK(refused({"--array", "1-3", "--queue-timeout", "5s"}).find("wait as long as they must") != std::string::npos);
   CHECK(ask(server, {"task", "list", "--count"}).value("total", 0) == 0);

@@ -129,7 +129,7 @@ TEST_CASE("an item with a zero byte fails, and is not cut there") {
   const std::string plan = submitted(server, R"(steps: [{name: each, foreach: ["a\0b"], run: 'echo "$HIVE_ITEM"'}])");
   CHECK(ending_of(server, plan) == "failed");
   const std::string array = step_of(server, plan, "each").at("task_id");
-  CHECK_THAT(server.ctl({"-o", "json", "task", "list", "--array", array}).output, Catch::Contains("zero byte"));
+  CHECK_THAT(server.ctl({"-o", "json", "task", "list", "--array", array}).output, Catch::Contains("NUL byte"));
 }
 
 TEST_CASE("an array that its plan's deadline ends says so, and what became of its items") {
@@ -219,7 +219,17 @@ TEST_CASE("a plan tells what it waits for, and what its expressions give") {
   CHECK(answer.at("expressions")[0].at("value") == "true");
   CHECK(server.ctl({"plan", "approve", plan}).status == 0);
   CHECK(ending_of(server, plan) == "completed");
-  CHECK(server.ctl({"plan", "explain", plan}).output.find("waits for none of its steps") != std::string::npos);
+  CHECK(server.ctl({"plan", "explain", plan}).output.find("has no unfinished steps") != std::string::npos);
+}
+
+TEST_CASE("explaining a failed plan names the step that failed") {
+  const node server;
+  const auto worker = server.start_process_worker("runner", 1);
+  const std::string plan = submitted(server,
+                                     "steps:\n- {name: build, run: 'true'}\n"
+                                     "- {name: pack, needs: build, run: 'false', retry: {max_attempts: 1}}\n");
+  CHECK(ending_of(server, plan) == "failed");
+  CHECK_THAT(server.ctl({"plan", "explain", plan}).output, Catch::StartsWith(plan + " failed at step `pack`: "));
 }
 
 TEST_CASE("a workflow of Argo runs, and what a plan cannot say is refused or left out") {

@@ -333,7 +333,7 @@ TEST_CASE("a plan is warned of, or refused for its types, before it is sent, and
   };
   const auto warned = told("run: 'rm ${{ steps.a.output }}'");
   CHECK(warned.status == 0);
-  CHECK_THAT(warned.output, Catch::Contains("warning: step b: the shell would run commands that steps.a.output holds"));
+  CHECK_THAT(warned.output, Catch::Contains("warning: step b: the shell would run any commands in steps.a.output"));
   CHECK_THAT(server.ctl({"schedule", "create", "s", "--every", "1h", "--plan", server.folder() / "plan.yaml"}).output,
              Catch::Contains("warning: step b"));
   const auto refused = told("if: steps.a.exit_code == '0'");
@@ -342,7 +342,7 @@ TEST_CASE("a plan is warned of, or refused for its types, before it is sent, and
   for (const auto& file : std::filesystem::directory_iterator(HIVE_SOURCE_FOLDER "/examples/plans")) {
     if (file.path().extension() != ".yaml") continue;
     CHECK_THAT(server.ctl({"plan", "submit", "--dry-run", file.path()}).output,
-               Catch::Contains("fine") && !Catch::Contains("warning"));
+               Catch::Contains("valid; nothing was submitted") && !Catch::Contains("warning"));
   }
 }
 

@@ -15,7 +15,7 @@ TEST_CASE("each region is approved by itself, also over a kill") {
   server.kill();
   server.start();
   CHECK_THAT(server.ctl({"plan", "status", plan}).output,
-             Contains("ask[0] waits") && Contains("Ship to asia?") && !Contains("ask[1]"));
+             Contains("ask[0] is waiting") && Contains("Ship to asia?") && !Contains("ask[1]"));
   CHECK_THAT(server.ctl({"plan", "explain", plan, "ask[2]"}).output, Contains("approve or reject") && Contains("asia"));
   CHECK_THAT(server.ctl({"plan", "approve", plan}).output, Contains("ask[0], ask[2]"));
   CHECK_THAT(server.ctl({"plan", "approve", plan, "ask[1]"}).output, Contains("as the board"));
@@ -42,7 +42,8 @@ steps:
 - {name: morning, wait: {until: {next: "0 9 * * *", time_zone: Asia/Kolkata}}}
 result: steps.ask.json.answered_as
 )")});
-  CHECK_THAT(server.ctl({"plan", "approve", plan, "ask", "--as", "carol"}).output, Contains("as soon as it waits"));
+  CHECK_THAT(server.ctl({"plan", "approve", plan, "ask", "--as", "carol"}).output,
+             Contains("effective when the step is reached"));
   server.kill();
   clock.shift(25h);
   server.start();

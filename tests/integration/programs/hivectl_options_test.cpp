@@ -76,7 +76,7 @@ TEST_CASE("what task create was told stands in the task") {
   const auto id = first_word(ctl(server, line));
   const auto again = ctl(server, line);
   CHECK(first_word(again) == id);
-  CHECK(has(again.output, "nothing new"));
+  CHECK(has(again.output, "with this idempotency key"));
   const auto spec = ask_json(server, {"task", "get", id}).at("spec");
   CHECK(spec.at("title") == "a title");
   CHECK(spec.at("payload").at("a") == 1);
@@ -116,7 +116,7 @@ TEST_CASE("task list shows what its options ask for") {
   CHECK(ids({"--state", "pending", "--label", "team=db"}) == list{second});
   CHECK(ids({"--plan", plan}).size() == 1);
   const auto cut = ctl(server, {"task", "list", "--limit", "1"});
-  CHECK(has(cut.output, "there are more: raise --limit"));
+  CHECK(has(cut.output, "more tasks exist: raise --limit"));
 
   const auto worker = server.start_worker("w1", 1);
   const auto held = first_word(ctl(server, {"task", "create", "--type", "hang"}));
@@ -212,7 +212,8 @@ TEST_CASE("what waits says how it went") {
       ask_json(server, {"plan", "list", "--state", "completed", "--limit", "1"}).at("plans").at(0).at("id");
   const std::string id = plan.get<std::string>();
   CHECK(ask_json(server, {"task", "get", id}).at("spec").at("title") == "a title");
-  CHECK(has(ctl(server, {"plan", "submit", "--key", "k", "--title", "a title", file}).output, "nothing new"));
+  CHECK(has(ctl(server, {"plan", "submit", "--key", "k", "--title", "a title", file}).output,
+            "with this idempotency key"));
   const auto step = ask_json(server, {"task", "list", "--plan", id}).at("tasks").at(0).at("id").get<std::string>();
   CHECK(ctl(server, {"task", "logs", "--follow", "--only-stdout", step}).output == "out\n");
   CHECK(ctl(server, {"task", "logs", "--follow", "--only-stderr", step}).output == "err\n");
@@ -272,7 +273,7 @@ TEST_CASE("every program tells its version, and hivectl all of its help at once"
     if (std::string{name} == "hivectl") {
       const auto all = run({program("hivectl"), "--help-all"});
       CHECK(all.status == 0);
-      CHECK(has(all.output, "Say why a task is not running yet"));
+      CHECK(has(all.output, "Explain why a task is waiting"));
       continue;
     }
     const auto told = run({program(name), "--version"});

@@ -140,7 +140,7 @@ steps:
                      server.folder() / (std::string{"followed"} + option),
                      server.environment()};
     for (const std::string step : {"design", "ship"}) {
-      const std::string begin = step + " waits for an answer: hivectl ";
+      const std::string begin = step + " is waiting for approval: hivectl ";
       const auto find = [&] { return followed.output().find(begin); };
       REQUIRE(eventually([&] { return find() != std::string::npos && followed.output().back() == '\n'; }, 20s));
       std::istringstream rest{followed.output().substr(find() + begin.size())};
@@ -157,10 +157,11 @@ steps:
     const std::string output = followed.output();
     INFO(output);
     std::size_t told = 0;
-    for (auto at = output.find("waits for"); at != std::string::npos; at = output.find("waits for", at + 1)) ++told;
+    for (auto at = output.find("is waiting for"); at != std::string::npos; at = output.find("is waiting for", at + 1))
+      ++told;
     CHECK(told == 2);
     const std::string plan = ask_expecting(server, {"plan", "list"}).at("plans").at(0).at("id");
-    CHECK(server.ctl({"plan", "status", plan}).output.find("waits for") == std::string::npos);
+    CHECK(server.ctl({"plan", "status", plan}).output.find("is waiting for") == std::string::npos);
   }
 }
 

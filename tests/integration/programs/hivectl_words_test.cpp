@@ -164,7 +164,7 @@ TEST_CASE("a plan file is checked without a node") {
   const auto good = check("name: nightly\nsteps:\n- {name: a, run: x}\n- {name: b, run: x, needs: a}\n");
   INFO(good.output);
   CHECK(good.status == 0);
-  CHECK(has(good.output, "nightly  2 steps, 1 needs: fine; nothing was sent"));
+  CHECK(has(good.output, "nightly  2 steps, 1 needs: valid; nothing was submitted"));
   const auto json = check("name: nightly\nsteps:\n- {name: a, run: x}\n", {"-o", "json"});
   CHECK(nlohmann::json::parse(json.output).at("step_count") == 1);
   const std::vector<std::pair<std::string, std::string>> bad{

@@ -40,7 +40,7 @@ TEST_CASE("0 takes the default of --backoff, --max-attempts, --grace and the --l
 TEST_CASE("a payload that is not JSON is stored as it is, with a warning") {
   const hive::test::node server;
   CHECK(mentions(ctl_output(server, {"task", "create", "--type", "t", "--payload", "hello"}),
-                 "warning: --payload is not JSON"));
+                 "warning: --payload is not valid JSON"));
   const auto task = ctl_output(server, {"task", "get", all_tasks(server).at(0)["id"], "-o", "json"});
   CHECK(nlohmann::json::parse(task)["spec"]["payload"] == "hello");
 }

@@ -176,7 +176,7 @@ TEST_CASE("a schedule is paused, resumed, triggered for the past, and deleted") 
   ctl(server, {"schedule", "create", "s", "--every", "1m", "--overlap", "allow", "--type", "t"});
   CHECK(has(ctl(server, {"schedule", "pause", "s", "--message", "holidays"}).output, "paused"));
   CHECK(has(ctl(server, {"schedule", "show", "s"}).output, "holidays"));
-  CHECK(has(ctl(server, {"schedule", "next", "s"}).output, "it is paused"));
+  CHECK(has(ctl(server, {"schedule", "next", "s"}).output, "the schedule is paused"));
   CHECK(has(ctl(server, {"schedule", "resume", "s"}).output, "next in"));
   const auto fired =
       ctl(server, {"schedule", "backfill", "s", "--from", "2026-01-01T00:00:00Z", "--to", "2026-01-01T00:05:00Z"});
@@ -186,7 +186,7 @@ TEST_CASE("a schedule is paused, resumed, triggered for the past, and deleted") 
       ctl(server, {"schedule", "backfill", "s", "--from", "2026-01-01T00:00:00Z", "--to", "2026-02-01T00:00:00Z"}, 11)
           .output,
       "more than 1000 runs"));
-  CHECK(has(ctl(server, {"schedule", "delete", "s"}).output, "what it has made stays"));
+  CHECK(has(ctl(server, {"schedule", "delete", "s"}).output, "its tasks and plans are kept"));
   ctl(server, {"schedule", "delete", "s"}, 12);
   CHECK(ask(server, {"task", "list"})["tasks"].size() == 5);
 }
@@ -341,16 +341,16 @@ TEST_CASE("schedule explain says when it fires next, or why it does not") {
   CHECK(has(explained("nightly"), "nightly: Fires next at "));
   ctl(server, {"schedule", "pause", "nightly", "--message", "too loud"});
   const json paused = ask(server, {"schedule", "explain", "nightly"});
-  CHECK(has(paused["summary"], "Is paused"));
+  CHECK(has(paused["summary"], "Paused"));
   CHECK(has(explained("nightly"), "nightly: " + paused["summary"].get<std::string>()));
   CHECK(has(explained("nightly"), "too loud."));
   CHECK(has(explained("nightly"), "hivectl schedule resume nightly"));
   ctl(server, {"schedule", "create", "once", "--every", "1s", "--max-firings", "1", "--type", "t"});
-  CHECK(eventually([&] { return has(explained("once"), "it has fired as often as it may"); }));
+  CHECK(eventually([&] { return has(explained("once"), "it reached its maximum number of runs"); }));
   ctl(server, {"schedule", "create", "busy", "--every", "1s", "--type", "t"});  // no worker takes it
-  CHECK(eventually([&] { return has(explained("busy"), "a time that comes before that is skipped"); }));
+  CHECK(eventually([&] { return has(explained("busy"), "a run that comes due meanwhile will be skipped"); }));
   CHECK(eventually([&] { return has(explained("busy"), "Last skipped: "); }));
   ctl(server, {"schedule", "create", "patient", "--every", "1s", "--overlap", "queue_one", "--type", "t"});
-  CHECK(eventually([&] { return has(explained("patient"), "waits for the end of task-"); }));
+  CHECK(eventually([&] { return has(explained("patient"), "is waiting for the end of task-"); }));
   ctl(server, {"schedule", "explain", "unknown"}, 12);
 }

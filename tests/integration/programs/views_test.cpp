@@ -63,7 +63,7 @@ TEST_CASE("top tells of rates, waits, workers, plans and failures, once where th
 TEST_CASE("top draws a whole screen on a terminal, goes on, and leaves it as it was") {
   const node server;
   const std::string key = GENERATE("q", "\x03");  // the second is Ctrl-C
-  const auto shown = on_terminal(server, {"top", "--interval", "100ms"}, "q ends", key);
+  const auto shown = on_terminal(server, {"top", "--interval", "100ms"}, "q to quit", key);
   CHECK_THAT(shown, Contains("\x1b[?1049h") && Contains("standalone") && Contains("\x1b[?1049l"));
   CHECK(shown.rfind("\x1b[?1049l") > shown.rfind("standalone"));
 }

@@ -223,7 +223,7 @@ TEST_CASE("restore refuses what is no backup, and folders with data, and leaves 
   // The data file of a killed node needs its redo log.
   server.kill();
   std::filesystem::rename(server.data_folder() / "data.mdb", place.path() / "moved");
-  CHECK_THAT(restore(file, server.data_folder()).output, Catch::Contains("move all its files away"));
+  CHECK_THAT(restore(file, server.data_folder()).output, Catch::Contains("move all of its files away"));
 }
 
 TEST_CASE(
@@ -286,8 +286,9 @@ TEST_CASE(
   const auto in_words = [&](const std::filesystem::path& from, const char* folder) {
     return run({program("hivectl"), "restore", from.string(), "--data-dir", (place.path() / folder).string()}).output;
   };
-  CHECK(in_words(file, "w1").find("every byte is as it was backed up, and its tables agree") != std::string::npos);
-  CHECK(in_words(used / "data.mdb", "w2").find("its tables agree; it has no checksum") != std::string::npos);
+  CHECK(in_words(file, "w1").find("checksum matches, and the tables are consistent") != std::string::npos);
+  CHECK(in_words(used / "data.mdb", "w2").find("the tables are consistent; the backup has no checksum") !=
+        std::string::npos);
 }
 
 TEST_CASE("a restored member of a cluster stands alone: its log and its vote are gone, its tasks are not") {

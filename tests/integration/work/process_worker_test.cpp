@@ -335,7 +335,7 @@ TEST_CASE("a worker that can run nothing refuses to start, with the cause") {
   CHECK(missing.output.find("TMPDIR (" + folder.file("missing") + ") cannot be used") != std::string::npos);
   const auto files = start("ulimit -n 512;", folder.path().string());
   CHECK(files.status == exit_status(errc::failed_precondition));
-  CHECK(files.output.find("400 slots need 1700 open files, but this process may have 512") != std::string::npos);
+  CHECK(files.output.find("400 slots need 1700 open files, but the limit is 512") != std::string::npos);
   const auto file = start("", folder.write("file", ""));
   CHECK(file.status == exit_status(errc::unavailable));
 }

@@ -49,7 +49,7 @@ TEST_CASE("this machine is not posted to by whoever may not") {
   const auto host = GENERATE(std::string("127.0.0.1"), std::string("localhost"), std::string("0x7f000001"));
   const auto answer = answer_to(poster, to("http://" + host + ":" + std::to_string(server.port()) + "/"));
   CHECK(answer.status == 0);
-  CHECK_THAT(answer.error, Catch::Contains("private network"));
+  CHECK_THAT(answer.error, Catch::Contains("local or private"));
 }
 
 TEST_CASE("who does not answer is not waited for, and nobody stands behind them") {
