@@ -72,7 +72,8 @@ def take_over(cluster: Cluster, tasks: dict[str, str], plan: str) -> None:
     cluster.start(cluster.new, *NODES)
     cluster.start_worker(cluster.new, "new-worker", "--capability", "later")
     check("every key still names its task", all(create(cluster, key) == task for key, task in tasks.items()))
-    cluster.ask("task", "wait", *tasks.values(), plan)
+    for task in [*tasks.values(), plan]:
+        cluster.ask("task", "wait", task)
     report("all tasks and the plan completed")
     array = ("task", "create", "--array", "1-500", "--wait", "--", "true")
     cluster.wait_until("the newest rules apply", lambda: cluster.attempt(*array).returncode == 0)
