@@ -38,8 +38,8 @@ struct damaged_cluster : cluster_fixture {
   }
   void note_ends() {
     for (auto& [id, node] : members) {
-      node.context->on_actor_ended = [this, id = id](const std::string& actor, const std::string& why) {
-        ended[id] = actor + ": " + why;
+      node.context->on_actor_ended = [this, member_id = id](const std::string& actor, const std::string& why) {
+        ended[member_id] = actor + ": " + why;
       };
     }
   }

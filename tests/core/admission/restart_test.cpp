@@ -195,8 +195,8 @@ class restarted_life {
     const auto one = std::next(held_.begin(), static_cast<std::ptrdiff_t>(random_.below(held_.size())));
     const auto [id, attempt_number] = *one;
     held_.erase(one);
-    restart_after([&, id = id, number = attempt_number] {
-      return is_one_in(4) ? hive_.fail(hive_.worker, id, number, true) : hive_.complete(hive_.worker, id, number);
+    restart_after([&, task = id, number = attempt_number] {
+      return is_one_in(4) ? hive_.fail(hive_.worker, task, number, true) : hive_.complete(hive_.worker, task, number);
     });
   }
 

@@ -407,7 +407,7 @@ TEST_CASE("a purge ends a full disk, although the data file does not shrink") {
   const auto [ids, refused] = fill(*connection);
   check_full(server, "the disk of the data folder is full");
   for (const auto id : ids) {
-    CHECK(eventually([&, id = id] { return connection->cancel_task(id) && connection->purge_task(id); }));
+    CHECK(eventually([&] { return connection->cancel_task(id) && connection->purge_task(id); }));
   }
   disk.fill(0);
   check_room(server);
