@@ -1,0 +1,231 @@
+// Versions that word their messages differently agree from level 20 on. Both tests run commands of every kind, so they
+// also cover messages and tables that are added later.
+#include <google/protobuf/text_format.h>
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <functional>
+#include <memory>
+#include <set>
+
+#include "core/checker/check.hpp"
+#include "core/machine/rules_level.hpp"
+#include "core/tables/worded_rows.hpp"
+#include "tests/core/model/generated_history.hpp"
+
+using namespace hive;
+using namespace hive::core;
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+
+namespace {
+
+constexpr std::uint64_t worded_histories = 40;
+constexpr int worded_history_commands = 300;
+
+/// Tables that pass each row through a function before they store it.
+class filtered_tables final : public table_transaction {
+ public:
+  using filter = std::function<std::string(table, std::string_view key, std::string_view row)>;
+  filtered_tables(const memory_tables& rows, filter change) : rows_(rows), change_(std::move(change)) {}
+
+  [[nodiscard]] std::optional<std::string_view> get(table where, std::string_view key) const override {
+    return rows_.get(where, key);
+  }
+  void scan(table where, std::string_view from, const scan_visitor& visit) const override {
+    rows_.scan(where, from, visit);
+  }
+  void scan_back(table where, std::string_view before, const scan_visitor& visit) const override {
+    rows_.scan_back(where, before, visit);
+  }
+  [[nodiscard]] std::uint64_t size(table where) const override { return rows_.size(where); }
+  void put(table where, std::string_view key, std::string_view value) override {
+    rows_.put(where, key, change_(where, key, value));
+  }
+  bool erase(table where, std::string_view key) override { return rows_.erase(where, key); }
+
+ private:
+  memory_tables rows_;
+  filter change_;
+};
+
+/// Calls `visit` with each single string field that is set, at any depth, and returns the row as `visit` left it.
+std::string visit_texts(table where, std::string_view row,
+                        const std::function<void(Message&, const FieldDescriptor&)>& visit) {
+  if (worded_record_of(where) == nullptr) return std::string{row};
+  const std::unique_ptr<Message> record{worded_record_of(where)->New()};
+  if (!record->ParseFromString(std::string{row})) FAIL("a row cannot be parsed");
+  std::vector<Message*> open{record.get()};
+  while (!open.empty()) {
+    Message& next = *open.back();
+    open.pop_back();
+    const auto& access = *next.GetReflection();
+    std::vector<const FieldDescriptor*> fields;
+    access.ListFields(next, &fields);
+    for (const FieldDescriptor* field : fields) {
+      if (field->type() == FieldDescriptor::TYPE_STRING && !field->is_repeated()) visit(next, *field);
+      if (field->message_type() == nullptr) continue;
+      if (!field->is_repeated()) open.push_back(access.MutableMessage(&next, field));
+      for (int i = 0; field->is_repeated() && i < access.FieldSize(next, field); ++i)
+        open.push_back(access.MutableRepeatedMessage(&next, field, i));
+    }
+  }
+  return record->SerializeAsString();
+}
+
+/// Stores each message of hive's in other words every time, as if the member were upgraded between any two writes.
+struct rewording {
+  std::string operator()(table where, std::string_view, std::string_view row) {
+    return visit_texts(where, row, [this](Message& record, const FieldDescriptor& field) {
+      const auto& access = *record.GetReflection();
+      const FieldDescriptor* mark = record.GetDescriptor()->FindFieldByName(field.name() + "_wording");
+      if (mark == nullptr || !access.HasField(record, mark)) return;
+      const std::size_t user_bytes = static_cast<const v1::Wording&>(access.GetMessage(record, mark)).user_bytes();
+      const std::string text = access.GetString(record, &field);
+      const std::size_t length = 1 + random.below(random.is_one_in(4) ? 5000 : 50);
+      access.SetString(&record, &field, std::string(length, '~') + text.substr(text.size() - user_bytes));
+      fields.insert(field.full_name());
+    });
+  }
+
+  test::random_source random{1};
+  std::set<std::string> fields;
+};
+
+/// Collects the texts that count in the digest although no command brought them.
+struct text_tracing {
+  std::string operator()(table where, std::string_view key, std::string_view row) {
+    const std::string compared = without_wording(where, row);
+    find_phrases(where, key);
+    find_phrases(where, compared);
+    visit_texts(where, compared, [this](Message& record, const FieldDescriptor& field) {
+      const std::string text = record.GetReflection()->GetString(record, &field);
+      if (!is_identifier(field) && commands.find(text) == std::string::npos)
+        strays.insert(field.full_name() + ": " + text);
+    });
+    return std::string{row};
+  }
+
+  /// Fields that hive fills with names, which never change.
+  static bool is_identifier(const FieldDescriptor& field) {
+    static const std::set<std::string> names{"name", "code", "type", "by", "created_by", "revision", "command"};
+    return names.contains(field.name());
+  }
+  /// Two words in a row, such as "ker was". This needs no schema, so it covers every table.
+  void find_phrases(table where, std::string_view bytes) {
+    const auto is_letter = [](char one) { return one >= 'a' && one <= 'z'; };
+    for (auto at = bytes.find(' ', 3); at != std::string_view::npos; at = bytes.find(' ', at + 1)) {
+      const std::string_view phrase = bytes.substr(at - 3, 7);
+      const bool is_creator = phrase.starts_with("ule ");  // "schedule NAME"
+      if (std::count_if(phrase.begin(), phrase.end(), is_letter) < 6 || is_creator) continue;
+      // Without the last letter, which may be the tag of the next field.
+      if (commands.find(phrase.substr(0, 6)) == std::string::npos)
+        strays.insert(std::string{table_names.at(static_cast<std::size_t>(where))} + ": " + std::string{phrase});
+    }
+  }
+
+  std::string commands;  // serialized; also the rows from before level 20
+  std::set<std::string> strays;
+};
+
+/// A history at level 20. With an even seed, it has rows that were written at level 19.
+void begin_history(test::generated_history& history, std::uint64_t seed) {
+  history.apply(test::raise_command(level_19));
+  for (int i = 0; seed % 2 == 0 && i < worded_history_commands / 3; ++i) history.apply(history.generate());
+  REQUIRE(is_ok(history.apply(test::raise_command(level_20)).status()));
+}
+
+/// Random commands rarely answer an approval before it waits, so each history begins with these two.
+v1::Command plan_with_approval() {
+  v1::Command command;
+  REQUIRE(google::protobuf::TextFormat::ParseFromString(R"(create_plan {
+      begin { step_count: 2 edge_count: 1 }
+      steps { step { name: "a" } task { type: "t" } }
+      steps { step { name: "b" needs: 0 needs_no_worker: true wait { is_approval: true allows_early_answer: true } }
+              task { type: "t" } } })",
+                                                        &command));
+  return command;
+}
+v1::Command early_answer(const v1::Outcome& plan) {
+  v1::Command command;
+  command.mutable_update_task_status()->set_task_id(plan.first_step_task_id() + 1);
+  command.mutable_update_task_status()->set_state(v1::TASK_STATE_FAILED);
+  command.mutable_update_task_status()->set_message("not today");
+  return command;
+}
+
+/// The text fields below `type` that have a v1::Wording beside them.
+void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::string>& found) {
+  for (int i = 0; i < type.field_count(); ++i) {
+    const FieldDescriptor& field = *type.field(i);
+    if (field.message_type() == nullptr) continue;
+    if (field.message_type() != v1::Wording::descriptor()) {
+      find_worded_fields(*field.message_type(), found);
+      continue;
+    }
+    INFO(field.full_name());
+    CHECK((field.number() >= wording_field_first && field.number() <= wording_field_last));
+    REQUIRE(field.name().ends_with("_wording"));
+    found.insert(field.full_name().substr(0, field.full_name().rfind('_')));
+  }
+}
+
+}  // namespace
+
+TEST_CASE("a member that words every message differently answers and digests the same") {
+  test::command_grammar grammar;
+  rewording other_words;
+  for (std::uint64_t seed = 1; seed <= worded_histories; ++seed) {
+    test::generated_history history{grammar, seed};
+    begin_history(history, seed);
+    filtered_tables tables{history.tables(), std::ref(other_words)};
+    machine member;
+    REQUIRE(member.load(tables));
+    const auto apply_to_both = [&](const v1::Command& command) {
+      effects out;
+      v1::Outcome outcome = member.apply(command, tables, out);
+      member.flush(tables);
+      const bool is_same = outcome.status().code() == history.apply(command).status().code() &&
+                           tables.get(table::meta, "digest") == history.tables().get(table::meta, "digest");
+      if (!is_same) FAIL("seed " << seed << ": " << command.DebugString());
+      return outcome;
+    };
+    apply_to_both(early_answer(apply_to_both(plan_with_approval())));
+    for (int i = 0; i < worded_history_commands; ++i) apply_to_both(history.generate());
+    CHECK(check(tables).violations_size() == 0);
+  }
+  std::set<std::string> worded;
+  for (std::size_t i = 0; i < table_count; ++i) {
+    if (const Message* record = worded_record_of(static_cast<table>(i)))
+      find_worded_fields(*record->GetDescriptor(), worded);
+  }
+  CHECK(other_words.fields == worded);  // the commands reach them all
+}
+
+TEST_CASE("every text in the digest came from a command") {
+  test::command_grammar grammar;
+  text_tracing traced;
+  for (std::uint64_t seed = 1; seed <= worded_histories; ++seed) {
+    test::generated_history history{grammar, seed};
+    begin_history(history, seed);
+    traced.commands.clear();
+    for (std::size_t i = 0; i < table_count; ++i) {
+      history.tables().scan(static_cast<table>(i), "", [&](std::string_view, std::string_view row) {
+        traced.commands += row;
+        return true;
+      });
+    }
+    filtered_tables tables{history.tables(), std::ref(traced)};
+    machine member;
+    REQUIRE(member.load(tables));
+    for (int i = 0; i < worded_history_commands; ++i) {
+      const v1::Command command = history.generate();
+      traced.commands += command.SerializeAsString();
+      history.apply(command);
+      effects out;
+      member.apply(command, tables, out);
+    }
+  }
+  INFO("Store these with hive_text() (core/machine/machine_state.hpp), in a field that has a v1::Wording beside it.");
+  CHECK(traced.strays == std::set<std::string>{});
+}
