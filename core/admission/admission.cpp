@@ -5,6 +5,7 @@
 #include <span>
 #include <string_view>
 
+#include "base/wording.hpp"
 #include "core/admission/fairness.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
@@ -154,9 +155,11 @@ void free_units(context& on, const v1::TaskStatus& status) {
 std::optional<error> check_room(const context& on, task_id id, const v1::TaskStatus& status) {
   const entry& one = on.state.signatures.at(status.signature_id());
   if (const v1::Hold* const hold = find_hold(on, id, one.record.type()))
-    return error{errc::failed_precondition, "it is held: hivectl hold release " + hold->name(), {}};
+    return error{
+        errc::failed_precondition, "the task is on hold; release it with: hivectl hold release " + hold->name(), {}};
   for (const auto& [asked, units] : one.asks) {
-    if (!asked->has_room(units)) return error{errc::failed_precondition, describe_key(asked->row) + " has no room", {}};
+    if (!asked->has_room(units))
+      return error{errc::failed_precondition, describe_key(asked->row) + " has no free capacity", {}};
   }
   return std::nullopt;
 }
@@ -171,7 +174,8 @@ std::optional<error> check_queue_room(context& on, const v1::TaskSpec& spec, con
   const limited_key* const queue = limits.find(queue_row(name));
   if (queue == nullptr || queue->waiting < set->max_queued()) return std::nullopt;
   return error{errc::resource_exhausted,
-               "queue " + in_quotes(set->name()) + " is full: " + std::to_string(queue->waiting) + " tasks wait in it",
+               "queue " + in_quotes(set->name()) + " is full: " + std::to_string(queue->waiting) +
+                   reworded(" tasks are waiting", " tasks wait in it"),
                path + "queue"};
 }
 
@@ -185,20 +189,26 @@ std::optional<error> check_asks(const context& on, const v1::TaskSpec& spec, con
     const std::uint32_t total = on.state.signatures.limits().bounds_of_row(total_row(use.name())).max_running;
     if (total != 0 && asked > total)
       return error{errc::invalid_argument,
-                   "is " + std::to_string(asked) + " with the other keys of limit " + in_quotes(use.name()) +
-                       ", whose total is " + std::to_string(total),
+                   reworded("the task asks for " + std::to_string(asked) + " units across the keys of limit " +
+                                in_quotes(use.name()) + ", which allows " + std::to_string(total) + " in total",
+                            "is " + std::to_string(asked) + " with the other keys of limit " + in_quotes(use.name()) +
+                                ", whose total is " + std::to_string(total)),
                    path + "limits" + index_path(i) + ".units"};
     if (use.key().find("${{") != std::string::npos) continue;  // looked at when it has its value
     const std::string row = key_row(use.name(), use.key());
     const limit_bounds bounds = on.state.signatures.limits().bounds_of_row(row);
     const auto refuse_units = [&](const std::string& has) {
-      return error{errc::invalid_argument, "is " + std::to_string(use.units()) + ", and " + describe_key(row) + has,
+      return error{errc::invalid_argument,
+                   reworded("the task asks for " + std::to_string(use.units()) + " units, but ",
+                            "is " + std::to_string(use.units()) + ", and ") +
+                       describe_key(row) + has,
                    path + "limits[" + std::to_string(i) + "].units"};
     };
     if (bounds.max_running != 0 && use.units() > bounds.max_running)
-      return refuse_units(" has " + std::to_string(bounds.max_running));
+      return refuse_units(reworded(" allows only ", " has ") + std::to_string(bounds.max_running));
     if (bounds.burst != 0 && use.units() > bounds.burst)
-      return refuse_units(" lets " + std::to_string(bounds.burst) + " start at once");
+      return refuse_units(reworded(" allows a burst of only " + std::to_string(bounds.burst),
+                                   " lets " + std::to_string(bounds.burst) + " start at once"));
   }
   return std::nullopt;
 }

@@ -86,7 +86,7 @@ void load_fairness(machine_state& state, const table_reader& tables) {
   tables.scan(table::fair_key, std::string_view{&fair_mark, 1}, [&](std::string_view row, std::string_view value) {
     v1::FairKey record;
     if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a key of fairness cannot be read");
+      throw table_error(errc::data_loss, "a fairness key cannot be read");
     limited_key* const key = limits.find(row);
     fair_queue& queue = limits.fair_queue_of(row);
     if (key != nullptr) key->is_active = has_tasks(*key);

@@ -61,7 +61,7 @@ v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command) {
   if (before != nullptr) hold = *before;
   hold.set_name(command.name());
   if (before == nullptr && !command.is_held() && limits.known_hold(command.name()) == nullptr)
-    return refuse(errc::not_found, "nobody holds " + in_quotes(command.name()), "name");
+    return refuse(errc::not_found, "there is no hold " + in_quotes(command.name()), "name");
   if ((before != nullptr) == command.is_held()) {
     outcome.set_is_replay(true);
     if (command.is_held() && !command.message().empty() && command.message() != hold.reason()) {
@@ -74,7 +74,7 @@ v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command) {
   if (command.is_held()) {
     if (limits.hold_count() >= holds_max)
       return refuse(errc::failed_precondition,
-                    "there are " + std::to_string(holds_max) + " holds already: release those that nobody needs");
+                    "there are " + std::to_string(holds_max) + " holds already: release unused ones first");
     hold.set_reason(command.message());
     hold.set_created_by(std::string{on.by});
     hold.set_created_unix_ms(on.now);

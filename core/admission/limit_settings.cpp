@@ -82,13 +82,13 @@ v1::Outcome refuse_missing(const char* kind, const std::string& name) {
 template <class Settings>
 std::optional<error> check_unchanged(const Settings& wanted, const Settings& before) {
   if (wanted.changed_unix_ms() == 0 || wanted.changed_unix_ms() == before.changed_unix_ms()) return std::nullopt;
-  return error{errc::failed_precondition, "it has been changed since you read it: look at it again", "changed_unix_ms"};
+  return error{errc::failed_precondition, "the settings have changed since you read them: read them again and retry",
+               "changed_unix_ms"};
 }
 
 v1::Outcome refuse_too_many(const char* kind) {
   return refuse(errc::failed_precondition,
-                "there are " + std::to_string(settings_max) + " " + kind + " already: delete those that nobody uses",
-                {});
+                "there are " + std::to_string(settings_max) + " " + kind + " already: delete unused ones first", {});
 }
 
 }  // namespace
@@ -209,7 +209,7 @@ v1::Outcome apply_delete_queue(context& on, const v1::DeleteQueue& command) {
   if (set == nullptr) return refuse_missing("queue", command.name());
   if (set->is_paused())
     return refuse(errc::failed_precondition,
-                  "the queue is paused, and would go on without its settings: resume it first");
+                  "cannot delete a paused queue, because its tasks would start: resume it first");
   v1::Outcome outcome;
   *outcome.mutable_queue() = *set;
   on.tables.erase(table::limit, queue_settings_row(command.name()));

@@ -84,7 +84,7 @@ void load_shares(machine_state& state, const table_reader& tables) {
     if (row.front() != '\0') return false;
     v1::FairKey record;
     if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "what a queue has used cannot be read");
+      throw table_error(errc::data_loss, "a queue's usage record cannot be read");
     const limited_key* const queue = limits.find(row);
     if (row == clock_row) {
       limits.shares().clock = record.use();

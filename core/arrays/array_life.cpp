@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/plans/plan_record.hpp"
@@ -92,7 +93,8 @@ void end_array(context& on, const v1::Array& row) {
                              require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_wait();
   if (is_unanswered)
     return finish_task(on, id, status,
-                       {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED, hive_text(on, "nobody answered in time")});
+                       {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED,
+                        hive_text(on, reworded("the approval timed out", "nobody answered in time"))});
   const bool has_failed = has_lost_too_many(row);
   finish_task(on, id, status,
               {has_failed ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED,

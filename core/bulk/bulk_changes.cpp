@@ -55,11 +55,12 @@ bool is_narrow(const v1::ListTasksRequest& filter) {
 std::optional<error> check_change(const v1::BulkChange& change, const core_limits& limits) {
   if (!v1::BulkChange::Action_IsValid(change.action()) || change.action() == v1::BulkChange::ACTION_UNSPECIFIED)
     return invalid("change.action", "must be cancel, retry, purge or move");
-  if (change.filter().array_id() != 0) return invalid("change.filter.array_id", "change the array itself");
+  if (change.filter().array_id() != 0)
+    return invalid("change.filter.array_id", "items cannot be changed in bulk; change their array instead");
   if (auto checked = views::check_filter(change.filter()); !checked) return within("change.filter.", checked.failure());
   if (!is_narrow(change.filter()))
     return invalid("change.filter",
-                   "must say which tasks: by type, queue, label, plan, worker, title, time or error group");
+                   "must select tasks by type, queue, label, plan, worker, title, time or error group");
   if (change.rate() > rate_max) return out_of_range("change.rate", change.rate(), 0, rate_max);
   if (auto checked = check_duration(change.grace_ms(), "change.grace_ms"); !checked) return checked.failure();
   if (auto checked = check_text(change.message(), limits.reason_text_bytes_max, "change.message"); !checked)
@@ -67,7 +68,8 @@ std::optional<error> check_change(const v1::BulkChange& change, const core_limit
   const bool is_move = change.action() == v1::BulkChange::ACTION_MOVE;
   const bool has_place = !change.queue().empty() || change.has_priority() || change.has_delay_ms();
   if (is_move != has_place)
-    return invalid("change.queue", is_move ? "must be given, or a priority or delay_ms" : "is of moves alone");
+    return invalid("change.queue", is_move ? "a move needs a queue, a priority or delay_ms"
+                                           : "queue, priority and delay_ms apply only to a move");
   if (!change.queue().empty()) {
     if (auto checked = check_name(change.queue(), limits.name_bytes_max, "change.queue"); !checked)
       return checked.failure();
@@ -288,8 +290,8 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
     return true;
   });
   if (under_way >= under_way_max)
-    return refuse(errc::resource_exhausted,
-                  std::to_string(under_way_max) + " bulk changes are under way: wait for one, or stop it");
+    return refuse(errc::resource_exhausted, std::to_string(under_way_max) +
+                                                " bulk changes are running already: wait for one to end, or stop one");
   v1::Outcome outcome;
   v1::BulkChange& change = *outcome.mutable_bulk_change();
   change = command.change();

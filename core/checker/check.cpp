@@ -57,7 +57,7 @@ void collect_timers(check_run& run) {
 void check_failed_timers(check_run& run) {
   run.tables.scan(table::failed_timer, "", [&](std::string_view at, std::string_view) {
     run.violate(check_run::row_name(table::failed_timer, at) +
-                ": a rule of hive failed on this timer; please report it");
+                ": hive hit an internal error on this timer; please report it");
     return !run.is_full();
   });
 }
@@ -66,7 +66,7 @@ void check_workers(check_run& run) {
   run.for_each<v1::Worker>(table::worker, [&](std::string_view at, const v1::Worker& worker) {
     const std::string subject = to_string(worker_id{read_u64(at, 0)});
     run.response.set_workers(run.response.workers() + 1);
-    run.expect(worker.id() == read_u64(at, 0), subject, "its record names another id");
+    run.expect(worker.id() == read_u64(at, 0), subject, "its record has a different id");
     run.expect(worker.state() >= v1::WORKER_STATE_ACTIVE && worker.state() <= v1::WORKER_STATE_GONE, subject,
                "its state is unknown");
     run.expect(worker.session() > 0, subject, "it has no session number");
@@ -75,13 +75,13 @@ void check_workers(check_run& run) {
     run.expect(!has_ended || run.timers.count({timer_kind::worker_retention, worker.id()}) != 0, subject,
                "has ended without a timer for its purge");
     const auto named = run.tables.get(table::worker_name, worker.spec().name());
-    run.expect(named && read_u64(*named, 0) == worker.id(), subject, "its name does not lead to it");
+    run.expect(named && read_u64(*named, 0) == worker.id(), subject, "the name index does not point to it");
     ++run.counted[std::string{"w"} + static_cast<char>(worker.state())];
   });
   run.tables.scan(table::worker_name, "", [&](std::string_view name, std::string_view value) {
     const auto worker = read_worker(run.tables, read_u64(value, 0));
     run.expect(worker && worker->spec().name() == name, "worker name '" + std::string{name} + "'",
-               "leads to no worker of that name");
+               "points to no worker of that name");
     return !run.is_full();
   });
 }
@@ -90,8 +90,8 @@ void check_tokens(check_run& run) {
   std::set<std::string> names;
   run.for_each<v1::Token>(table::token, [&](std::string_view hash, const v1::Token& token) {
     const std::string subject = "token '" + token.name() + "'";
-    run.expect(hash.size() == token_hash_bytes, subject, "its key is no SHA-256");
-    run.expect(names.insert(token.name()).second, subject, "there are two of this name");
+    run.expect(hash.size() == token_hash_bytes, subject, "its key is not a SHA-256 hash");
+    run.expect(names.insert(token.name()).second, subject, "two tokens have this name");
     run.expect(token.role() != v1::TOKEN_ROLE_UNSPECIFIED && v1::TokenRole_IsValid(token.role()), subject,
                "its role is unknown");
     run.expect(token.expires_unix_ms() == 0 ||
@@ -103,7 +103,7 @@ void check_tokens(check_run& run) {
 void check_webhooks(check_run& run) {
   run.for_each<v1::Webhook>(table::webhook, [&](std::string_view name, const v1::Webhook& webhook) {
     const std::string subject = "webhook '" + std::string{name} + "'";
-    run.expect(webhook.name() == name, subject, "its record has another name");
+    run.expect(webhook.name() == name, subject, "its record has a different name");
     run.expect(!webhook.secret().empty(), subject, "it has no secret");
     run.expect((webhook.failures() != 0) == (webhook.failing_since_unix_ms() != 0), subject,
                "failures and failing_since_unix_ms contradict each other");
@@ -119,7 +119,8 @@ void check_events_and_meta(check_run& run) {
   run.for_each<v1::Event>(table::event, [&](std::string_view at, const v1::Event& event) {
     const auto seq = read_u64(at, 0);
     run.response.set_events(run.response.events() + 1);
-    if (event.seq() != seq) run.violate("event " + std::to_string(seq) + ": its record says another sequence");
+    if (event.seq() != seq)
+      run.violate("event " + std::to_string(seq) + ": its record has a different sequence number");
     if (expected != 0 && seq != expected) {
       run.violate("events " + std::to_string(expected) + " to " + std::to_string(seq - 1) + " are missing");
     }
@@ -154,15 +155,16 @@ void check_counters(check_run& run) {
     const auto entry = run.counted.find(name);
     const auto counted = entry == run.counted.end() ? 0 : entry->second;
     if (stored != counted) {
-      run.violate(check_run::row_name(table::counter, name) + ": says " + std::to_string(stored) + ", counted are " +
-                  std::to_string(counted));
+      run.violate(check_run::row_name(table::counter, name) + ": stores " + std::to_string(stored) +
+                  ", but the actual count is " + std::to_string(counted));
     }
     if (entry != run.counted.end()) run.counted.erase(entry);
     return !run.is_full();
   });
   for (const auto& [name, counted] : run.counted) {
     if (counted == 0) continue;
-    run.violate(check_run::row_name(table::counter, name) + ": is missing, counted are " + std::to_string(counted));
+    run.violate(check_run::row_name(table::counter, name) + ": is missing, but the actual count is " +
+                std::to_string(counted));
   }
 }
 

@@ -32,8 +32,8 @@ bool has_row(const array_walk& on, item_kind kind, std::uint32_t index) {
 void check_item(array_walk& on, std::uint32_t index) {
   const auto status = read_status(on.run.tables, on.id + index);
   const std::string subject = on.name + ", item " + std::to_string(index);
-  if (!status) return on.run.violate(subject + ": has been started, and does not exist");
-  on.run.expect(status->array_id() == on.id && !status->is_array(), subject, "does not know its array");
+  if (!status) return on.run.violate(subject + ": was started, but does not exist");
+  on.run.expect(status->array_id() == on.id && !status->is_array(), subject, "does not point to its array");
   ++on.by_state[status->state()];
   const bool is_over = is_final_state(status->state());
   const bool is_bad = status->state() == v1::TASK_STATE_FAILED || status->state() == v1::TASK_STATE_CANCELED;
@@ -43,20 +43,20 @@ void check_item(array_walk& on, std::uint32_t index) {
   const bool starts_again = on.row.again_left() != 0 && index >= on.row.again_next();
   if (status->state() == v1::TASK_STATE_FAILED && status->allows_failure() && !starts_again) ++on.failures_allowed;
   on.run.expect(is_aside || !is_over == has_row(on, item_kind::under_way, index), subject,
-                "its state and its row of those under way contradict each other");
+                "its state contradicts the index of items in progress");
   on.run.expect(is_bad == has_row(on, item_kind::bad, index), subject,
-                "its state and its row of those that ended badly contradict each other");
+                "its state contradicts the index of failed and canceled items");
 }
 
 void check_task(const array_walk& on) {
   const auto status = read_status(on.run.tables, on.row.task_id());
-  on.expect(status && status->is_array() && status->array_id() == on.id, "its task does not know of it");
+  on.expect(status && status->is_array() && status->array_id() == on.id, "its task does not point to it");
   if (!status) return;
   const bool is_running = status->state() == v1::TASK_STATE_RUNNING;
-  on.expect(is_running || startable_items(on.row) == 0, "workers may take items, and its task does not run");
+  on.expect(is_running || startable_items(on.row) == 0, "has items that can start, but its task is not running");
   const bool has_more = waiting_items(on.row) != 0 && !on.row.has_ending();
   on.expect(!is_running || on.row.under_way() != 0 || on.row.set_aside() != 0 || has_more,
-            "its items have ended, and its task still runs");
+            "its items have ended, but its task is still running");
 }
 
 void check_array(check_run& run, std::uint64_t id, const v1::Array& row) {
@@ -64,21 +64,22 @@ void check_array(check_run& run, std::uint64_t id, const v1::Array& row) {
   const std::uint32_t offered = offered_items(row);
   const key ready = key{}.u32(row.signature_id()).inverted_priority(row.priority()).u64(row.task_id());
   if (row.sweep() == v1::Array::SWEEP_PURGE) {
-    on.expect(run.has_timer_of(timer_kind::array_sweep, id), "is being purged, and nothing goes on with it");
+    on.expect(run.has_timer_of(timer_kind::array_sweep, id), "is being purged, but has no timer to continue the purge");
     return;
   }
-  on.expect((offered != 0) == run.has(table::ready, ready), "the ready index does not say whether items may be taken");
+  on.expect((offered != 0) == run.has(table::ready, ready),
+            "the ready index contradicts its number of startable items");
   on.expect(!row.are_items_queued() || startable_items(row) == 0 || run.has_timer_of(timer_kind::array_sweep, id),
-            "items could be queued, and nothing queues them");
+            "has items to queue, but no timer to queue them");
   run.counted[std::string{key{}.bytes("r").u32(row.signature_id()).view()}] += offered;
   for (std::uint32_t index = 0; index < row.next() && !run.is_full(); ++index) check_item(on, index);
   on.compare(row.completed(), on.by_state[v1::TASK_STATE_COMPLETED], "completed");
   on.compare(row.skipped(), on.by_state[v1::TASK_STATE_SKIPPED], "skipped");
   on.compare(row.failed() + row.canceled() + row.again_left(), on.bad, "failed or canceled");
-  on.compare(row.failures_allowed(), on.failures_allowed, "failed that might");
+  on.compare(row.failures_allowed(), on.failures_allowed, "with an allowed failure");
   on.compare(row.set_aside(), on.set_aside, "set aside");
   const std::uint32_t over = row.completed() + row.skipped() + on.bad;
-  on.compare(row.under_way(), row.next() - over - on.set_aside, "under way");
+  on.compare(row.under_way(), row.next() - over - on.set_aside, "in progress");
   on.expect(row.next() <= row.count(), "has started more items than it has");
   check_task(on);
 }

@@ -67,10 +67,11 @@ void check_rules(const plan_walk& on, std::uint32_t index, const v1::PlanStep& s
   on.run.expect(status.trigger() == step.trigger() &&
                     (status.allows_failure() == step.allow_failure() || !step.failure_condition().empty()) &&
                     status.has_rules() == (has_step_rules(step) || status.is_array()),
-                subject, "its task and its record say different rules");
-  on.run.expect(!is_ruled(step) || on.status.has_rules(), subject, "has rules, but its plan does not know");
+                subject, "its task and its record have different rules");
+  on.run.expect(!is_ruled(step) || on.status.has_rules(), subject,
+                "has rules, but its plan is not marked as having any");
   on.run.expect(on.is_staged() || on.is_finally(index) == step.is_finally(), subject,
-                "its plan counts another number of `finally` steps");
+                "its plan has the wrong count of `finally` steps");
   const bool is_bad = on.status.has_rules() && is_final_state(status.state()) &&
                       status.state() != v1::TASK_STATE_COMPLETED && !on.steps[index].is_harmless;
   on.run.expect(is_bad == on.run.has(table::plan_bad_step, key{}.u64(on.id).u32(index)), subject,
@@ -94,9 +95,10 @@ void check_step(plan_walk& on, std::uint32_t index) {
   const auto release = on.run.timers.find({timer_kind::release, task});
   if (release != on.run.timers.end()) facts.release_from = read_u32(release->second, 0);
 
-  on.run.expect(status->plan_id() == on.id && status->step_index() == index, subject, "its task names another step");
+  on.run.expect(status->plan_id() == on.id && status->step_index() == index, subject,
+                "its task points to a different step");
   const auto named = on.run.tables.get(table::plan_step_name, key{}.u64(on.id).bytes(step->name()));
-  on.run.expect(named && read_u32(*named, 0) == index, subject, "its name does not lead to it");
+  on.run.expect(named && read_u32(*named, 0) == index, subject, "the name index does not point to it");
   const bool waits_for_all = step->is_finally() && !on.status.is_finishing();
   std::uint32_t unfinished = waits_for_all ? 1 : 0;
   std::uint32_t incomplete = 0;
@@ -132,10 +134,10 @@ void check_step(plan_walk& on, std::uint32_t index) {
                    std::to_string(unfinished) + " are unfinished");
   }
   if (waits && status->unmet_needs() == 0 && !on.is_swept() && on.status.state() != v1::PLAN_STATE_WAITING)
-    on.run.violate(subject + ": is blocked by nothing");
+    on.run.violate(subject + ": is blocked, but has no unmet needs");
   const bool may_start = !waits && (!is_final_state(status->state()) || status->state() == v1::TASK_STATE_COMPLETED);
   on.run.expect(!may_start || incomplete == 0 || on.status.has_rules(), subject,
-                "was let go although a step that it needs has not completed");
+                "was started although a step that it needs has not completed");
   if (status->has_place() && !is_final_state(status->state())) ++on.under_way;
   const key parked_row = key{}.u64(on.id).u32(index);
   // An array that runs has such rows, too, while it may not start more; its items have places of the plan.
@@ -172,20 +174,21 @@ void check_counts(const plan_walk& on) {
   const auto releasing = std::count_if(on.steps.begin(), on.steps.end(), [](const step_facts& step) {
     return step.release_from != std::numeric_limits<std::uint32_t>::max();
   });
-  compare(on.status.steps_under_way(), on.under_way, "under way");
-  compare(on.status.releases_open(), static_cast<std::uint32_t>(releasing), "with a release under way");
+  compare(on.status.steps_under_way(), on.under_way, "in progress");
+  compare(on.status.releases_open(), static_cast<std::uint32_t>(releasing), "with a release in progress");
   // One that waits to run again begins with what has ended.
   if (on.is_swept() || on.status.state() == v1::PLAN_STATE_WAITING) return;
   const bool have_all_ended = final_count == on.spec.step_count();
   const auto harmless =
       std::count_if(on.steps.begin(), on.steps.end(), [](const auto& step) { return step.is_harmless; });
-  compare(on.status.steps_tolerated(), static_cast<std::uint32_t>(harmless), "that ended harmlessly");
+  compare(on.status.steps_tolerated(), static_cast<std::uint32_t>(harmless),
+          "that did not complete but do not fail the plan");
   on.expect(is_final_state(on.status.state()) == (have_all_ended && on.status.releases_open() == 0),
             have_all_ended ? "all its steps have ended, but it has not" : "it has ended, but not all its steps");
   const bool is_ending = on.status.state() == v1::PLAN_STATE_FAILING || on.status.state() == v1::PLAN_STATE_CANCELING;
   if (is_ending && !on.status.has_rules()) {
     on.expect(counts[v1::TASK_STATE_BLOCKED] + counts[v1::TASK_STATE_QUEUED] + counts[v1::TASK_STATE_SCHEDULED] == 0,
-              "is on its way to its end, but steps still wait to start");
+              "is failing or canceling, but steps are still waiting to start");
   }
   on.expect(on.status.state() == v1::PLAN_STATE_PAUSED || on.parked == 0, "steps are parked, but it is not paused");
   // While a release is under way the plan cannot end yet, even if all its steps have completed.
@@ -200,22 +203,22 @@ void check_parent(const plan_walk& on) {
   const auto parent = read_status(on.run.tables, on.id);
   on.expect(parent.has_value(), "its parent task is missing");
   if (!parent) return;
-  on.expect(parent->is_plan_parent(), "its parent task does not know of it");
+  on.expect(parent->is_plan_parent(), "its parent task is not marked as a plan's parent");
   on.expect(is_final_state(parent->state()) == is_final_state(on.status.state()),
-            "only one of it and its parent is final");
+            "the plan and its parent task disagree on whether it has ended");
   on.expect((parent->state() == v1::TASK_STATE_COMPLETED) == (on.status.state() == v1::PLAN_STATE_COMPLETED),
-            "only one of it and its parent is completed");
+            "the plan and its parent task disagree on whether it has completed");
   if (on.status.state() == v1::PLAN_STATE_WAITING) {
-    on.expect(parent->state() == v1::TASK_STATE_BLOCKED, "waits, and its parent does not");
+    on.expect(parent->state() == v1::TASK_STATE_BLOCKED, "is waiting, but its parent task is not blocked");
   } else if (parent->state() == v1::TASK_STATE_BLOCKED) {
     on.expect(on.status.state() == v1::PLAN_STATE_CANCELING && parent->reason() == v1::REASON_PLAN_CANCELED,
-              "has begun, and its parent is blocked");
+              "has started, but its parent task is blocked");
   } else if (!is_final_state(parent->state())) {
     on.expect(parent->state() == v1::TASK_STATE_RUNNING && parent->worker_id() == 0,
-              "its parent does not run by itself");
+              "its parent task is not running, or is assigned to a worker");
   }
   on.expect(!is_final_state(on.status.state()) || on.status.finished_unix_ms() != 0,
-            "has ended, but does not say when");
+            "has ended, but has no finish time");
 }
 
 void check_plan(check_run& run, std::uint64_t id, const v1::PlanStatus& status) {
@@ -234,7 +237,7 @@ void check_plan(check_run& run, std::uint64_t id, const v1::PlanStatus& status) 
   }
   if (on.is_swept()) {
     on.expect(run.timers.count({timer_kind::plan_sweep, id}) != 0,
-              "a sweep is under way, but no timer goes on with it");
+              "has a sweep in progress, but no timer to continue it");
   }
   if (on.is_dissolving()) return;
   if (status.state() == v1::PLAN_STATE_STAGED) {
@@ -246,10 +249,10 @@ void check_plan(check_run& run, std::uint64_t id, const v1::PlanStatus& status) 
   if (run.is_full()) return;
   on.expect(count_rows(run, table::plan_step, id) == step_count, "its number of step records is wrong");
   on.expect(count_rows(run, table::plan_step_name, id) == step_count, "its number of step names is wrong");
-  on.expect(count_rows(run, table::plan_edge, id) == on.edges, "its number of edges is not that of its steps' needs");
+  on.expect(count_rows(run, table::plan_edge, id) == on.edges, "its number of edges differs from its steps' needs");
   on.expect(count_rows(run, table::plan_parked, id) == on.parked, "its number of parked steps is wrong");
   if (on.is_staged()) return;
-  on.expect(spec->edge_count() == on.edges, "its spec says another number of edges");
+  on.expect(spec->edge_count() == on.edges, "its spec has a different number of edges");
   check_counts(on);
   check_parent(on);
 }

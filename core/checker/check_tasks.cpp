@@ -104,12 +104,12 @@ void check_spec(const task_subject& on) {
   on.expect(signature->type() == on.spec.type() &&
                 is_same_list(signature->required_capabilities(), on.spec.required_capabilities()) &&
                 is_same_labels(signature->worker_selector(), on.spec.worker_selector()),
-            "its signature is not what its spec asks for");
+            "its signature does not match its spec");
   on.expect(!is_final_state(on.status.state()) || signature->worker_signature_id() == 0,
-            "has ended and still asks for limits");
+            "has ended, but its signature still has limits");
   const bool asks_now = on.status.state() == v1::TASK_STATE_QUEUED || is_held_state(on.status.state());
   on.expect(!asks_now || !on.status.has_limits() || is_same_uses(signature->limits(), on.spec.limits()),
-            "its signature does not ask for its limits");
+            "its signature does not have the limits of its spec");
   if (on.run.staged_plans.count(on.status.plan_id()) != 0) return;
   ++on.run.counted["t" + std::string(1, static_cast<char>(on.status.state())) + signature->type()];
 }
@@ -118,16 +118,16 @@ void check_holder(const task_subject& on) {
   const auto worker_id = on.status.worker_id();
   const bool is_parent = on.status.is_plan_parent();
   if (!is_held_state(on.status.state())) {
-    on.expect(!on.status.cancel_requested(), "is asked to stop, but nobody holds it");
-    on.expect(worker_id == 0 || is_final_state(on.status.state()), "waits, but names a worker");
+    on.expect(!on.status.cancel_requested(), "has a cancel request, but is not leased or running");
+    on.expect(worker_id == 0 || is_final_state(on.status.state()), "is waiting, but has a worker");
     return;
   }
   on.expect(on.status.attempt() > 0 || is_parent, "is held without an attempt");
   on.expect(on.status.state() != v1::TASK_STATE_LEASED || worker_id != 0, "is leased to nobody");
   on.expect(on.status.cancel_requested() == (on.status.reason() == v1::REASON_CANCEL_REQUESTED),
-            "the request to stop and the reason contradict each other");
+            "its cancel request and its reason contradict each other");
   if (worker_id == 0) {
-    on.expect(!on.status.cancel_requested(), "is driven by hand and waits for a worker to stop it");
+    on.expect(!on.status.cancel_requested(), "is run by a client, but waits for a worker to confirm its cancellation");
     return;
   }
   const auto worker = read_worker(on.run.tables, worker_id);
@@ -149,7 +149,7 @@ void check_times(const task_subject& on) {
   }
   if (status.cancel_requested()) {
     on.expect(on.run.has_timer(status.due_unix_ms(), timer_kind::cancel_grace, on.id),
-              "is asked to stop without a timer for the grace period");
+              "has a cancel request without a timer for the grace period");
   }
   if (state == v1::TASK_STATE_QUEUED && timeouts.queue_ms() > 0) {
     on.expect(on.run.has_timer_of(timer_kind::queue_timeout, on.id),
@@ -169,7 +169,7 @@ void check_times(const task_subject& on) {
               "has not ended and lacks the timer of its total timeout");
   }
   if (!is_final_state(state)) {
-    on.expect(status.finished_unix_ms() == 0, "has not ended, but says when it did");
+    on.expect(status.finished_unix_ms() == 0, "has not ended, but has a finish time");
     return;
   }
   on.expect(status.finished_unix_ms() >= status.created_unix_ms(), "ended before it was created");
@@ -199,12 +199,12 @@ void check_one(const task_subject& on) {
   if (on.status.reason() == v1::REASON_RESTARTING) {
     const auto before = read_status(on.run.tables, on.status.after_task_id());
     on.expect(before && !is_final_state(before->state()) && before->successor_task_id() == on.id,
-              "waits for the end of a task that does not know of it");
+              "waits for a task that does not name it as its successor");
   }
   const bool is_keyed = !on.spec.idempotency_key().empty() && on.status.plan_id() == 0 && !is_item(on.status);
   const auto keyed =
       is_keyed ? on.run.tables.get(table::idempotency, task_idempotency_key(on.spec.idempotency_key())) : std::nullopt;
-  on.expect(!is_keyed || (keyed && read_u64(*keyed, 0) == on.id), "its idempotency key does not lead to it");
+  on.expect(!is_keyed || (keyed && read_u64(*keyed, 0) == on.id), "its idempotency key does not point to it");
   if (on.status.schedule_id() == 0) return;
   on.expect(on.run.has(table::schedule_run, key{}.u64(on.status.schedule_id()).u64(on.id)) == !is_final_state(state),
             "its state and table schedule_run contradict each other");
@@ -255,7 +255,7 @@ void check_logs(check_run& run) {
     }
     if (read_u64(at, 8) != row.chunks(0).offset()) {
       run.violate("log of " + task_name(id) + ": the row of byte " + std::to_string(read_u64(at, 8)) +
-                  " begins with another one");
+                  " starts at a different offset");
     }
     for (const auto& chunk : row.chunks()) {
       if (chunk.offset() != expected) {
@@ -299,7 +299,8 @@ void check_task_rows(check_run& run) {
   });
   run.for_each<v1::TaskResult>(table::task_result, [&](std::string_view at, const v1::TaskResult&) {
     const auto status = status_of(at);
-    run.expect(status && status->has_result(), task_name(read_u64(at, 0)), "has a result that its status denies");
+    run.expect(status && status->has_result(), task_name(read_u64(at, 0)),
+               "has a result, but its status says it has none");
   });
   check_index_rows(run, table::ready, 8, [](std::string_view at, const v1::TaskStatus& status) {
     // Where an array stands its own record says.
@@ -328,7 +329,7 @@ void check_task_rows(check_run& run) {
     const bool holds =
         is_task ? spec && spec->idempotency_key() == at.substr(1) : run.has(table::plan_status, key{}.u64(id));
     run.expect(holds, "idempotency key '" + std::string{at.substr(at.empty() ? 0 : 1)} + "'",
-               "does not lead to what it created");
+               "does not point to the task or plan that it created");
     return !run.is_full();
   });
 }

@@ -21,22 +21,22 @@ std::int64_t ceil_to(std::int64_t value, std::int64_t unit) { return -floor_to(-
 
 result<void> check_every(const v1::ScheduleSpec& spec) {
   if (spec.every_ms() == 0 && spec.cron().empty()) {
-    return error{errc::invalid_argument, "says neither when (cron) nor how often (every_ms) it fires", "cron"};
+    return error{errc::invalid_argument, "the schedule needs either cron or every_ms", "cron"};
   }
   if (spec.every_ms() != 0 && !spec.cron().empty()) {
-    return error{errc::invalid_argument, "cannot be together with cron", "every_ms"};
+    return error{errc::invalid_argument, "every_ms cannot be combined with cron", "every_ms"};
   }
   if (spec.every_ms() != 0 && (spec.every_ms() < every_ms_min || spec.every_ms() > every_ms_max)) {
     return error{
         errc::invalid_argument,
-        "must be " + format_duration_ms(every_ms_min) + " to 366 days, is " + std::to_string(spec.every_ms()) + " ms",
+        "must be " + format_duration_ms(every_ms_min) + " to 366 days, got " + std::to_string(spec.every_ms()) + " ms",
         "every_ms"};
   }
   if (spec.offset_ms() < 0 || spec.offset_ms() >= std::max<std::int64_t>(spec.every_ms(), 1)) {
     return error{errc::invalid_argument, "must be 0, or less than every_ms", "offset_ms"};
   }
   if (spec.every_ms() != 0 && !spec.time_zone().empty()) {
-    return error{errc::invalid_argument, "is for cron lines: every_ms counts the time that passes", "time_zone"};
+    return error{errc::invalid_argument, "time_zone applies only to cron, not to every_ms", "time_zone"};
   }
   return {};
 }
@@ -46,7 +46,7 @@ result<void> check_every(const v1::ScheduleSpec& spec) {
 result<calendar> calendar::make(const v1::ScheduleSpec& spec) {
   if (auto checked = check_every(spec); !checked) return checked.failure();
   if (spec.cron_size() > lines_max)
-    return error{errc::invalid_argument, "has more than " + std::to_string(lines_max) + " lines", "cron"};
+    return error{errc::invalid_argument, "has more than " + std::to_string(lines_max) + " cron lines", "cron"};
   if (spec.end_unix_ms() < 0) return error{errc::invalid_argument, "is before 1970", "end_unix_ms"};
   calendar made;
   for (int i = 0; i < spec.cron_size(); ++i) {
@@ -132,8 +132,8 @@ std::vector<std::string> calendar::surprises(std::int64_t now_unix_ms) const {
       const std::string local = time_zone{}.text_of(*minute * minute_s * second_ms).substr(0, 16);
       const std::string moment = zone_.text_of(zone_.first_moment(*minute * minute_s) * second_ms);
       sentences.push_back(after.offset > span.offset
-                              ? local + " does not exist on the clock there: it fires at " + moment
-                              : local + " comes twice on the clock there: it fires at " + moment + " only");
+                              ? local + " does not exist in this time zone; the schedule fires at " + moment
+                              : local + " occurs twice in this time zone; the schedule fires at " + moment + " only");
     }
   }
   return sentences;

@@ -62,8 +62,8 @@ error wrong(const std::string& message) { return {errc::invalid_argument, messag
 
 error wrong_value(const field_kind& kind, std::string_view text) {
   std::string message = std::string{"the "} + kind.name + " cannot be '" + std::string{text} + "'";
-  if (text == "?") return wrong(message + ": write * for any");
-  return wrong(message + ": it is " + kind.allowed);
+  if (text == "?") return wrong(message + ": use * for any value");
+  return wrong(message + ": use " + kind.allowed);
 }
 
 std::string to_upper(std::string_view text) {
@@ -135,14 +135,14 @@ result<std::uint64_t> read_part(const field_kind& kind, std::string_view text) {
     const auto to = dash == std::string_view::npos ? from : read_value(kind, range.substr(dash + 1));
     if (!to) return to.failure();
     if (slash != std::string_view::npos && dash == std::string_view::npos) {
-      return wrong(std::string{"the "} + kind.name + " has a step behind a single value, '" + std::string{text} +
+      return wrong(std::string{"the "} + kind.name + " has a step after a single value, '" + std::string{text} +
                    "': write " + std::string{range} + "-" + std::to_string(kind.most) + "/" + std::to_string(step));
     }
     first = *from;
     last = *to == 0 && first > 0 && kind.most == sunday_again ? sunday_again : *to;  // FRI-SUN
     if (first > last) {
       return wrong(std::string{"the "} + kind.name + " has a range that ends before it begins, '" + std::string{text} +
-                   "': write two, with a comma");
+                   "': write two ranges, separated by a comma");
     }
   }
   std::uint64_t bits = 0;
@@ -163,13 +163,13 @@ result<cron_line> cron_line::parse(std::string_view text) {
                                     [&](const named_line& known) { return fields[0] == known.name; });
     if (named == named_lines.end()) {
       const std::vector<std::string> names{"@hourly", "@daily", "@weekly", "@monthly", "@yearly"};
-      return wrong("there is no '" + std::string{fields[0]} + "': it is @hourly, @daily, @weekly, @monthly or @yearly" +
+      return wrong("there is no '" + std::string{fields[0]} + "': use @hourly, @daily, @weekly, @monthly or @yearly" +
                    did_you_mean(std::string{fields[0]}, names));
     }
     fields = split_fields(named->line);
   }
   if (fields.size() != kinds.size()) {
-    const std::string hint = fields.size() == kinds.size() + 1 ? "; there are no seconds and no years" : "";
+    const std::string hint = fields.size() == kinds.size() + 1 ? "; seconds and years are not supported" : "";
     return wrong("a cron line has 5 fields: minute, hour, day of the month, month, day of the week; this one has " +
                  std::to_string(fields.size()) + hint);
   }
@@ -193,7 +193,7 @@ result<cron_line> cron_line::parse(std::string_view text) {
   line.weekdays_ = bits[weekday_field] | (has_bit(bits[weekday_field], sunday_again) ? 1U : 0U);
   line.is_hourly_ = fields[1].starts_with('*');
   line.is_either_day_enough_ = !fields[day_field].starts_with('*') && !fields[weekday_field].starts_with('*');
-  if (!line.next(0)) return wrong("no day ever fits '" + std::string{text} + "': look at its day and month");
+  if (!line.next(0)) return wrong("'" + std::string{text} + "' never fires: check its day and month");
   return line;
 }
 

@@ -58,11 +58,11 @@ std::vector<std::int64_t> choose(const v1::Schedule& schedule, const calendar& t
 std::string why_missed(const v1::ScheduleSpec& spec) {
   switch (spec.catch_up()) {
     case v1::CATCH_UP_NONE:
-      return "missed while no node led, or its disk was full, and catch_up is none";
+      return "missed (no leader, or a full disk), and catch_up is none";
     case v1::CATCH_UP_ALL:
-      return "missed while no node led, or its disk was full, and older or more than catch_up makes up for";
+      return "missed (no leader, or a full disk), and beyond catch_up_window or catch_up_max";
     default:
-      return "missed while no node led, or its disk was full, and catch_up makes up for the last one";
+      return "missed (no leader, or a full disk), and catch_up runs only the last one";
   }
 }
 

@@ -32,7 +32,7 @@ result<time_zone> time_zone::find(std::string_view name) {
   try {
     data = &date::get_tzdb();
   } catch (const std::exception&) {
-    return error{errc::failed_precondition, "this machine has no time zone data: install its package tzdata", {}};
+    return error{errc::failed_precondition, "this machine has no time zone data: install the tzdata package", {}};
   }
   const std::string asked{name.substr(0, zone_bytes_max)};
   try {
@@ -41,7 +41,7 @@ result<time_zone> time_zone::find(std::string_view name) {
     return found;
   } catch (const std::exception&) {
     return error{errc::invalid_argument,
-                 "there is no time zone '" + asked + "': it is one such as Europe/Berlin, or empty for UTC" +
+                 "there is no time zone '" + asked + "': use a name such as Europe/Berlin, or leave it empty for UTC" +
                      did_you_mean(asked, zone_names(*data)),
                  {}};
   }

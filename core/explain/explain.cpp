@@ -47,53 +47,54 @@ void explain_scheduled(const subject& on) {
   const auto due = on.status.due_unix_ms();
   const std::string until = format_time(due) + " (" + format_wait(due, on.now) + ")";
   if (on.status.reason() == v1::REASON_RETRY_BACKOFF) {
-    on.sum_up("Backs off after attempt " + std::to_string(on.status.attempt()) + " failed; it is queued again at " +
-              until + ".");
+    on.sum_up("Attempt " + std::to_string(on.status.attempt()) + " failed; the task will be retried at " + until + ".");
     if (!on.status.reason_text().empty()) on.add("The last attempt ended with: " + on.status.reason_text());
     const auto spec = read_spec_without_payload(on.tables, on.id.value);
     const auto attempts = spec ? spec->retry().max_attempts() : 0;
     on.add(plural(on.status.failures(), "failure") +
            (attempts == 0 ? std::string{} : " of " + std::to_string(attempts) + " allowed") + " so far.");
   } else if (on.status.reason() == v1::REASON_LEASE_RETURNED) {
-    on.sum_up("Its worker gave it back; it is queued again at " + until + ".");
+    on.sum_up("The worker returned the task; it will be queued again at " + until + ".");
     if (!on.status.reason_text().empty()) on.add("The worker said: " + on.status.reason_text());
-    on.add("That was return " + std::to_string(on.status.returns()) + " in a row; the pause grows with each.");
+    on.add("It has been returned " + plural(on.status.returns(), "time") + " in a row; the delay grows each time.");
   } else if (on.status.reason() == v1::REASON_REPEATING) {
-    on.sum_up("Is repeated: " + plural(on.status.round(), "round") + " over, the next one begins at " + until + ".");
+    on.sum_up("The step repeats: " + plural(on.status.round(), "round") + " finished, and the next one starts at " +
+              until + ".");
   } else if (on.status.reason() == v1::REASON_WAITS_FOR_TIME) {
     on.sum_up("The step is a wait: it completes at " + until + ".");
   } else {
-    on.sum_up("Not to be started before " + until + ".");
+    on.sum_up("Scheduled to start at " + until + ".");
   }
-  if (due <= on.now) on.add("That time has passed: it is queued with the next tick of the clock.");
+  if (due <= on.now) on.add("That time has passed, so the task is about to be queued.");
 }
 
 void explain_approval(const subject& on, const std::string& plan_name) {
-  on.sum_up("Waits for somebody to approve or reject it.");
-  on.add("hivectl plan approve " + to_string(plan_id{on.status.plan_id()}) + " " + to_string(on.id) +
-         " answers, with --reject to say no.");
+  on.sum_up("Waiting for approval.");
+  on.add("Approve it with hivectl plan approve " + to_string(plan_id{on.status.plan_id()}) + " " + to_string(on.id) +
+         ", or add --reject to reject it.");
   const auto due = on.status.due_unix_ms();
-  if (due != 0) on.add("Without an answer it ends at " + format_time(due) + " (" + format_wait(due, on.now) + ").");
-  on.add("It holds neither a worker nor a slot of one; the rest of the plan " + plan_name + " goes on.");
+  if (due != 0) on.add("The approval times out at " + format_time(due) + " (" + format_wait(due, on.now) + ").");
+  on.add("The step uses no worker slot, and the rest of the plan " + plan_name + " continues.");
 }
 
 /// It can start when another one has ended, or when limits have room for the whole plan. False: it waits for steps.
 bool explain_start(const subject& on) {
   if (on.status.reason() == v1::REASON_RESTARTING) {
     const task_id before{on.status.after_task_id()};
-    on.sum_up("Starts when task " + to_string(before) + " has ended, which is canceled: this one took its unique key.");
+    on.sum_up("Waiting for task " + to_string(before) +
+              " to stop. It is being canceled because this task took its unique key.");
     return true;
   }
   if (on.status.reason() != v1::REASON_PLAN_LIMITS) return false;
   const auto signature = read_signature(on.tables, on.status.signature_id());
   const auto full = signature ? limit_usage{on.tables}.full_limits(*signature, true, on.now) : std::vector<obstacle>{};
-  on.sum_up("The plan waits for its limits.");
+  on.sum_up("The plan is waiting for capacity in its limits.");
   for (const obstacle& one : full) {
     on.add(one.summary);
     for (const std::string& detail : one.details) on.add(detail);
     on.answer.set_due_unix_ms(std::max(on.answer.due_unix_ms(), one.opens_unix_ms));
   }
-  if (!full.empty()) on.sum_up("The plan as a whole: " + full.front().summary);
+  if (!full.empty()) on.sum_up("The plan cannot start yet. " + full.front().summary);
   return true;
 }
 
@@ -104,12 +105,12 @@ void explain_blocked(const subject& on) {
   const auto plan_status = read_plan_status(on.tables, on.status.plan_id());
   if (on.status.reason() == v1::REASON_PLAN_PAUSED) {
     on.sum_up("Ready to run, but its plan " + plan_name + " is paused.");
-    on.add("Resume the plan to have it queued.");
+    on.add("Resume the plan to queue this step.");
     return;
   }
   if (on.status.reason() == v1::REASON_PLAN_PARALLEL) {
-    on.sum_up("Ready to run, but its plan " + plan_name + " lets " + plural(plan ? plan->max_parallel() : 0, "step") +
-              " be under way at a time.");
+    on.sum_up("Ready to run, but its plan " + plan_name + " runs at most " +
+              plural(plan ? plan->max_parallel() : 0, "step") + " at a time.");
     return;
   }
   const auto step = read_step(on.tables, on.status.plan_id(), on.status.step_index());
@@ -133,19 +134,19 @@ void explain_blocked(const subject& on) {
     on.sum_up("Runs when all other steps of its plan " + plan_name + " have ended, however they end.");
   } else if (unmet == 0) {
     const bool has_begun = !plan_status || plan_status->state() != v1::PLAN_STATE_WAITING;
-    on.sum_up(has_begun ? "All steps that it needs have ended; it moves on with the next tick of the clock."
+    on.sum_up(has_begun ? "All its dependencies have ended; the plan is about to process this step."
                         : "Its plan " + plan_name + " has not started: hivectl task explain " +
-                              to_string(task_id{on.status.plan_id()}) + " says what it waits for.");
+                              to_string(task_id{on.status.plan_id()}) + " shows what it is waiting for.");
   } else {
     const auto hidden = unmet - named.size();
     if (hidden > 0) named.push_back(std::to_string(hidden) + " more");
-    on.sum_up("Waits for " + plural(unmet, "step") + " of its plan " + plan_name + ": " + join(named) + ".");
+    on.sum_up("Waiting for " + plural(unmet, "step") + " of its plan " + plan_name + ": " + join(named) + ".");
   }
   if (plan_status && plan_status->state() != v1::PLAN_STATE_RUNNING) {
     on.add("Its plan is " + name_of(plan_status->state()) + colon_text(plan_status->reason_text()) + ".");
   }
   if (on.status.is_upstream_failed() && on.status.trigger() == v1::STEP_TRIGGER_UNSPECIFIED) {
-    on.add("A step that it needs did not complete: it will be skipped as soon as the others have ended.");
+    on.add("A dependency did not complete, so this step will be skipped once the others have ended.");
   }
 }
 
@@ -165,13 +166,13 @@ void explain_no_fit(const subject& on, const worker_fit& fit) {
   if (fit.lost > 0) absent.push_back(std::to_string(fit.lost) + " lost");
   if (fit.gone > 0) absent.push_back(std::to_string(fit.gone) + " deregistered");
   if (!absent.empty()) {
-    on.sum_up("Every worker that could run it is away: " + join(absent) + ".");
+    on.sum_up("Every matching worker is offline: " + join(absent) + ".");
   } else if (fit.present == 0) {
     on.sum_up("No worker is registered.");
   } else if (!fit.missing_everywhere.empty()) {
-    on.sum_up("No worker is registered that has " + join(fit.missing_everywhere) + ".");
+    on.sum_up("No registered worker has " + join(fit.missing_everywhere) + ".");
   } else {
-    on.sum_up("No worker is registered that has all it asks for.");
+    on.sum_up("No registered worker meets all its requirements.");
   }
   if (!fit.closest_name.empty()) {
     on.add("The closest of " + plural(fit.present, "registered worker") + " is '" + fit.closest_name + "'; it lacks " +
@@ -187,7 +188,8 @@ void explain_no_ready_fit(const subject& on, const worker_fit& fit) {
   if (fit.without_slots > 0) counts.push_back(std::to_string(fit.without_slots) + " without slots");
   if (fit.lost > 0) counts.push_back(std::to_string(fit.lost) + " lost");
   const auto total = fit.draining + fit.disconnected + fit.without_slots + fit.lost;
-  on.sum_up(plural(total, "worker") + (total == 1 ? " fits" : " fit") + ", but none takes work: " + join(counts) + ".");
+  on.sum_up(plural(total, "worker") + (total == 1 ? " matches" : " match") +
+            ", but none is accepting tasks: " + join(counts) + ".");
 }
 
 using liveness_of = std::function<worker_liveness(worker_id)>;
@@ -197,17 +199,17 @@ bool explain_workers(const subject& on, const liveness_of& liveness) {
   const auto signature = read_signature(on.tables, on.status.signature_id());
   const auto fit = signature ? assess_workers(on.tables, *signature, liveness) : worker_fit{};
   if (fit.ready > 0 && fit.slots_free == 0) {
-    on.sum_up("Waits for a free slot: " + plural(fit.ready, "worker") + (fit.ready == 1 ? " fits, " : " fit, ") +
+    on.sum_up("Waiting for a free slot: " + plural(fit.ready, "worker") + (fit.ready == 1 ? " matches, " : " match, ") +
               plural(fit.slots, "slot") + (fit.slots == 1 ? ", busy." : ", all busy."));
   } else if (fit.ready > 0) {
-    on.sum_up("About to be handed out: " + plural(fit.ready, "worker") + (fit.ready == 1 ? " fits, " : " fit, ") +
+    on.sum_up("About to be assigned: " + plural(fit.ready, "worker") + (fit.ready == 1 ? " matches, " : " match, ") +
               std::to_string(fit.slots_free) + " of " + plural(fit.slots, "slot") + " free.");
   } else if (fit.draining + fit.disconnected + fit.without_slots > 0) {
     explain_no_ready_fit(on, fit);
   } else {
     explain_no_fit(on, fit);
   }
-  if (!fit.unavailable_names.empty()) on.add("Fitting but not available: " + join(fit.unavailable_names) + ".");
+  if (!fit.unavailable_names.empty()) on.add("Matching but unavailable: " + join(fit.unavailable_names) + ".");
   return fit.ready > 0 && fit.slots_free > 0;
 }
 
@@ -233,18 +235,18 @@ void explain_queued(const subject& on, const liveness_of& liveness) {
   explain_obstacles(on, obstacles);
   const bool is_worker_free = explain_workers(on, liveness);
   if (!obstacles.empty()) {
-    if (!is_worker_free) on.add("Besides: " + on.answer.summary());
+    if (!is_worker_free) on.add("Also: " + on.answer.summary());
     on.sum_up(obstacles.front().summary);
   }
   if (ahead > 0) {
     on.add((ahead == tasks_ahead_max ? "At least " : "") + plural(ahead, "task") +
-           (ahead == 1 ? " that asks for the same goes" : " that ask for the same go") +
-           " first (higher priority, or older).");
+           (ahead == 1 ? " with the same requirements is" : " with the same requirements are") +
+           " ahead of it (higher priority, or older).");
   }
   if (on.status.plan_id() != 0) {
     const auto plan = read_plan_status(on.tables, on.status.plan_id());
     if (plan && plan->state() != v1::PLAN_STATE_RUNNING) {
-      on.add("Its plan is " + name_of(plan->state()) + ": it is not handed out meanwhile.");
+      on.add("Its plan is " + name_of(plan->state()) + ", so the step is not assigned to a worker for now.");
     }
   }
   if (on.status.reason() != v1::REASON_WAITS_FOR_WORKER) {
@@ -254,9 +256,9 @@ void explain_queued(const subject& on, const liveness_of& liveness) {
 }
 
 void explain_array(const subject& on, const v1::ItemCounts& items, const liveness_of& liveness) {
-  const std::string counts = std::to_string(items.waiting()) + " of " + plural(items.total(), "item") + " wait, " +
-                             std::to_string(items.under_way()) + " are under way.";
-  on.sum_up("Runs as long as its items do: " + counts);
+  const std::string counts = std::to_string(items.waiting()) + " of " + plural(items.total(), "item") + " waiting, " +
+                             std::to_string(items.under_way()) + " in progress.";
+  on.sum_up("The array is running: " + counts);
   const v1::Array row = read_array(on.tables, on.status.array_id());
   if (items.under_way() == 0 && offered_items(row) != 0) {
     explain_workers(on, liveness);
@@ -271,8 +273,8 @@ void explain_array(const subject& on, const v1::ItemCounts& items, const livenes
          std::to_string(items.canceled()) + " canceled, " + std::to_string(items.skipped()) + " skipped.");
   if (row.are_items_queued() && items.under_way() != 0) {
     const auto first = find_item(on.tables, on.status.array_id(), item_kind::under_way);
-    on.add("Each item waits by itself; hivectl task explain " +
-           to_string(task_id{on.status.array_id() + first.value_or(0)}) + " tells of the first that has not ended.");
+    on.add("Each item waits separately; hivectl task explain " +
+           to_string(task_id{on.status.array_id() + first.value_or(0)}) + " explains the first unfinished one.");
   }
   if (!on.status.reason_text().empty()) on.add("It was asked to stop: " + on.status.reason_text() + ".");
 }
@@ -290,21 +292,21 @@ void explain_held(const subject& on, const liveness_of& liveness) {
     return;
   }
   if (const auto items = read_item_counts(on.tables, on.status)) return explain_array(on, *items, liveness);
-  const std::string holder = on.status.worker_id() == 0 ? std::string{"a client, by hand"}
-                                                        : "worker " + worker_name(on.tables, on.status.worker_id());
+  const std::string holder =
+      on.status.worker_id() == 0 ? std::string{"a client"} : "worker " + worker_name(on.tables, on.status.worker_id());
   if (on.status.cancel_requested()) {
     const auto due = on.status.due_unix_ms();
-    on.sum_up("Asked to stop; ends canceled when " + holder + " confirms, at the latest at " + format_time(due) + " (" +
-              format_wait(due, on.now) + ").");
-    if (!on.status.reason_text().empty()) on.add("The request says: " + on.status.reason_text());
+    on.sum_up("Cancellation requested. The task is canceled when " + holder + " confirms, or at the latest at " +
+              format_time(due) + " (" + format_wait(due, on.now) + ").");
+    if (!on.status.reason_text().empty()) on.add("Reason: " + on.status.reason_text());
     return;
   }
   if (is_leased) {
     on.sum_up("Assigned to " + holder + " (" + attempt_text + ") since " + format_time(on.status.leased_unix_ms()) +
-              "; it has not said that it started.");
+              "; the worker has not reported a start yet.");
   } else if (on.status.worker_id() == 0) {
-    on.sum_up("Driven by " + holder + " (" + attempt_text + ") since " + format_time(on.status.started_unix_ms()) +
-              ".");
+    on.sum_up("Run manually by " + holder + " (" + attempt_text + ") since " +
+              format_time(on.status.started_unix_ms()) + ".");
   } else {
     on.sum_up("Running on " + holder + " (" + attempt_text + ") since " + format_time(on.status.started_unix_ms()) +
               ".");
@@ -316,7 +318,7 @@ void explain_held(const subject& on, const liveness_of& liveness) {
   }
   const auto spec = read_spec_without_payload(on.tables, on.id.value);
   if (spec && spec->timeouts().run_ms() > 0) {
-    on.add("The attempt may take " + std::to_string(spec->timeouts().run_ms()) + " ms from its lease.");
+    on.add("The attempt times out " + std::to_string(spec->timeouts().run_ms()) + " ms after it was assigned.");
   }
 }
 
@@ -325,7 +327,7 @@ void explain_final(const subject& on) {
   const std::string why = " (" + name_of(on.status.reason()) + ")" + colon_text(on.status.reason_text()) + ".";
   switch (on.status.state()) {
     case v1::TASK_STATE_COMPLETED:
-      on.sum_up("Completed at " + when + " with attempt " + std::to_string(on.status.attempt()) + ".");
+      on.sum_up("Completed at " + when + " on attempt " + std::to_string(on.status.attempt()) + ".");
       return;
     case v1::TASK_STATE_FAILED:
       on.sum_up("Failed at " + when + why);
@@ -339,11 +341,11 @@ void explain_final(const subject& on) {
       break;
   }
   if (is_item(on.status)) {
-    on.add("It is an item: a retry of its array runs it again if it has not ended well.");
+    on.add("This is an array item: retrying the array runs its failed and canceled items again.");
   } else if (on.status.plan_id() != 0) {
     on.add("It is a step: retry its plan to run it again.");
   } else {
-    on.add(on.status.is_plan_parent() ? "Retry the plan to go on; completed steps keep their results."
+    on.add(on.status.is_plan_parent() ? "Retry the plan to continue; completed steps keep their results."
                                       : "Retry it to run it again.");
   }
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/utf8.hpp"
+#include "base/wording.hpp"
 #include "core/expr/notation/json_scanner.hpp"
 #include "core/expr/notation/number_text.hpp"
 
@@ -16,13 +17,16 @@ class json_reader {
 
   result<value> document() {
     auto what = any(0);
-    if (what && !scanner_.is_at_end()) return scanner_.refuse("nothing may follow the value");
+    if (what && !scanner_.is_at_end())
+      return scanner_.refuse(reworded("unexpected text after the value", "nothing may follow the value"));
     return what;
   }
 
  private:
   result<value> any(std::size_t depth) {
-    if (depth > json_depth_max) return scanner_.refuse("more than 64 lists and maps in each other");
+    if (depth > json_depth_max)
+      return scanner_.refuse(
+          reworded("lists and maps are nested more than 64 levels deep", "more than 64 lists and maps in each other"));
     const char first = scanner_.peek();
     auto what = first == '{' ? object(depth) : first == '[' ? array(depth) : simple(first);
     if (!what) return what;
@@ -64,7 +68,7 @@ class json_reader {
       if (!element) return element;
       elements.push_back(std::move(*element));
     } while (scanner_.take(','));
-    if (!scanner_.take(']')) return scanner_.refuse("',' or ']' must stand here");
+    if (!scanner_.take(']')) return scanner_.refuse(reworded("expected ',' or ']'", "',' or ']' must stand here"));
     return value{std::move(elements)};
   }
 
@@ -75,17 +79,19 @@ class json_reader {
     do {
       if (const auto added = member(members, depth); !added) return added.failure();
     } while (scanner_.take(','));
-    if (!scanner_.take('}')) return scanner_.refuse("',' or '}' must stand here");
+    if (!scanner_.take('}')) return scanner_.refuse(reworded("expected ',' or '}'", "',' or '}' must stand here"));
     return value{std::move(members)};
   }
 
   result<void> member(map& members, std::size_t depth) {
-    if (scanner_.peek() != '"') return scanner_.refuse("a key must stand here");
+    if (scanner_.peek() != '"')
+      return scanner_.refuse(reworded("expected a key in double quotes", "a key must stand here"));
     const std::size_t begin = scanner_.offset();
     auto key = scanner_.string();
     if (!key) return key.failure();
-    if (members.contains(*key)) return json_scanner::refuse("the key '" + *key + "' stands there twice", begin);
-    if (!scanner_.take(':')) return scanner_.refuse("':' must stand here");
+    if (members.contains(*key))
+      return json_scanner::refuse("the key '" + *key + reworded("' appears twice", "' stands there twice"), begin);
+    if (!scanner_.take(':')) return scanner_.refuse(reworded("expected ':'", "':' must stand here"));
     auto what = any(depth + 1);
     if (!what) return what.failure();
     bytes_ += key->size();

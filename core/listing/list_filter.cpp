@@ -18,10 +18,9 @@ bool contains_text(std::string_view text, std::string_view part) {
 
 result<void> check_wanted_text(std::string_view part, const std::string& field) {
   if (part.size() <= wanted_text_bytes_max) return {};
-  return error{
-      errc::invalid_argument,
-      "has " + std::to_string(part.size()) + " bytes; a title has at most " + std::to_string(wanted_text_bytes_max),
-      field};
+  return error{errc::invalid_argument,
+               "has " + std::to_string(part.size()) + " bytes; the limit is " + std::to_string(wanted_text_bytes_max),
+               field};
 }
 
 }  // namespace hive::core::views

@@ -51,10 +51,12 @@ result<std::optional<page_token>> decode_page_token(const v1::ListTasksRequest& 
   if (token.empty()) return std::optional<page_token>{};
   const auto hash = read_hex(token.substr(0, hash_digits));
   if (token.size() != token_digits || !hash || !read_hex(token)) {
-    return error{errc::invalid_argument, "this is not a token that a page of this list ended with", "page_token"};
+    return error{errc::invalid_argument, "the page token is not valid; use next_page_token from the previous page",
+                 "page_token"};
   }
   if (*hash != hash_filter(request)) {
-    return error{errc::invalid_argument, "the token belongs to a list with another filter or order", "page_token"};
+    return error{errc::invalid_argument, "the page token belongs to a list with a different filter or order",
+                 "page_token"};
   }
   page_token read;
   std::size_t at = hash_digits;

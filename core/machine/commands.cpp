@@ -155,7 +155,7 @@ std::optional<error> check_revision(const table_reader& tables, const v1::Comman
   if (kind == nullptr || kind->about.id == nullptr) return std::nullopt;
   const std::string present = revision_of(tables, kind->about.where, key{}.u64(kind->about.id(command)));
   if (present.empty() || present == command.expected_revision()) return std::nullopt;
-  return error{errc::failed_precondition, "it has changed since: its revision is " + present + " now",
+  return error{errc::failed_precondition, "the record has changed since you read it; its revision is now " + present,
                "expected_revision"};
 }
 

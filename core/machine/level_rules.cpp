@@ -31,15 +31,15 @@ void check_level(std::uint64_t level) {
                           "19, which raises it to 19, then stop that version cleanly and start this one");
   }
   if (level <= rules_level_max) return;
-  throw table_error(errc::failed_precondition, "the rules have level " + std::to_string(level) +
-                                                   " here, and this version knows them up to level " +
+  throw table_error(errc::failed_precondition, "this data uses rules level " + std::to_string(level) +
+                                                   ", but this version supports only up to level " +
                                                    std::to_string(rules_level_max) +
-                                                   ": use the version that was here before, or a later one");
+                                                   ": use the version that wrote the data, or a later one");
 }
 
 v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
   if (command.level() <= on.level())
-    return refuse(errc::failed_precondition, "the rules have level " + std::to_string(on.level()) + " already",
+    return refuse(errc::failed_precondition, "the rules are already at level " + std::to_string(on.level()),
                   "raise_rules.level");
   check_level(command.level());
   on.state.meta.rules_level = command.level();

@@ -123,7 +123,7 @@ std::optional<stored_limits> load_limits(const table_reader& tables) {
     if (!value) continue;
     ++found;
     if (value->size() != 8 || read_u64(*value, 0) > static_cast<std::uint64_t>(row.max))
-      throw table_error(errc::data_loss, "meta " + key_of(row) + " makes no sense");
+      throw table_error(errc::data_loss, "meta " + key_of(row) + " is invalid");
     row.set(limits, static_cast<std::int64_t>(read_u64(*value, 0)));
   }
   if (found == 0) return std::nullopt;

@@ -157,7 +157,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
     // The other caches are read anew. Whatever fails now is the store's.
     flush(tables);
     if (auto loaded = load(tables); !loaded) throw table_error(loaded.failure().code, loaded.failure().message);
-    return refuse(errc::internal, "a rule of this program failed, and nothing was done: " + why);
+    return refuse(errc::internal, "hive hit an internal error and changed nothing: " + why);
   }
 }
 

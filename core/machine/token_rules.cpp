@@ -60,13 +60,13 @@ v1::Outcome apply_create_token(context& on, const v1::CreateToken& command) {
   if (command.secret_hash().size() != token_hash_bytes)
     return refuse(invalid("secret_hash", "must be " + std::to_string(token_hash_bytes) + " bytes long"));
   if (find_by_name(on.tables, command.name()))
-    return refuse(errc::already_exists, "there is a token " + command.name() + ": revoke it, or take another name",
-                  "name");
+    return refuse(errc::already_exists,
+                  "the token " + command.name() + " already exists: revoke it, or choose another name", "name");
   if (on.tables.get(table::token, command.secret_hash()))
     return refuse(errc::already_exists, "another token has this secret", "secret_hash");
   if (on.tables.size(table::token) >= tokens_max)
     return refuse(errc::resource_exhausted,
-                  "there are " + std::to_string(tokens_max) + " tokens already: revoke those that nobody uses", {});
+                  "there are " + std::to_string(tokens_max) + " tokens already: revoke unused ones first", {});
   v1::Outcome outcome;
   v1::Token& token = *outcome.mutable_token();
   token.set_name(command.name());

@@ -27,7 +27,7 @@ std::vector<std::string> to_strings(std::span<const std::string_view> names) { r
 
 result<void> check_plain(const std::string& name, const char* path) {
   if (name.find("${{") == std::string::npos) return {};
-  return invalid(path, "a name cannot hold an expression");
+  return invalid(path, "a name cannot contain an expression");
 }
 
 /// Which steps come before which.
@@ -188,7 +188,7 @@ class expression_checker {
     const auto type = parsed->check_types(types_);
     if (!type) return invalid(path, type.failure().message);
     if (step == nullptr || type->is_null() || type->is_bool()) return {};
-    return invalid(path, "must be true or false, is " + std::string{type->type_name()});
+    return invalid(path, "must be true or false, got " + std::string{type->type_name()});
   }
 
   std::string fault_of(const std::vector<std::string>& reference, const position* step) {
@@ -204,11 +204,13 @@ class expression_checker {
     names.insert(names.end(), own_names_.begin(), own_names_.end());
     std::string known;
     for (const std::string& name : names) known += (known.empty() ? "" : ", ") + name;
-    return "there is no '" + root + "' here" + did_you_mean(root, names) + "; there are " + known;
+    return "there is no '" + root + "' here" + did_you_mean(root, names) + "; the available names are " + known;
   }
 
   std::string parameter_fault(const std::vector<std::string>& reference) const {
-    if (reference.size() < 2) return secrets_.empty() ? std::string{} : "name a parameter: some of them are secrets";
+    if (reference.size() < 2)
+      return secrets_.empty() ? std::string{}
+                              : "params cannot be used as a whole, because it contains secrets; use params.NAME";
     std::vector<std::string> names;
     for (const auto& parameter : graph_.steps.head().parameters()) names.push_back(parameter.name());
     if (secrets_.contains(reference[1])) {
@@ -226,18 +228,18 @@ class expression_checker {
   }
 
   std::string step_fault(const std::vector<std::string>& reference, const position* step) {
-    if (reference.size() < 2) return "name a step: steps.NAME, or steps['NAME'] if the name has other characters";
+    if (reference.size() < 2)
+      return "steps needs a step name: steps.NAME, or steps['NAME'] if the name has special characters";
     const std::string& name = reference[1];
     const auto found = graph_.index.positions.find(name);
     if (found == graph_.index.positions.end())
       return "there is no step '" + name + "'" + did_you_mean(name, step_names());
-    if (step != nullptr && found->second == *step) return "a step cannot name itself";
+    if (step != nullptr && found->second == *step) return "a step cannot refer to itself";
     if (step != nullptr && !may_name(*step, found->second)) {
-      return followed_too_much_
-                 ? "to name '" + name + "' the step must need it: add it to needs"
-                 : "the step does not need '" + name + "', and may not know what became of it: add it to needs";
+      return followed_too_much_ ? "the step refers to '" + name + "': add it to needs"
+                                : "the step refers to '" + name + "' but does not depend on it: add it to needs";
     }
-    if (reference.size() > 3 && reference[2] == "output") return "output is a string; json has its fields";
+    if (reference.size() > 3 && reference[2] == "output") return "output is a string; use json to read its fields";
     const bool is_array = graph_.index.has_items[found->second];
     return field_fault(reference, 2, fields_of_step(is_array), "steps." + name);
   }

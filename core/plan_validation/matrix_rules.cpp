@@ -42,7 +42,7 @@ axis_values values_of_axes(const v1::FanOut& fan_out) {
 
 std::optional<error> check_excluded(const expr::value& pairs, const axis_values& axes, const v1::FanOut& fan_out) {
   if (!pairs.is_map())
-    return invalid("exclude", "names combinations such as {os: mac}, not " + std::string{pairs.type_name()});
+    return invalid("exclude", "must list combinations such as {os: mac}, not " + std::string{pairs.type_name()});
   for (const auto& [name, value] : pairs.as_map()) {
     const auto axis = axes.find(name);
     if (axis == axes.end())
@@ -61,7 +61,7 @@ std::optional<error> check_excluded(const expr::value& pairs, const axis_values&
 std::optional<error> check_matrix(const v1::FanOut& fan_out) {
   for (const auto& axis : fan_out.axes()) {
     if (axis.name() == "include" || axis.name() == "exclude")
-      return invalid("axes", in_quotes(axis.name()) + " stands beside the lists, not among them");
+      return invalid("axes", in_quotes(axis.name()) + " cannot be the name of a list; put it next to the lists");
   }
   const auto excluded = fan_out.axes().empty() ? std::nullopt : written_list(fan_out.exclude());
   if (!excluded) return std::nullopt;

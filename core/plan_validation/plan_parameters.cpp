@@ -65,7 +65,7 @@ double as_number(const expr::value& value) {
 result<std::optional<expr::value>> read_value(const std::string& text, const std::string& path, expr::budget& cost) {
   if (text.empty()) return std::optional<expr::value>{};
   auto parsed = expr::read_json(text, cost);
-  if (!parsed) return invalid(path, "is no JSON: " + parsed.failure().message);
+  if (!parsed) return invalid(path, "is not JSON: " + parsed.failure().message);
   return std::optional{*std::move(parsed)};
 }
 
@@ -89,22 +89,23 @@ result<void> check_reference(const expr::value& value, const std::string& path) 
                                  (one >= '0' && one <= '9') || one == '_' || one == '-' || one == '.';
                         });
   if (is_named && (text.starts_with("env:") || text.starts_with("file:"))) return {};
-  return invalid(path,
-                 "is a secret: give env:NAME or file:NAME, which the worker looks up, and never the secret itself");
+  return invalid(
+      path, "is a secret: pass a reference (env:NAME or file:NAME) for the worker to look up, not the secret itself");
 }
 
 result<void> check_value(const checked_parameter& parameter, const expr::value& value, const std::string& path,
                          expr::budget& cost) {
   if (parameter.says.is_secret()) return check_reference(value, path);
   if (is_secret_reference(value))
-    return invalid(path, "has the one key 'secret', and would be taken for a secret: declare it with secret: true");
+    return invalid(
+        path, "an object whose only key is 'secret' is reserved for secrets: declare the parameter with secret: true");
   const type::Type is = type_of_value(value);
   const bool is_number = is == type::TYPE_INTEGER || is == type::TYPE_NUMBER;
   const bool fits = parameter.wanted == type::TYPE_UNSPECIFIED || is == parameter.wanted ||
                     (parameter.wanted == type::TYPE_NUMBER && is_number);
   if (!fits) {
     return invalid(path,
-                   std::string{"must be "} + name_of(parameter.wanted) + ", is " + std::string{value.type_name()});
+                   std::string{"must be "} + name_of(parameter.wanted) + ", got " + std::string{value.type_name()});
   }
   if (parameter.allowed) {
     const auto& allowed = parameter.allowed->as_list();
@@ -131,7 +132,7 @@ result<void> check_value(const checked_parameter& parameter, const expr::value& 
 result<void> check_rules(const v1::PlanParameter& says, type::Type wanted, const std::string& path) {
   const bool is_number = wanted == type::TYPE_INTEGER || wanted == type::TYPE_NUMBER;
   const auto refuse = [&](const char* field, const char* what) {
-    return invalid(path + field, std::string{"is for "} + what + "; the parameter is " + name_of(wanted));
+    return invalid(path + field, std::string{"applies only to "} + what + ", but the parameter is " + name_of(wanted));
   };
   if (says.has_minimum() && !is_number) return refuse(".minimum", "numbers");
   if (says.has_maximum() && !is_number) return refuse(".maximum", "numbers");
@@ -148,10 +149,11 @@ result<checked_parameter> check_parameter(const v1::PlanParameter& says, int i, 
                          says.has_maximum() ||
                          (says.type() != type::TYPE_UNSPECIFIED && says.type() != type::TYPE_STRING);
   if (says.is_secret() && has_rules)
-    return invalid(path + ".is_secret", "a secret is a text, and nothing else is known of it");
+    return invalid(path + ".is_secret", "a secret must be a plain string, without allowed values or a pattern");
   auto fallback = read_value(says.default_value(), path + ".default_value", cost);
   if (!fallback) return fallback.failure();
-  if (says.is_required() && *fallback) return invalid(path + ".default_value", "a required parameter has no default");
+  if (says.is_required() && *fallback)
+    return invalid(path + ".default_value", "a required parameter cannot have a default");
   auto allowed = read_value(says.allowed_values(), path + ".allowed_values", cost);
   if (!allowed) return allowed.failure();
   if (*allowed && !(*allowed)->is_list()) return invalid(path + ".allowed_values", "must be a list");
@@ -259,7 +261,7 @@ result<std::string> resolve_arguments(const v1::PlanDocument& document, const co
   }
   std::string text = expr::write_json(expr::value{std::move(values)}, expr::whole_double::with_point);
   if (text.size() > arguments_bytes_max) {
-    return invalid("arguments", "have " + std::to_string(text.size()) + " bytes together; at most " +
+    return invalid("arguments", "are " + std::to_string(text.size()) + " bytes in total; at most " +
                                     std::to_string(arguments_bytes_max) + " are allowed");
   }
   return text;

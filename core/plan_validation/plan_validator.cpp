@@ -48,7 +48,7 @@ struct sorted_steps {
 };
 
 result<void> check_count(std::size_t steps, const core_limits& limits) {
-  if (steps == 0) return invalid("steps", "a plan has at least one step");
+  if (steps == 0) return invalid("steps", "a plan needs at least one step");
   if (steps > limits.plan_steps_max) {
     return invalid("steps",
                    "at most " + std::to_string(limits.plan_steps_max) + " steps, got " + std::to_string(steps));
@@ -68,13 +68,13 @@ std::optional<error> check_no_work(v1::PlanStepSpec& step) {
   const bool ends_plan = step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
   if (task.type().empty() && !step.placement().type().empty()) task.set_type(undecided_type);
   if (!task.type().empty()) {
-    if (is_wait || ends_plan) return invalid("task.type", "a step that waits or ends the plan is no work");
-    if (is_no_work(step)) return invalid("task.type", "is kept for steps without work");
+    if (is_wait || ends_plan) return invalid("task.type", "a step that waits or ends the plan cannot also run a task");
+    if (is_no_work(step)) return invalid("task.type", "this type is reserved for steps that run no task");
     return std::nullopt;
   }
   if (!task.payload().empty()) return std::nullopt;  // refused with all other tasks without a type
   if (task.not_before_unix_ms() != 0 || task.delay_ms() != 0) {
-    return invalid("task.delay_ms", "a step without work has none: let it wait");
+    return invalid("task.delay_ms", "a step that runs no task cannot have a delay; use wait");
   }
   task.set_type(is_wait ? wait_type : ends_plan ? end_type : no_work_type);
   return std::nullopt;
@@ -90,14 +90,13 @@ std::optional<error> check_rules(const v1::PlanStepSpec& step) {
   }
   if (auto wrong = check_step_rules(rules, {})) return wrong;
   if (!step.on_exit().empty() && step.task().type() != "process") {
-    return invalid("on_exit", "is for steps that run a process");
+    return invalid("on_exit", "applies only to steps that run a process");
   }
   const bool ends_plan = std::any_of(step.on_exit().begin(), step.on_exit().end(), [](const v1::ExitRule& rule) {
     return rule.action() == v1::ExitRule::ACTION_COMPLETE_PLAN || rule.action() == v1::ExitRule::ACTION_FAIL_PLAN;
   });
   if (ends_plan && step.is_finally())
-    return invalid("on_exit",
-                   "the plan has ended when `finally` steps run; with fails_plan such a step can still fail it");
+    return invalid("on_exit", "a `finally` step cannot end the plan; use fails_plan to fail it");
   if (auto wrong = check_matrix(step.task().fan_out())) return within("task.fan_out.", *wrong);
   return check_cron_wait(step.wait());
 }
@@ -130,9 +129,9 @@ result<step_graph> resolve_needs(plan_steps& steps, const step_index& index, con
       const auto found = index.positions.find(step.needs(i));
       const bool is_behind = found != index.positions.end() && index.is_finally[found->second] != step.is_finally();
       const std::string_view why = found == index.positions.end() ? "unknown step "
-                                   : is_behind                    ? "only one of them is a `finally` step: "
-                                   : found->second == at          ? "a step cannot need itself: "
-                                   : last_user_plus_1[found->second] == at + 1 ? "this need is given twice: "
+                                   : is_behind           ? "`finally` steps and other steps cannot need each other: "
+                                   : found->second == at ? "a step cannot need itself: "
+                                   : last_user_plus_1[found->second] == at + 1 ? "this step is listed twice: "
                                                                                : "";
       if (!why.empty()) {
         return invalid(need_path(at, static_cast<std::size_t>(i)), std::string{why} + in_quotes(step.needs(i)));
@@ -143,7 +142,7 @@ result<step_graph> resolve_needs(plan_steps& steps, const step_index& index, con
     graph.edge_count += graph.needs[at].size();
     if (graph.edge_count > limits.plan_edges_max) {
       return invalid(step_path(at) + ".needs",
-                     "a plan has at most " + std::to_string(limits.plan_edges_max) + " needs in all");
+                     "a plan can have at most " + std::to_string(limits.plan_edges_max) + " dependencies in total");
     }
   }
   return graph;
@@ -249,7 +248,7 @@ result<std::vector<bool>> find_targeted(const v1::PlanDocument& document, const 
     }
     if (is_targeted[found->second])
       return invalid("targets" + index_path(i),
-                     in_quotes(document.targets(i)) + " is a `finally` step: it runs after any target");
+                     in_quotes(document.targets(i)) + " is a `finally` step, which always runs and cannot be a target");
     open.push_back(found->second);
   }
   while (!open.empty()) {
@@ -289,9 +288,9 @@ result<void> check_step(v1::PlanStepSpec& step, const core_limits& limits) {
   if (auto checked = normalize_spec(task, limits, {}); !checked) return within("task.", checked.failure());
   if (auto wrong = check_rules(step)) return *wrong;
   if (!task.idempotency_key().empty()) {
-    return invalid("task.idempotency_key", "a step has none; give the plan one");
+    return invalid("task.idempotency_key", "a step cannot have an idempotency key; set it on the plan");
   }
-  if (task.has_unique()) return invalid("task.unique", "a step has none");
+  if (task.has_unique()) return invalid("task.unique", "a step cannot have a unique key");
   if (static_cast<std::uint64_t>(step.needs_size()) > limits.step_needs_max) {
     return invalid("needs", "at most " + std::to_string(limits.step_needs_max) + " needs, got " +
                                 std::to_string(step.needs_size()));

@@ -194,11 +194,11 @@ std::optional<error> check_parent(const context& on, task_id id) {
     return error{errc::failed_precondition, "task " + hive::to_string(id) + " cannot be the parent of a plan: " + why,
                  "parent_task_id"};
   };
-  if (status->is_plan_parent()) return unfit("it has a plan already");
-  if (status->is_array() || status->array_id() != 0) return unfit("it has to do with an array");
+  if (status->is_plan_parent()) return unfit("it already has a plan");
+  if (status->is_array() || status->array_id() != 0) return unfit("it is an array or an item of one");
   if (status->plan_id() != 0) return unfit("it is a step of plan " + hive::to_string(task_id{status->plan_id()}));
   if (is_final(status->state())) return unfit("it is " + to_string(status->state()));
-  if (status->reason() == v1::REASON_RESTARTING) return unfit("it waits for the end of another task");
+  if (status->reason() == v1::REASON_RESTARTING) return unfit("it is waiting for another task to end");
   if (is_held(status->state()) && status->worker_id() != 0) return unfit("a worker is executing it");
   return std::nullopt;
 }

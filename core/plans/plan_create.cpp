@@ -2,6 +2,7 @@
 #include <map>
 #include <string>
 
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -41,7 +42,8 @@ std::optional<v1::Outcome> find_by_unique_key(context& on, const plan_record& pl
   const auto taken = [](const std::string& why) { return refuse(errc::already_exists, why, "parent_spec.unique.key"); };
   if (!is_ok(answered->status())) return taken(answered->status().message());
   if (const auto holder = load_plan(on, plan_id{answered->id()})) return accept_plan(*holder, true);
-  return taken("task " + to_string(task_id{answered->id()}) + " has the key, and is no plan");
+  return taken("task " + to_string(task_id{answered->id()}) +
+               reworded(" holds the unique key and is not a plan", " has the key, and is no plan"));
 }
 
 std::optional<error> check_head(const v1::BeginPlan& command, const core_limits& limits) {
@@ -59,7 +61,9 @@ std::optional<error> check_head(const v1::BeginPlan& command, const core_limits&
   if (document.result().size() > limits.payload_bytes_max || document.arguments().size() > limits.payload_bytes_max) {
     return invalid("document.arguments", "is longer than " + std::to_string(limits.payload_bytes_max) + " bytes");
   }
-  if (document.steps_size() != 0) return invalid("document.steps", "steps arrive apart from the document");
+  if (document.steps_size() != 0)
+    return invalid("document.steps",
+                   reworded("send the steps separately from the document", "steps arrive apart from the document"));
   if (command.step_count() == 0 || command.step_count() > limits.plan_steps_max) {
     return out_of_range("step_count", command.step_count(), 1, limits.plan_steps_max);
   }
@@ -105,16 +109,27 @@ result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command
   const v1::TaskSpec later = on.has_level_19() ? v1::TaskSpec{} : take_newer_fields(spec);
   if (auto normal = normalize_spec(spec, on.state.limits, "parent_spec."); !normal) return normal.failure();
   if (!spec.idempotency_key().empty()) {
-    return invalid("parent_spec.idempotency_key", "give the plan the key, not its parent");
+    return invalid("parent_spec.idempotency_key",
+                   reworded("set the idempotency key on the plan, not on its parent task",
+                            "give the plan the key, not its parent"));
   }
-  if (spec.not_before_unix_ms() != 0) return invalid("parent_spec.not_before_unix_ms", "a plan starts at once");
-  if (spec.delay_ms() != 0) return invalid("parent_spec.delay_ms", "a plan starts at once");
+  if (spec.not_before_unix_ms() != 0)
+    return invalid("parent_spec.not_before_unix_ms",
+                   reworded("a plan cannot be delayed; add a wait step or use a schedule", "a plan starts at once"));
+  if (spec.delay_ms() != 0)
+    return invalid("parent_spec.delay_ms",
+                   reworded("a plan cannot be delayed; add a wait step or use a schedule", "a plan starts at once"));
   if (!command.parent_spec().limits().empty() || spec.has_fairness())
-    return invalid("parent_spec.limits", "a plan runs nothing itself: name them in the document, or let its steps ask");
+    return invalid("parent_spec.limits",
+                   reworded("set limits in the plan document or on its steps, not on its parent task",
+                            "a plan runs nothing itself: name them in the document, or let its steps ask"));
   if (spec.unique().lasting() == v1::Unique::WAITING)
-    return invalid("parent_spec.unique.lasting", "a plan does not wait: active or always");
+    return invalid("parent_spec.unique.lasting",
+                   reworded("must be active or always for a plan", "a plan does not wait: active or always"));
   if (spec.unique().on_conflict() == v1::Unique::REPLACE)
-    return invalid("parent_spec.unique.on_conflict", "a plan that runs is not replaced: return, reject or restart");
+    return invalid("parent_spec.unique.on_conflict",
+                   reworded("must be return, reject or restart for a plan",
+                            "a plan that runs is not replaced: return, reject or restart"));
   if (auto wrong = check_asks(on, spec, "document.")) return *wrong;
   if (auto full = check_signature(on, spec)) return *full;
   spec.MergeFrom(later);
@@ -130,18 +145,20 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
     auto spec = parent_spec(on, command);
     if (!spec) return spec.failure();
     if (on.has_level_19() && spec->has_fan_out()) {
-      return invalid("parent_spec.fan_out", "the parent of a plan runs nothing: let a step have the items");
+      return invalid("parent_spec.fan_out", reworded("a plan's parent task cannot be an array; put the items on a step",
+                                                     "the parent of a plan runs nothing: let a step have the items"));
     }
     *plan.spec.mutable_staged_parent() = std::move(*spec);
   } else {
     if (on.has_level_19() && !command.document().limits().empty())
-      return invalid("document.limits", "a plan for a task that is there already has none");
+      return invalid("document.limits", "a plan that is attached to an existing task cannot have limits");
     if (!command.document().labels().empty())
-      return invalid("document.labels", "a plan for a task that is there already has those of the task");
+      return invalid("document.labels", "a plan that is attached to an existing task uses that task's labels");
     plan.id = plan_id{command.parent_task_id()};
     if (auto wrong = check_parent(on, plan.id)) return *wrong;
     if (on.tables.get(table::plan_status, plan_key(plan.id))) {
-      return error{errc::already_exists, "a plan for this task is on its way: drop it first", "parent_task_id"};
+      return error{errc::already_exists, "a plan is already being uploaded for this task: drop it first",
+                   "parent_task_id"};
     }
   }
   const v1::PlanDocument& document = command.document();
@@ -309,7 +326,8 @@ result<plan_record> find_staged(const context& on, plan_id id) {
 
 error incomplete(const char* what, std::uint64_t arrived, std::uint64_t promised) {
   return {errc::failed_precondition,
-          "the plan is not whole: " + std::to_string(arrived) + " of " + std::to_string(promised) + " " + what,
+          reworded("the plan is incomplete: received ", "the plan is not whole: ") + std::to_string(arrived) + " of " +
+              std::to_string(promised) + " " + what,
           {}};
 }
 
@@ -334,7 +352,7 @@ v1::Outcome apply_begin_plan(context& on, const v1::BeginPlan& command) {
 v1::Outcome apply_append_steps(context& on, const v1::AppendSteps& command) {
   auto plan = find_staged(on, plan_id{command.plan_id()});
   if (!plan) return refuse(plan.failure());
-  if (command.steps().empty()) return refuse(invalid("steps", "a part has at least one step"));
+  if (command.steps().empty()) return refuse(invalid("steps", "a part needs at least one step"));
   if (command.first_index() != plan->status.steps_arrived()) {
     return refuse(errc::failed_precondition,
                   "the next part starts at step " + std::to_string(plan->status.steps_arrived()) + ", not at " +

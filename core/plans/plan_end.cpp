@@ -1,6 +1,7 @@
 #include <string>
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/records/plan_outcome.hpp"
@@ -80,7 +81,9 @@ void put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
   const result<std::string> made = step_values{on, plan}.evaluate_json(plan.spec.result());
   if (made) return put_result(on, plan.id, parent, *made, "application/json");
   plan.status.set_reason(v1::REASON_BAD_EXPRESSION);
-  set_reason_text(plan.status, hive_text(on, "it has no result: " + made.failure().message));
+  set_reason_text(plan.status,
+                  hive_text(on, reworded("the plan's result could not be evaluated: ", "it has no result: ") +
+                                    made.failure().message));
 }
 
 }  // namespace

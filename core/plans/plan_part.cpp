@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_record.hpp"
@@ -21,7 +22,8 @@ std::optional<error> check_needs(const v1::PlanStep& step, std::uint32_t index, 
   for (int i = 0; i < step.needs_size(); ++i) {
     if (step.needs(i) >= index) return invalid(path + "needs" + index_path(i), "must be below the step's own index");
     if (i > 0 && step.needs(i) <= step.needs(i - 1)) {
-      return invalid(path + "needs" + index_path(i), "needs must ascend, each once");
+      return invalid(path + "needs" + index_path(i),
+                     reworded("needs must be in ascending order, without duplicates", "needs must ascend, each once"));
     }
   }
   return std::nullopt;
@@ -45,11 +47,14 @@ std::optional<error> check_rules(const v1::PlannedStep& planned, bool is_array, 
   }
   if (step.is_finally()) names.first_finally = std::min(names.first_finally, index);
   if (index > names.first_finally && !step.is_finally()) {
-    return invalid(path + "step.is_finally", "`finally` steps are the last ones");
+    return invalid(path + "step.is_finally",
+                   reworded("`finally` steps must come last", "`finally` steps are the last ones"));
   }
   const bool needs_others =
       step.is_finally() && !step.needs().empty() && step.needs(0) < names.first_finally;  // they ascend
-  if (needs_others) return invalid(path + "step.needs", "a `finally` step can need only others of its kind");
+  if (needs_others)
+    return invalid(path + "step.needs", reworded("a `finally` step can need only other `finally` steps",
+                                                 "a `finally` step can need only others of its kind"));
   return std::nullopt;
 }
 
@@ -70,9 +75,11 @@ std::optional<error> check_step(const context& on, const arrival& to, std::uint3
   if (auto wrong = check_items(on, task, path + "task.")) return wrong;
   if (auto wrong = check_asks(on, task, path + "task.")) return wrong;
   if (!task.idempotency_key().empty()) {
-    return invalid(path + "task.idempotency_key", "a step has none; give the plan one");
+    return invalid(path + "task.idempotency_key", reworded("a step cannot have an idempotency key; set it on the plan",
+                                                           "a step has none; give the plan one"));
   }
-  if (on.has_level_19() && task.has_unique()) return invalid(path + "task.unique", "a step has none");
+  if (on.has_level_19() && task.has_unique())
+    return invalid(path + "task.unique", reworded("a step cannot have a unique key", "a step has none"));
   std::string canonical = signature_table::canonical(task);
   if (on.state.signatures.has_tasks(canonical)) return std::nullopt;
   names.new_signatures.insert(std::move(canonical));

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/wording.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
@@ -210,14 +211,16 @@ std::optional<error> check_step_may_return(const context& on, task_id id, const 
   std::vector<std::uint32_t> dependents;
   if (read_dependents(on, *plan, {status.step_index()}, 0, dependents)) {
     return refuse_for(
-        "steps that need this one have been told that it did not complete: retry the plan when it has ended");
+        reworded("other steps depend on this one and have already seen it fail: retry the plan when it has ended",
+                 "steps that need this one have been told that it did not complete: retry the plan when it has ended"));
   }
   if (plan->status.sweep() == v1::PlanStatus::SWEEP_RETRY) return refuse_for("its plan is being retried");
   // It ran, and did so in this life of the plan: what its rules say of it stands.
   const bool has_items = !status.is_array() || status.array_id() != 0;
   const bool was_decided = status.attempt() > 0 && status.unmet_needs() == 0 && has_items;
   if (!was_decided && (status.has_rules() || is_finally(*plan, status.step_index()))) {
-    return refuse_for("its plan has not let it run yet: retry the plan when it has ended");
+    return refuse_for(reworded("the plan has not started this step yet: retry the plan when it has ended",
+                               "its plan has not let it run yet: retry the plan when it has ended"));
   }
   if (was_decided && plan->status.has_rules()) return std::nullopt;
   const v1::PlanStep step = require_plan_step(on, plan->id, status.step_index());
@@ -242,7 +245,10 @@ std::optional<error> check_plan_has_begun(const context& on, const v1::TaskStatu
   if (status.plan_id() == 0 || status.state() != v1::TASK_STATE_BLOCKED) return std::nullopt;
   const auto plan = views::read_plan_status(on.tables, status.plan_id());
   if (!plan || plan->state() != v1::PLAN_STATE_WAITING) return std::nullopt;
-  return error{errc::failed_precondition, "its plan has not begun: cancel the plan, or wait", {}};
+  return error{errc::failed_precondition,
+               reworded("the step's plan has not started: cancel the plan, or wait until it starts",
+                        "its plan has not begun: cancel the plan, or wait"),
+               {}};
 }
 
 bool is_staged_step(const context& on, const v1::TaskStatus& status) {

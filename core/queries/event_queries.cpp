@@ -124,10 +124,11 @@ result<void> validate_filter(const v1::EventFilter& filter) {
   }
   for (int i = 0; i < filter.names_size(); ++i) {
     if (is_well_formed_name(filter.names(i))) continue;
-    return error{errc::invalid_argument,
-                 "an event name is 1 to 64 of a-z, 0-9, _ and . and may end with a star, but this one is '" +
-                     std::string{cut_utf8(filter.names(i), event_name_bytes_max)} + "'",
-                 "filter.names[" + std::to_string(i) + "]"};
+    return error{
+        errc::invalid_argument,
+        "an event name must be 1 to 64 characters of a-z, 0-9, '_' and '.', with an optional '*' at the end; got '" +
+            std::string{cut_utf8(filter.names(i), event_name_bytes_max)} + "'",
+        "filter.names[" + std::to_string(i) + "]"};
   }
   if (auto checked = check_ids(filter.task_ids(), "task_ids"); !checked) return checked;
   if (auto checked = check_ids(filter.plan_ids(), "plan_ids"); !checked) return checked;
@@ -135,7 +136,7 @@ result<void> validate_filter(const v1::EventFilter& filter) {
   for (int i = 0; i < filter.task_types_size(); ++i) {
     const auto size = filter.task_types(i).size();
     if (size >= 1 && size <= type_bytes_max) continue;
-    return error{errc::invalid_argument, "a task type has 1 to 128 bytes, but this one has " + std::to_string(size),
+    return error{errc::invalid_argument, "a task type must be 1 to 128 bytes long, got " + std::to_string(size),
                  "filter.task_types[" + std::to_string(i) + "]"};
   }
   return {};

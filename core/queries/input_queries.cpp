@@ -20,7 +20,7 @@ std::optional<error> check_attempt(task_id id, const v1::TaskStatus& status, std
   if (attempt == 0 || attempt == status.attempt()) return std::nullopt;
   // Results may be missing here as well.
   if (attempt > status.attempt()) {
-    return error{errc::unavailable, "this node has not heard of attempt " + std::to_string(attempt) + " yet", {}};
+    return error{errc::unavailable, "this node has not received attempt " + std::to_string(attempt) + " yet", {}};
   }
   return error{errc::failed_precondition,
                "the task is at attempt " + std::to_string(status.attempt()) + ", not " + std::to_string(attempt),

@@ -332,13 +332,12 @@ result<task_id> find_approval(const table_reader& tables, plan_id plan, const st
   const auto refusal = [&](const std::string& why) {
     return error{errc::failed_precondition, in_quotes(step.name()) + " " + why, "step"};
   };
-  if (!step.wait().is_approval()) return refusal("is no approval");
-  if (status.is_array()) return refusal("has items, each of which is answered by itself: " + step.name() + "[0]");
+  if (!step.wait().is_approval()) return refusal("is not an approval step");
+  if (status.is_array()) return refusal("has items; answer each one separately, as in " + step.name() + "[0]");
   const bool is_early = status.state() == v1::TASK_STATE_BLOCKED && status.reason() != v1::REASON_WAITS_FOR_APPROVAL;
   if (!is_early || step.wait().allows_early_answer()) return id;
-  if (status.reason() == v1::REASON_PLAN_PAUSED)
-    return refusal("begins to wait for an answer when its plan is resumed");
-  return refusal("does not wait for an answer yet; with `early: true` a step takes one before");
+  if (status.reason() == v1::REASON_PLAN_PAUSED) return refusal("cannot be answered until its plan is resumed");
+  return refusal("is not waiting for an answer yet; set `early: true` on the step to answer in advance");
 }
 
 result<v1::CheckDependenciesResponse> check_dependencies(const table_reader& tables, task_id step) {

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/trace_context.hpp"
+#include "base/wording.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/schedules/schedule_record.hpp"
@@ -46,7 +47,9 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
   }
   on.work_done += cost.work_done;
   if (is_ok(outcome.status()) && outcome.is_replay())
-    return refuse(errc::already_exists, "there is " + to_string(task_id{outcome.id()}) + " already, which has its key");
+    return refuse(errc::already_exists,
+                  reworded(to_string(task_id{outcome.id()}) + " already has the same key",
+                           "there is " + to_string(task_id{outcome.id()}) + " already, which has its key"));
   return outcome;
 }
 
@@ -54,7 +57,7 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
 v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
   v1::ScheduledWork work;
   if (!read_message(on.tables, table::schedule_work, key{}.u64(schedule.id()), work))
-    throw table_error(errc::data_loss, "schedule " + in_quotes(schedule.spec().name()) + " has nothing to make");
+    throw table_error(errc::data_loss, "schedule " + in_quotes(schedule.spec().name()) + " has lost its task or plan");
   v1::ScheduledTime time;
   time.set_schedule(schedule.spec().name());
   time.set_fire_time(firing.fire_time());
@@ -101,13 +104,17 @@ void fire_now(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& fir
     const stored_text why =
         failure.field.empty() ? hive_text(on, failure.message, to_string(failure.code)) : hive_text(on, failure);
     return skip_times(on, schedule, firing, 1,
-                      hive_text(on, "what it makes was refused", "refused").followed_by(": ", why));
+                      hive_text(on, reworded("the task or plan was refused", "what it makes was refused"), "refused")
+                          .followed_by(": ", why));
   }
   schedule.mutable_status()->set_firings(schedule.status().firings() + 1);
   note_fired(on, schedule, firing, made.id(), {});
   const std::uint64_t firings_max = schedule.spec().max_firings();
   if (firings_max == 0 || schedule.status().firings() < firings_max) return;
-  drop_waiting(on, schedule, hive_text(on, "the schedule has fired as often as it may", "max_firings"));
+  drop_waiting(
+      on, schedule,
+      hive_text(on, reworded("the schedule has reached max_firings", "the schedule has fired as often as it may"),
+                "max_firings"));
   end_schedule(on, schedule);
 }
 
@@ -127,7 +134,9 @@ void wait_in_line(context& on, v1::Schedule& schedule, const v1::ScheduleFiring&
   if (static_cast<std::uint32_t>(waiting.size()) < waiting_max) {
     *waiting.Add() = firing;
   } else {
-    skip_times(on, schedule, firing, 1, hive_text(on, "as many wait already as may", "too_many_waiting"));
+    skip_times(on, schedule, firing, 1,
+               hive_text(on, reworded("too many runs are already waiting", "as many wait already as may"),
+                         "too_many_waiting"));
   }
 }
 
@@ -144,25 +153,31 @@ void fire_by_policy(context& on, v1::Schedule& schedule, const v1::ScheduleFirin
       return wait_in_line(on, schedule, firing, asked == 0 ? catch_up_max_default : asked);
     }
     case v1::OVERLAP_POLICY_CANCEL_OTHER:
-      drop_waiting(on, schedule, hive_text(on, "a later time has taken its place", "replaced"));
+      drop_waiting(on, schedule,
+                   hive_text(on, reworded("replaced by a later run", "a later time has taken its place"), "replaced"));
       cancel_runs(on, schedule);
       return is_busy() ? wait_in_line(on, schedule, firing, 1) : fire_now(on, schedule, firing);
     default: {
       const task_id run = first_run(on, schedule.id());
-      if (!run.is_set()) return skip_times(on, schedule, firing, 1, hive_text(on, "an earlier time waits", "waiting"));
+      if (!run.is_set())
+        return skip_times(
+            on, schedule, firing, 1,
+            hive_text(on, reworded("an earlier run is still waiting", "an earlier time waits"), "waiting"));
       return skip_times(
           on, schedule, firing, 1,
-          hive_text(on, "what it made before still runs: " + to_string(run), "running=" + to_string(run)));
+          hive_text(on,
+                    reworded("the previous run is still active: ", "what it made before still runs: ") + to_string(run),
+                    "running=" + to_string(run)));
     }
   }
 }
 
 std::optional<error> check_fire(const v1::FireSchedule& command, const v1::Schedule& schedule) {
   if (command.due_unix_ms() == 0 || command.due_unix_ms() != schedule.status().next_fire_unix_ms())
-    return error{errc::failed_precondition, "that is not its next time", "due_unix_ms"};
+    return error{errc::failed_precondition, "this is not the schedule's next run time", "due_unix_ms"};
   const std::int64_t next = command.next_fire_unix_ms();
   if (next != 0 && (next <= command.fire_unix_ms() || command.next_start_unix_ms() < next))
-    return invalid("next_fire_unix_ms", "does not come after those that this is about");
+    return invalid("next_fire_unix_ms", "must be later than fire_unix_ms, and not later than next_start_unix_ms");
   if (command.fire_unix_ms() != 0 && command.fire_unix_ms() < command.due_unix_ms())
     return invalid("fire_unix_ms", "comes before due_unix_ms");
   return std::nullopt;
@@ -171,7 +186,7 @@ std::optional<error> check_fire(const v1::FireSchedule& command, const v1::Sched
 v1::Outcome fire_by_hand(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
   v1::Outcome made = start_firing(on, schedule, firing);
   if (!is_ok(made.status())) return made;
-  note_fired(on, schedule, firing, made.id(), hive_text(on, "by hand"));
+  note_fired(on, schedule, firing, made.id(), hive_text(on, reworded("triggered manually", "by hand")));
   store_schedule(on, schedule);
   return made;
 }
@@ -197,7 +212,8 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   if (command.fire_unix_ms() != 0) fire_by_policy(on, *schedule, firing);
   if (command.fire_unix_ms() == 0 && command.missed() == 0)
     emit_schedule(on, "schedule.changed", *schedule,
-                  hive_text(on, "the rules of its time zone have changed, and so has its next time"));
+                  hive_text(on, reworded("the next run time changed because the time zone's rules changed",
+                                         "the rules of its time zone have changed, and so has its next time")));
   if (command.next_fire_unix_ms() == 0) end_schedule(on, *schedule);
   store_schedule(on, *schedule);
   v1::Outcome outcome;

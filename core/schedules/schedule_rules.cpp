@@ -45,7 +45,8 @@ std::optional<error> check_set(const context& on, const v1::SetSchedule& command
   if (auto checked = check_schedule(command.spec(), on.state.limits); !checked) {
     return error{checked.failure().code, checked.failure().message, "spec." + checked.failure().field};
   }
-  if (command.spec().has_plan() != (command.plan().steps_size() > 0)) return invalid("plan", "must be what it makes");
+  if (command.spec().has_plan() != (command.plan().steps_size() > 0))
+    return invalid("plan", "must have steps if and only if the schedule runs a plan");
   if (command.next_fire_unix_ms() < 0 || command.next_start_unix_ms() < command.next_fire_unix_ms())
     return invalid("next_start_unix_ms", "is before next_fire_unix_ms");
   return std::nullopt;
@@ -78,13 +79,14 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
         known_work && *known_work == work && spec.SerializeAsString() == known->spec().SerializeAsString();
     if (is_same) return accept(*known, true);
     if (command.is_new())
-      return refuse(errc::already_exists, "there is another schedule " + in_quotes(name), "spec.name");
+      return refuse(errc::already_exists, "the schedule " + in_quotes(name) + " already exists", "spec.name");
     if (!command.expected_revision().empty() && command.expected_revision() != known->revision())
-      return refuse(errc::failed_precondition, "it has changed since: its revision is " + known->revision() + " now",
+      return refuse(errc::failed_precondition,
+                    "the schedule has changed since you read it; its revision is now " + known->revision(),
                     "expected_revision");
   } else if (on.state.counters.value(schedules_counter) >= schedules_max) {
     return refuse(errc::failed_precondition,
-                  "there are " + std::to_string(schedules_max) + " schedules already: delete those that nobody needs");
+                  "there are " + std::to_string(schedules_max) + " schedules already: delete unused ones first");
   }
   const std::uint64_t event = on.state.meta.next_event;  // of this change: no other one has it
   schedule.set_revision(std::to_string(event));

@@ -1,5 +1,6 @@
 #include "core/scope/plan_scope.hpp"
 
+#include "base/wording.hpp"
 #include "core/expr/json.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/records/plan_outcome.hpp"
@@ -84,7 +85,11 @@ result<expr::scope::found> plan_scope::find_parameter(std::span<const std::strin
 }
 
 result<expr::scope::found> plan_scope::find_step(std::span<const std::string> path, expr::budget& cost) {
-  if (path.size() < 2) return error{errc::invalid_argument, "steps needs the name of one: steps.NAME.output", {}};
+  if (path.size() < 2)
+    return error{
+        errc::invalid_argument,
+        reworded("steps needs a step name, as in steps.NAME.output", "steps needs the name of one: steps.NAME.output"),
+        {}};
   const auto row = tables_.get(table::plan_step_name, key{}.u64(plan_.id.value).bytes(path[1]));
   if (!row) return no_such_name(path.first(2));
   const task_id id = task_id{plan_.spec.first_step_task_id() + read_u32(*row, 0)};
@@ -147,7 +152,9 @@ result<expr::value> plan_scope::field_of_array(const v1::TaskStatus& status, std
 }
 
 result<expr::scope::found> plan_scope::find_plan(std::span<const std::string> path, expr::budget& cost) const {
-  if (path.size() < 2) return error{errc::invalid_argument, "plan needs a field: plan.state", {}};
+  if (path.size() < 2)
+    return error{
+        errc::invalid_argument, reworded("plan needs a field, as in plan.state", "plan needs a field: plan.state"), {}};
   const v1::PlanStatus& status = plan_.status;
   const std::string& name = path[1];
   if (name == "id") return found{hive::to_string(plan_.id), 2};

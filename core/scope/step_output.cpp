@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/utf8.hpp"
+#include "base/wording.hpp"
 #include "core/expr/json.hpp"
 
 namespace hive::core {
@@ -28,7 +29,9 @@ expr::value exit_code_of(const expr::value& outcome) {
 /// The standard output of a process, whose result says more than that.
 result<std::string> read_process_output(const expr::value& outcome) {
   const expr::value is_cut = outcome.member("stdout_truncated");
-  if (is_cut.is_bool() && is_cut.as_bool()) return unreadable("was cut, since it is longer than output_bytes_max");
+  if (is_cut.is_bool() && is_cut.as_bool())
+    return unreadable(reworded("was truncated because it is longer than output_bytes_max",
+                               "was cut, since it is longer than output_bytes_max"));
   const expr::value text = outcome.member("stdout");
   if (!text.is_string()) return unreadable("is not UTF-8");
   std::string output = text.as_string();
@@ -69,7 +72,7 @@ result<expr::value> read_output(const v1::TaskResult& left, std::string_view typ
   if (!is_utf8(*output)) return unreadable("is not UTF-8");
   if (field == "output") return expr::value{*std::move(output)};
   auto parsed = expr::read_json(*output, cost);
-  if (!parsed) return unreadable("is no JSON: " + parsed.failure().message);
+  if (!parsed) return unreadable(reworded("is not JSON: ", "is no JSON: ") + parsed.failure().message);
   return parsed;
 }
 

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -71,7 +72,8 @@ bool end_round(context& on, task_id id, v1::TaskStatus& status) {
   } else if (status.round() >= step.repeat().max_rounds()) {
     finish_task(on, id, status,
                 ending_at_limit(step.repeat().on_max(), v1::REASON_OUT_OF_ROUNDS,
-                                hive_text(on, "its condition did not hold after the last round")));
+                                hive_text(on, reworded("the until condition was still false after the last round",
+                                                       "its condition did not hold after the last round"))));
   } else {
     pause_step(on, id, status, step.repeat().every_ms());
   }

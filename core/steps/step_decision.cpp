@@ -1,5 +1,6 @@
 #include <string>
 
+#include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_record.hpp"
@@ -66,9 +67,12 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
   if (queues_items && items->count > queued_items_max) {
     return error{errc::resource_exhausted,
                  "has " + std::to_string(items->count) + " items; at most " + std::to_string(queued_items_max) +
-                     (step.has_wait()        ? " can wait"
-                      : step.has_placement() ? " can have a type, queue, priority or fairness that an expression gives"
-                                             : " can each ask for workers of their own (requires, worker_labels)"),
+                     (step.has_wait() ? " can wait"
+                      : step.has_placement()
+                          ? reworded(" are allowed when an expression sets the type, queue, priority or fairness",
+                                     " can have a type, queue, priority or fairness that an expression gives")
+                          : reworded(" are allowed when requires or worker_labels contains a template",
+                                     " can each ask for workers of their own (requires, worker_labels)")),
                  "foreach"};
   }
   const bool takes_places = plan.spec.max_parallel() != 0 && !step.has_wait();

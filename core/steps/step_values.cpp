@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
@@ -40,14 +41,17 @@ void copy_placement(const v1::StepPlacement& placement, const v1::TaskSpec& from
 result<bool> to_bool(const result<expr::value>& value, const char* field) {
   if (!value) return value.failure();
   if (value->is_bool()) return value->as_bool();
-  return error{errc::invalid_argument, "must be true or false, is " + std::string{value->type_name()}, field};
+  return error{errc::invalid_argument,
+               reworded("must be true or false, got ", "must be true or false, is ") + std::string{value->type_name()},
+               field};
 }
 
 result<void> set_priority(const std::string& text, v1::TaskSpec& spec) {
   std::int32_t priority = 0;
   const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), priority);
   if (failure != std::errc{} || end != text.data() + text.size())
-    return invalid("priority", "must be a whole number of 32 bits, is " + in_quotes(text));
+    return invalid("priority", reworded("must be a 32-bit integer, got ", "must be a whole number of 32 bits, is ") +
+                                   in_quotes(text));
   spec.set_priority(priority);
   return {};
 }
@@ -145,7 +149,8 @@ result<void> step_values::fill_placement(const v1::StepPlacement& placement, v1:
   v1::TaskSpec placed;
   copy_placement(placement, spec, placed);
   placed.set_type(type->value_or(spec.type()));
-  if (placed.type() == undecided_type) return invalid("type", "is null, and the step has no other");
+  if (placed.type() == undecided_type)
+    return invalid("type", reworded("is null, and the step has no default type", "is null, and the step has no other"));
   if (auto checked = check_name(placed.type(), on_.state.limits.name_bytes_max, "type"); !checked) return checked;
   if (*queue) placed.set_queue(**queue);
   if (*priority) {
@@ -170,7 +175,8 @@ result<void> step_values::fill_templates(v1::TaskSpec& spec) {
   if (!payload) return in_field(payload.failure(), "payload");
   if (payload->size() > on_.state.limits.payload_bytes_max) {
     return error{errc::resource_exhausted,
-                 "has " + std::to_string(payload->size()) + " bytes with its values; at most " +
+                 "has " + std::to_string(payload->size()) +
+                     reworded(" bytes once its templates are filled in; at most ", " bytes with its values; at most ") +
                      std::to_string(on_.state.limits.payload_bytes_max) + " are allowed",
                  "payload"};
   }

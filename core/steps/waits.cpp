@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/time_text.hpp"
+#include "base/wording.hpp"
 #include "core/expr/json.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plan_validation/cron_waits.hpp"
@@ -26,7 +27,7 @@ void store_step(context& on, const v1::TaskStatus& status, const v1::PlanStep& s
 }
 
 error answered_already(const std::string& how) {
-  return {errc::failed_precondition, "it has been answered: " + how, {}};
+  return {errc::failed_precondition, "the approval was already answered: " + how, {}};
 }
 
 /// permission_denied if others have to answer. `by`: "token ci"; approvers may leave out what kind of name it is.
@@ -38,10 +39,10 @@ std::optional<error> check_approver(const v1::StepWait& wait, std::string_view b
     if (!by.empty() && (approver == by || approver == name)) return std::nullopt;
     allowed += (allowed.empty() ? "" : ", ") + approver;
   }
-  return error{
-      errc::permission_denied,
-      "only " + allowed + " may answer, not " + (by.empty() ? std::string{"somebody unknown"} : std::string{by}),
-      {}};
+  return error{errc::permission_denied,
+               "only " + allowed + " may answer, not " +
+                   (by.empty() ? std::string{"an unauthenticated caller"} : std::string{by}),
+               {}};
 }
 
 result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus& update) {
@@ -51,7 +52,7 @@ result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus
   expr::value data;
   if (!update.result().empty()) {
     auto parsed = expr::read_json(update.result(), cost);
-    if (!parsed) return error{errc::invalid_argument, "is no JSON: " + parsed.failure().message, "result"};
+    if (!parsed) return error{errc::invalid_argument, "is not JSON: " + parsed.failure().message, "result"};
     data = *std::move(parsed);
   }
   const bool is_approved = update.state() == v1::TASK_STATE_COMPLETED;
@@ -125,9 +126,9 @@ bool end_wait(context& on, task_id id, v1::TaskStatus& status) {
     forget_early_answer(on, status, step);
     end_with(on, id, status, step.early_answer());
   } else {
-    finish_task(
-        on, id, status,
-        ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED, hive_text(on, "nobody answered in time")));
+    finish_task(on, id, status,
+                ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED,
+                                hive_text(on, reworded("the approval timed out", "nobody answered in time"))));
   }
   return true;
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -28,7 +29,7 @@ void put_key_holder(context& on, std::string_view row, std::uint64_t id, std::ui
 error key_is_taken(std::string_view name, const std::string& what, std::uint64_t holder, std::string field) {
   return {errc::already_exists,
           "the key " + in_quotes(name) + " belongs to " + what + " " + hive::to_string(task_id{holder}) +
-              ", which was created with other content",
+              reworded(", which was created with different content", ", which was created with other content"),
           std::move(field)};
 }
 

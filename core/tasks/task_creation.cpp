@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
 #include "core/tasks/idempotency.hpp"
@@ -106,7 +107,8 @@ std::optional<error> check_items(const context& on, const v1::TaskSpec& spec, co
   const std::uint64_t bytes_max = on.state.limits.payload_bytes_max;
   if (auto failure = check_fan_out(spec.fan_out(), bytes_max, path + "fan_out.")) return failure;
   if (spec.timeouts().queue_ms() == 0) return std::nullopt;
-  return invalid_field(path + "timeouts.queue_ms", "items wait as long as they must");
+  return invalid_field(path + "timeouts.queue_ms",
+                       reworded("an array cannot have a queue timeout", "items wait as long as they must"));
 }
 
 std::optional<error> check_signature(const context& on, const v1::TaskSpec& spec) {
@@ -114,8 +116,10 @@ std::optional<error> check_signature(const context& on, const v1::TaskSpec& spec
   if (on.state.signatures.in_use() < count_max) return std::nullopt;
   if (on.state.signatures.has_tasks(signature_table::canonical(spec))) return std::nullopt;
   return error{errc::resource_exhausted,
-               "there are tasks of " + std::to_string(count_max) +
-                   " different combinations of type, capabilities and worker selector already",
+               reworded("the limit of " + std::to_string(count_max) +
+                            " different combinations of type, capabilities and worker selector has been reached",
+                        "there are tasks of " + std::to_string(count_max) +
+                            " different combinations of type, capabilities and worker selector already"),
                "type"};
 }
 

@@ -1,5 +1,6 @@
 // Another place in the line for a task that waits: another queue, priority or earliest start.
 #include "base/duration.hpp"
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
 #include "core/arrays/arrays.hpp"
@@ -17,7 +18,8 @@ bool is_in_line(const v1::TaskStatus& status) {
 
 std::optional<error> check_move(const v1::MoveTask& command, const core_limits& limits) {
   if (command.queue().empty() && !command.has_priority() && !command.has_delay_ms())
-    return invalid("queue", "must be given, or a priority or delay_ms");
+    return invalid(
+        "queue", reworded("a move needs a queue, a priority or delay_ms", "must be given, or a priority or delay_ms"));
   if (!command.queue().empty()) {
     if (const auto checked = check_name(command.queue(), limits.name_bytes_max, "queue"); !checked)
       return checked.failure();
@@ -30,24 +32,36 @@ std::optional<error> check_move(const v1::MoveTask& command, const core_limits& 
 std::optional<error> check_waits(const context& on, const v1::TaskStatus& status) {
   const auto refusal = [](std::string why) { return error{errc::failed_precondition, std::move(why), {}}; };
   if (is_item(status)) return refusal("the task is an item: move its array");
-  if (status.is_plan_parent()) return refusal("the task is the parent of a plan: move the steps that wait");
+  if (status.is_plan_parent())
+    return refusal(reworded("the task is the parent of a plan: move its waiting steps instead",
+                            "the task is the parent of a plan: move the steps that wait"));
   if (status.is_array() && status.state() == v1::TASK_STATE_RUNNING) {
     const v1::Array row = require_array(on, status.array_id()).row;
-    if (row.are_items_queued()) return refusal("each item of the array asks for something else, and waits by itself");
-    if (row.has_ending() || waiting_items(row) == 0) return refusal("no item of the array waits any more");
+    if (row.are_items_queued())
+      return refusal(reworded("cannot move this array, because each of its items is queued separately",
+                              "each item of the array asks for something else, and waits by itself"));
+    if (row.has_ending() || waiting_items(row) == 0)
+      return refusal(reworded("cannot move the array: it has no waiting items", "no item of the array waits any more"));
     return std::nullopt;
   }
   if (is_held(status.state()) || is_final(status.state()))
-    return refusal("the task is " + to_string(status.state()) + ": only one that waits can be moved");
+    return refusal("the task is " + to_string(status.state()) +
+                   reworded(": only waiting tasks can be moved", ": only one that waits can be moved"));
   return std::nullopt;
 }
 
 std::optional<error> check_delay(const v1::MoveTask& command, const v1::TaskStatus& status) {
   if (!command.has_delay_ms()) return std::nullopt;
   if (status.plan_id() != 0)
-    return error{errc::failed_precondition, "its plan says when a step starts: pause the plan", "delay_ms"};
+    return error{
+        errc::failed_precondition,
+        reworded("cannot delay a step: pause its plan instead", "its plan says when a step starts: pause the plan"),
+        "delay_ms"};
   if (status.state() == v1::TASK_STATE_RUNNING)
-    return error{errc::failed_precondition, "the array has started: hold its type, or a label", "delay_ms"};
+    return error{errc::failed_precondition,
+                 reworded("cannot delay an array that has started: put its type or a label on hold instead",
+                          "the array has started: hold its type, or a label"),
+                 "delay_ms"};
   return std::nullopt;
 }
 
@@ -59,7 +73,9 @@ std::optional<error> check_placement(const context& on, const v1::MoveTask& comm
   const v1::StepPlacement said = require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).placement();
   const bool is_queue = !command.queue().empty() && !said.queue().empty();
   if (!is_queue && !(command.has_priority() && !said.priority().empty())) return std::nullopt;
-  return error{errc::failed_precondition, "an expression of its plan says that when the step becomes ready",
+  return error{errc::failed_precondition,
+               reworded("cannot move the step until the expression that sets this field has been evaluated",
+                        "an expression of its plan says that when the step becomes ready"),
                is_queue ? "queue" : "priority"};
 }
 

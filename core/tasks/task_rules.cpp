@@ -1,3 +1,4 @@
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
@@ -17,7 +18,7 @@ std::optional<error> check_update(const v1::UpdateTaskStatus& update, const core
     return error{errc::invalid_argument, message, field};
   };
   if (update.state() == v1::TASK_STATE_UNSPECIFIED && !update.has_progress()) {
-    return invalid("neither a state nor progress is given", "state");
+    return invalid("the update needs a state or progress", "state");
   }
   if (update.has_progress() && update.progress_ppm() > progress_ppm_max) {
     return invalid("is more than 1000000", "progress_ppm");
@@ -47,7 +48,9 @@ std::optional<error> check_update_fits(const v1::UpdateTaskStatus& update, const
   }
   if (update.state() == v1::TASK_STATE_UNSPECIFIED) {
     if (is_held(status.state())) return std::nullopt;
-    return error{errc::failed_precondition, "the task is " + to_string(status.state()) + " and makes no progress", {}};
+    return error{errc::failed_precondition,
+                 "the task is " + to_string(status.state()) + ": only leased and running tasks can report progress",
+                 {}};
   }
   if (!is_allowed_by_client(status.state(), update.state())) {
     return forbidden_transition(status.state(), update.state());
@@ -62,7 +65,7 @@ std::optional<error> check_update_fits(const v1::UpdateTaskStatus& update, const
   if (update.state() == v1::TASK_STATE_QUEUED || update.attempt() == 0) {
     return error{errc::failed_precondition,
                  "the task is " + to_string(status.state()) + " on " + to_string(worker_id{status.worker_id()}) +
-                     ": it can be canceled, or completed or failed if its attempt is named",
+                     ": cancel it, or give its attempt number to complete or fail it",
                  "attempt"};
   }
   return std::nullopt;
@@ -123,10 +126,12 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
   if (const auto failure = check_spec(on.state.limits, spec, "spec.")) return refuse(*failure);
   if (const auto failure = check_items(on, spec, "spec.")) return refuse(*failure);
   if (spec.plan_id() != 0 || spec.step_index() != 0) {
-    return refuse(errc::invalid_argument, "is set by the state machine only", "spec.plan_id");
+    return refuse(errc::invalid_argument,
+                  reworded("is set by the node; leave it out", "is set by the state machine only"), "spec.plan_id");
   }
   if (on.has_level_19() && spec.has_made_for() && on.made_for == nullptr) {
-    return refuse(errc::invalid_argument, "is set by the state machine only", "spec.made_for");
+    return refuse(errc::invalid_argument,
+                  reworded("is set by the node; leave it out", "is set by the state machine only"), "spec.made_for");
   }
   if (!spec.idempotency_key().empty()) {
     const key row = task_idempotency_key(spec.idempotency_key());
@@ -155,7 +160,9 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
     if (!listed)
       return refuse(listed.failure().code, listed.failure().message, "spec.fan_out." + listed.failure().field);
     if (listed->count == 0)
-      return refuse(errc::invalid_argument, "an array needs an item at least", "spec.fan_out.items");
+      return refuse(errc::invalid_argument,
+                    reworded("an array needs at least one item", "an array needs an item at least"),
+                    "spec.fan_out.items");
     items = *std::move(listed);
   }
   if (const auto full = check_queue_room(on, spec, "spec."); full && !needs_no_place(on, spec)) return refuse(*full);
@@ -245,8 +252,10 @@ v1::Outcome apply_retry_task(context& on, const v1::RetryTask& command) {
     return refuse(errc::failed_precondition, "the task is the parent of a plan: retry the plan");
   }
   if (is_item(*status)) {
-    return refuse(errc::failed_precondition,
-                  "the task is an item: retry its array when that has ended, and all items that failed run again");
+    return refuse(
+        errc::failed_precondition,
+        reworded("the task is an array item: when the array has ended, retry the array to run its failed items again",
+                 "the task is an item: retry its array when that has ended, and all items that failed run again"));
   }
   if (const auto taken = retake_unique_key(on, id, *status)) return refuse(*taken);
   if (status->plan_id() != 0) {
@@ -276,7 +285,8 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   }
   if (!is_final(status->state())) {
     return refuse(errc::failed_precondition,
-                  "the task is " + to_string(status->state()) + ": only final tasks can be purged");
+                  "the task is " + to_string(status->state()) +
+                      reworded(": only finished tasks can be purged", ": only final tasks can be purged"));
   }
   // Or it would stay until the retention is over, and there may be many.
   if (on.has_level_19()) {

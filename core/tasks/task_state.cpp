@@ -3,6 +3,8 @@
 #include <array>
 #include <cstdint>
 
+#include "base/wording.hpp"
+
 namespace hive::core {
 namespace {
 
@@ -87,7 +89,13 @@ std::string to_string(v1::TaskState state) {
 }
 
 error forbidden_transition(v1::TaskState from, v1::TaskState to) {
-  return {errc::failed_precondition, "the task is " + to_string(from) + " and cannot become " + to_string(to), {}};
+  const std::string current = to == TASK_STATE_CANCELED && is_final(from)
+                                  ? "cannot cancel: the task has already " +
+                                        std::string{from == TASK_STATE_SKIPPED ? "been " : ""} + to_string(from)
+                                  : "cannot set the task to " + to_string(to) + ": it is " + to_string(from);
+  return {errc::failed_precondition,
+          reworded(current, "the task is " + to_string(from) + " and cannot become " + to_string(to)),
+          {}};
 }
 
 }  // namespace hive::core

@@ -1,6 +1,7 @@
 #include <cassert>
 #include <stdexcept>
 
+#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
 #include "core/admission/key_state.hpp"
@@ -255,8 +256,10 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
   if (is_counted) status.set_returns(status.returns() + 1);
   const std::uint32_t returns_max = on.state.limits.returns_max;
   if (is_counted && returns_max != 0 && status.returns() >= returns_max) {
-    const stored_text why = hive_text(on, "it was given back " + std::to_string(status.returns()) + " times in a row")
-                                .followed_by("; the last time: ", text);
+    const stored_text why =
+        hive_text(on, reworded("workers returned the task " + std::to_string(status.returns()) + " times in a row",
+                               "it was given back " + std::to_string(status.returns()) + " times in a row"))
+            .followed_by("; the last time: ", text);
     return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_RETURNED_TOO_OFTEN, why});
   }
   if (!is_pausing) return requeue_task(on, id, status, v1::REASON_LEASE_RETURNED, text);

@@ -66,7 +66,7 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
   const auto holder = find_holder(on, unique.key());
   if (!holder) return {};
   auto status = load_status(on, *holder);
-  if (!status) throw table_error(errc::data_loss, "a unique key leads to no task");
+  if (!status) throw table_error(errc::data_loss, "a unique key points to no task");
   if (unique.on_conflict() == v1::Unique::RETURN) {
     v1::Outcome outcome = accept(*holder, *status);
     outcome.set_is_replay(true);

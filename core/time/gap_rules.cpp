@@ -44,7 +44,7 @@ std::vector<time_gap> load_gaps(const table_reader& tables) {
   std::vector<time_gap> gaps;
   const auto bytes = tables.get(table::meta, gaps_key);
   if (!bytes) return gaps;
-  if (bytes->size() % gap_bytes != 0) throw table_error(errc::data_loss, "meta gaps makes no sense");
+  if (bytes->size() % gap_bytes != 0) throw table_error(errc::data_loss, "meta gaps is invalid");
   for (std::size_t at = 0; at < bytes->size(); at += gap_bytes) {
     gaps.push_back(
         {static_cast<std::int64_t>(read_u64(*bytes, at)), static_cast<std::int64_t>(read_u64(*bytes, at + 8))});

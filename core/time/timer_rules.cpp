@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/wording.hpp"
 #include "core/admission/aging.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
@@ -68,7 +69,11 @@ void end_overdue(context& on, task_id id, v1::TaskStatus& status, const stored_t
 void on_total_timeout(context& on, task_id id, v1::TaskStatus& status) {
   if (is_final(status.state())) return;
   if (is_finally_overdue(on, status))
-    return end_overdue(on, id, status, hive_text(on, "it was not done within the plan's finally_timeout", "finally"),
+    return end_overdue(on, id, status,
+                       hive_text(on,
+                                 reworded("the step did not finish within the plan's finally_timeout",
+                                          "it was not done within the plan's finally_timeout"),
+                                 "finally"),
                        /*is_revoked=*/true);
   if (!is_over(on, id, total_since(status), &v1::Timeouts::total_ms)) return;  // armed anew since
   end_out_of_time(on, id, status, /*is_revoked=*/true);
@@ -78,7 +83,9 @@ void on_cancel_grace(context& on, task_id id, v1::TaskStatus& status) {
   if (!status.cancel_requested() || status.due_unix_ms() > on.now) return;
   // The worker has been told already; once more does no harm, and may be the first it hears of it.
   finish_task(on, id, status,
-              {v1::TASK_STATE_CANCELED, status.cancel_reason(), hive_text(on, "its worker did not confirm in time"),
+              {v1::TASK_STATE_CANCELED, status.cancel_reason(),
+               hive_text(on, reworded("the worker did not confirm the cancellation within the grace period",
+                                      "its worker did not confirm in time")),
                /*is_revoked=*/true});
 }
 
@@ -178,7 +185,10 @@ void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_r
 }
 
 void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  end_overdue(on, id, status, hive_text(on, "it was not done within timeouts.total_ms"), is_revoked);
+  end_overdue(on, id, status,
+              hive_text(on, reworded("the task did not finish within timeouts.total_ms",
+                                     "it was not done within timeouts.total_ms")),
+              is_revoked);
 }
 
 v1::Outcome apply_tick(context& on, const v1::Tick& command) {

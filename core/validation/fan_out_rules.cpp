@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -20,21 +21,25 @@ std::optional<error> check_range(const v1::FanOut& fan_out, const std::string& p
       static_cast<std::uint64_t>(fan_out.range_last()) - static_cast<std::uint64_t>(fan_out.range_first());
   if (count >= items_max) return invalid(path + "range_last", "an array has at most 1000000 items");
   if (fan_out.include().empty()) return std::nullopt;
-  return invalid(path + "include", "goes with a list or with axes, not with a range");
+  return invalid(path + "include", reworded("can be used with a list or with axes, but not with a range",
+                                            "goes with a list or with axes, not with a range"));
 }
 
 std::optional<error> check_axes(const v1::FanOut& fan_out, const std::string& path) {
-  if (fan_out.axes_size() > axes_max) return invalid(path + "axes", "at most 16 can be combined");
+  if (fan_out.axes_size() > axes_max)
+    return invalid(path + "axes", reworded("at most 16 lists can be combined", "at most 16 can be combined"));
   std::set<std::string> names;
   for (int i = 0; i < fan_out.axes_size(); ++i) {
     const auto& axis = fan_out.axes(i);
     const std::string at = path + "axes" + index_path(i);
     if (axis.name().empty()) return invalid(at + ".name", "must not be empty");
-    if (!names.insert(axis.name()).second) return invalid(at + ".name", "there is another " + in_quotes(axis.name()));
+    if (!names.insert(axis.name()).second)
+      return invalid(at + ".name", reworded("duplicate name ", "there is another ") + in_quotes(axis.name()));
     if (axis.values().empty()) return invalid(at + ".values", "must not be empty");
   }
   if (fan_out.exclude().empty() || fan_out.axes_size() != 0 || !fan_out.items().empty()) return std::nullopt;
-  return invalid(path + "exclude", "is for combinations of several lists");
+  return invalid(path + "exclude",
+                 reworded("can be used only with a matrix of several lists", "is for combinations of several lists"));
 }
 
 std::optional<std::int64_t> to_number(std::string_view text) {
@@ -52,8 +57,8 @@ result<void> set_range(std::string_view text, v1::FanOut& fan_out) {
   const auto dash = text.find('-', 1);
   const auto first = to_number(text.substr(0, dash));
   const auto last = dash == std::string_view::npos ? std::nullopt : to_number(text.substr(dash + 1));
-  if (!first || !last) return wrong("must be a range of numbers such as 1-1000, is " + in_quotes(text));
-  if (*last < *first) return wrong("ends before it begins");
+  if (!first || !last) return wrong("must be a range of numbers such as 1-1000, got " + in_quotes(text));
+  if (*last < *first) return wrong("the range ends before it begins");
   if (static_cast<std::uint64_t>(*last) - static_cast<std::uint64_t>(*first) >= items_max) {
     return wrong("has more than 1000000 numbers");
   }
@@ -67,7 +72,7 @@ result<void> set_max_failures(std::string_view text, v1::FanOut& fan_out) {
   const auto number = to_number(text.substr(0, text.size() - (is_percentage ? 1 : 0)));
   const std::int64_t most = is_percentage ? percent_max : items_max;
   if (!number || *number < 0 || *number > most) {
-    return wrong("must be a number of items from 0 to 1000000, or 0% to 100%, is " + in_quotes(text));
+    return wrong("must be a number of items from 0 to 1000000, or 0% to 100%, got " + in_quotes(text));
   }
   if (is_percentage) {
     fan_out.set_max_failures_percent(static_cast<std::uint32_t>(*number));
@@ -80,14 +85,18 @@ result<void> set_max_failures(std::string_view text, v1::FanOut& fan_out) {
 std::optional<error> check_fan_out(const v1::FanOut& fan_out, std::uint64_t bytes_max, const std::string& path) {
   const int kinds =
       (fan_out.items().empty() ? 0 : 1) + (fan_out.axes_size() != 0 ? 1 : 0) + (fan_out.has_range_first() ? 1 : 0);
-  if (kinds != 1) return invalid(path + "items", "an array has exactly one of items, axes and a range");
+  if (kinds != 1)
+    return invalid(path + "items", reworded("an array needs exactly one of items, axes or a range",
+                                            "an array has exactly one of items, axes and a range"));
   if (fan_out.ByteSizeLong() > bytes_max) {
-    return invalid(path + "items", "have more than " + std::to_string(bytes_max) + " bytes");
+    return invalid(path + "items",
+                   reworded("the items are larger than ", "have more than ") + std::to_string(bytes_max) + " bytes");
   }
   if (auto wrong = check_range(fan_out, path)) return wrong;
   if (auto wrong = check_axes(fan_out, path)) return wrong;
   if (fan_out.has_max_failures() && fan_out.has_max_failures_percent()) {
-    return invalid(path + "max_failures", "is a number or a percentage, not both");
+    return invalid(path + "max_failures",
+                   reworded("give a number or a percentage, not both", "is a number or a percentage, not both"));
   }
   if (fan_out.max_failures_percent() > percent_max) return invalid(path + "max_failures_percent", "is more than 100");
   return std::nullopt;

@@ -51,7 +51,8 @@ result<void> check_limit(const v1::Limit& limit, const core_limits& limits) {
     const v1::KeyLimit& own = limit.keys(i);
     if (auto checked = check_key(own.key(), limits, path + "key"); !checked) return checked;
     if (i > 0 && own.key() <= limit.keys(i - 1).key())
-      return invalid(path + "key", "keys must be sorted, each once; " + in_quotes(own.key()) + " is not");
+      return invalid(path + "key",
+                     "keys must be sorted and unique; " + in_quotes(own.key()) + " is out of order or repeated");
     if (!own.has_rate()) continue;
     if (auto checked = check_rate(own.rate(), path + "rate."); !checked) return checked;
   }
@@ -164,7 +165,7 @@ result<v1::LimitUse> parse_limit_use(const std::string& text) {
     std::uint32_t units = 0;
     const auto [end, failure] = std::from_chars(text.data() + equals + 1, text.data() + text.size(), units);
     if (failure != std::errc{} || end != text.data() + text.size() || units == 0)
-      return error{errc::invalid_argument, "'" + text + "' must end with a number of units behind the =", {}};
+      return error{errc::invalid_argument, "'" + text + "' must end with a number of units after the =", {}};
     use.set_units(units);
     names.resize(equals);
   }

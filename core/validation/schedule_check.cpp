@@ -14,7 +14,8 @@ namespace {
 std::string fault_of(const std::vector<std::string>& reference) {
   const bool is_known = reference.size() >= 2 && reference[0] == "schedule" &&
                         (reference[1] == "name" || reference[1] == "fire_time" || reference[1] == "fire_time_ms");
-  return is_known ? "" : "what a schedule makes can name schedule.name, schedule.fire_time and schedule.fire_time_ms";
+  return is_known ? ""
+                  : "a schedule's templates can use only schedule.name, schedule.fire_time and schedule.fire_time_ms";
 }
 
 result<void> check_json(const std::string& json, const char* field) {
@@ -24,8 +25,10 @@ result<void> check_json(const std::string& json, const char* field) {
 }
 
 result<void> check_task(const v1::TaskSpec& task) {
-  if (!task.idempotency_key().empty()) return invalid("task.idempotency_key", "each time makes a task of its own");
-  if (task.not_before_unix_ms() != 0) return invalid("task.not_before_unix_ms", "it starts when the schedule says");
+  if (!task.idempotency_key().empty())
+    return invalid("task.idempotency_key", "cannot be set in a schedule, because each run creates a new task");
+  if (task.not_before_unix_ms() != 0)
+    return invalid("task.not_before_unix_ms", "cannot be set in a schedule, which decides when the task starts");
   const auto title = expr::text_template::parse(task.title());
   if (!title) return invalid("task.title", title.failure().message);
   if (auto checked = title->check_references(fault_of); !checked)
@@ -48,9 +51,10 @@ result<void> check_policies(const v1::ScheduleSpec& spec) {
 
 result<void> check_schedule(const v1::ScheduleSpec& spec, const core_limits& limits) {
   if (auto named = check_name(spec.name(), limits.name_bytes_max, "name"); !named) return named;
-  if (spec.name().find('/') != std::string::npos) return invalid("name", "must not have a '/': it stands in addresses");
+  if (spec.name().find('/') != std::string::npos)
+    return invalid("name", "cannot contain '/', because the name is used in URLs");
   if (auto checked = check_policies(spec); !checked) return checked;
-  if (spec.has_task() == spec.has_plan()) return invalid("task", "a schedule makes either a task or a plan");
+  if (spec.has_task() == spec.has_plan()) return invalid("task", "a schedule needs either a task or a plan, not both");
   if (spec.has_task()) return check_task(spec.task());
   return check_json(spec.plan().arguments(), "plan.arguments");
 }

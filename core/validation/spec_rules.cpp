@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/trace_context.hpp"
+#include "base/wording.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -113,7 +114,8 @@ result<void> check_spec_texts(const v1::TaskSpec& spec, const core_limits& limit
   }
   if (!spec.trace_parent().empty() && !parse_trace_parent(spec.trace_parent()))
     return invalid(path + "trace_parent",
-                   "must be as the header traceparent of W3C: 00-, 32 digits, -, 16 digits, -01");
+                   reworded("must be a W3C traceparent: 00-<32 hex digits>-<16 hex digits>-01",
+                            "must be as the header traceparent of W3C: 00-, 32 digits, -, 16 digits, -01"));
   if (!spec.idempotency_key().empty()) {
     return check_name(spec.idempotency_key(), limits.name_bytes_max, path + "idempotency_key");
   }
@@ -135,7 +137,8 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
   if (spec.has_fan_out()) {
     if (auto wrong = check_fan_out(spec.fan_out(), limits.payload_bytes_max, path + "fan_out.")) return *wrong;
     if (spec.timeouts().queue_ms() != 0) {
-      return invalid(path + "timeouts.queue_ms", "items of an array wait as long as they must");
+      return invalid(path + "timeouts.queue_ms",
+                     reworded("an array cannot have a queue timeout", "items of an array wait as long as they must"));
     }
   }
 

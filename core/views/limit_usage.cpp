@@ -137,8 +137,8 @@ obstacle limit_usage::describe(const ask& one, std::int64_t now_unix_ms) const {
   if (queue != nullptr && queue->is_paused()) {
     const std::string by = queue->paused_by().empty() ? "" : " by " + queue->paused_by();
     return {"Its " + name + " is paused" + colon_text(queue->pause_text()) + ".",
-            {"Paused since " + format_time(queue->paused_unix_ms()) + by + "; hivectl queue resume " + queue->name() +
-             " lets it go on."}};
+            {"Paused since " + format_time(queue->paused_unix_ms()) + by + ". Resume it with hivectl queue resume " +
+             queue->name() + "."}};
   }
   const v1::LimitKey state = state_of(one.row);
   if (state.held_until_unix_ms() > now_unix_ms) {
@@ -149,28 +149,31 @@ obstacle limit_usage::describe(const ask& one, std::int64_t now_unix_ms) const {
             state.held_until_unix_ms()};
   }
   if (state.opens_unix_ms() != 0) {
-    return {"The rate of " + name + " lets the next one start at " + at_time(state.opens_unix_ms(), now_unix_ms) + ".",
+    return {"Waiting for " + name + ": its rate allows the next start at " +
+                at_time(state.opens_unix_ms(), now_unix_ms) + ".",
             {},
             state.opens_unix_ms()};
   }
   const limit_bounds bounds = settings_.bounds_of_row(one.row);
   const auto usage = keys_.find(one.row);
   const std::uint64_t used = usage == keys_.end() ? 0 : usage->second.used;
-  obstacle full{"Waits for " + name + ": " + std::to_string(used) + " of " + std::to_string(bounds.max_running) +
+  obstacle full{"Waiting for " + name + ": " + std::to_string(used) + " of " + std::to_string(bounds.max_running) +
                     " in use" + (one.units > 1 ? ", and it asks for " + std::to_string(one.units) : "") + ".",
                 {}};
   if (one.units > bounds.max_running) {
-    full.details.push_back("It asks for more than there is: it never starts unless the limit is raised.");
+    full.details.push_back(
+        "It asks for more units than the limit allows, so it cannot start until the limit is raised.");
   }
   const auto held = holders(one.row)[one.row];
   for (std::size_t i = 0; i < std::min(held.size(), holders_named_max); ++i) {
-    full.details.push_back("Task " + to_string(task_id{held[i].task_id()}) + " has it since " +
+    full.details.push_back("Task " + to_string(task_id{held[i].task_id()}) + " has held it since " +
                            format_time(held[i].since_unix_ms()) + ".");
   }
   if (held.size() > holders_named_max) {
     const std::size_t more = held.size() - holders_named_max;
-    full.details.push_back((held.size() == holders_max ? "So have at least " : "So have ") + std::to_string(more) +
-                           " more.");
+    full.details.push_back(
+        (held.size() == holders_max ? "Other tasks holding it: at least " : "Other tasks holding it: ") +
+        std::to_string(more) + ".");
   }
   return full;
 }
@@ -183,8 +186,8 @@ std::vector<obstacle> limit_usage::obstacles(const v1::Signature& signature, con
     if (hold == nullptr) return;
     const std::string by = hold->created_by().empty() ? "" : " by " + hold->created_by();
     found.push_back({whom + " are held" + colon_text(hold->reason()) + ".",
-                     {"Held since " + format_time(hold->created_unix_ms()) + by + "; hivectl hold release " + name +
-                      " lets them go on."}});
+                     {"Held since " + format_time(hold->created_unix_ms()) + by +
+                      ". Release them with hivectl hold release " + name + "."}});
   };
   look_for_hold(type_hold(signature.type()), "Tasks of type \"" + signature.type() + "\"");
   for (const auto& label : spec.labels())

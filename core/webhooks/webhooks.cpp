@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "base/wording.hpp"
 #include "core/queries/queries.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -63,10 +64,13 @@ result<void> check_url(std::string_view url) {
   if (url.size() > url_bytes_max)
     return invalid("webhook.url", "must have at most " + std::to_string(url_bytes_max) + " bytes");
   const bool is_plain = std::all_of(url.begin(), url.end(), [](char letter) { return letter > ' ' && letter < 0x7f; });
-  if (!is_plain) return invalid("webhook.url", "must have ASCII letters and no blanks: write others as %20");
+  if (!is_plain)
+    return invalid("webhook.url", "must be ASCII without spaces; percent-encode other characters, as in %20");
   const std::string_view authority = url.substr(host, url.find_first_of("/?#", host) - host);
   if (authority.find('@') != std::string_view::npos)
-    return invalid("webhook.url", "must not have a name and a password: lists show it. Check the signature instead");
+    return invalid(
+        "webhook.url",
+        "must not contain a user name or password, because listings show the URL; verify the signature instead");
   return {};
 }
 
@@ -97,14 +101,18 @@ std::uint32_t refusals_in_a_row(const v1::Webhook& webhook) {
 void note_failure(context& on, v1::Webhook& webhook, const v1::WebhookPost& post, std::uint64_t cursor) {
   if (webhook.failures() == 0) webhook.set_failing_since_unix_ms(on.now);
   webhook.set_failures(webhook.failures() + 1);
-  if (post.status() == status_gone) return pause(on, webhook, hive_text(on, "its address says that it is gone (410)"));
+  if (post.status() == status_gone)
+    return pause(on, webhook,
+                 hive_text(on, reworded("the receiver answered 410 Gone", "its address says that it is gone (410)")));
   if (refusals_in_a_row(webhook) >= refusals_max) {
     append(*webhook.mutable_given_up(), post);
     webhook.set_cursor(cursor);
     return begin_anew(webhook);
   }
   if (on.now - webhook.failing_since_unix_ms() >= patience_ms)
-    return pause(on, webhook, hive_text(on, "nobody took its posts for three days"));
+    return pause(
+        on, webhook,
+        hive_text(on, reworded("every delivery failed for three days", "nobody took its posts for three days")));
   std::int64_t pause_ms = pause_ms_min;
   for (std::uint32_t i = 1; i < webhook.failures() && pause_ms < pause_ms_max; ++i) pause_ms *= 2;
   webhook.set_next_try_unix_ms(due_after(on.now, std::min(pause_ms, pause_ms_max)));
@@ -125,7 +133,7 @@ v1::Outcome apply_set_webhook(context& on, const v1::SetWebhook& command) {
     if (asked.secret().empty()) return refuse(invalid("webhook.secret", "is missing"));
     if (on.tables.size(table::webhook) >= webhooks_max)
       return refuse(errc::resource_exhausted,
-                    "there are " + std::to_string(webhooks_max) + " webhooks already: delete those that nobody needs");
+                    "there are " + std::to_string(webhooks_max) + " webhooks already: delete unused ones first");
     webhook.emplace();
     webhook->set_name(asked.name());
     webhook->set_created_unix_ms(on.now);
@@ -177,7 +185,7 @@ v1::Outcome apply_note_post(context& on, const v1::NotePost& command) {
   if (webhook->cursor() != command.from_cursor())
     return refuse(errc::failed_precondition, "the webhook has moved to event " + std::to_string(webhook->cursor()));
   if (command.cursor() < command.from_cursor() || command.cursor() >= on.state.meta.next_event)
-    return refuse(invalid("cursor", "is not between the old one and the newest event"));
+    return refuse(invalid("cursor", "must be between from_cursor and the newest event"));
   if (!command.has_post()) {
     webhook->set_cursor(command.cursor());
     return keep(on, *std::move(webhook));

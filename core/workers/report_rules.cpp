@@ -33,7 +33,7 @@ std::optional<error> check_result(const std::string& result, const std::string& 
 std::optional<error> check_report(const v1::TaskReport& report, const core_limits& limits) {
   switch (report.body_case()) {
     case body_case::BODY_NOT_SET:
-      return error{errc::invalid_argument, "says nothing", "body"};
+      return error{errc::invalid_argument, "the report is empty", "body"};
     case body_case::kProgress:
       if (report.progress().ppm() <= progress_ppm_max) return std::nullopt;
       return error{errc::invalid_argument, "is more than 1000000", "progress.ppm"};

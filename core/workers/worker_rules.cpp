@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/wording.hpp"
 #include "core/machine/rules.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -90,7 +91,8 @@ void lose_task(context& on, task_id id, v1::TaskStatus& status) {
   // What was still on its way to the worker, or waited in its line, did not end it.
   if (status.state() == v1::TASK_STATE_LEASED) {
     return requeue_task(on, id, status, v1::REASON_WORKER_LOST,
-                        hive_text(on, "its worker was lost before it had started"));
+                        hive_text(on, reworded("its worker was lost before the task started",
+                                               "its worker was lost before it had started")));
   }
   status.set_workers_lost(status.workers_lost() + 1);
   const std::uint32_t lost_max = on.state.limits.poison_workers_lost;
@@ -111,9 +113,12 @@ bool take_away(context& on, worker_id worker, task_id id, bool is_lost) {
     lose_task(on, id, *status);
   } else if (status->cancel_requested()) {
     finish_task(on, id, *status,
-                {v1::TASK_STATE_CANCELED, status->cancel_reason(), hive_text(on, "its worker gave it up")});
+                {v1::TASK_STATE_CANCELED, status->cancel_reason(),
+                 hive_text(on, reworded("its worker no longer has the task", "its worker gave it up"))});
   } else {
-    return_task(on, id, *status, hive_text(on, "its worker does not have it"), /*is_pausing=*/false);
+    return_task(on, id, *status,
+                hive_text(on, reworded("its worker no longer has the task", "its worker does not have it")),
+                /*is_pausing=*/false);
   }
   return true;
 }
@@ -180,7 +185,7 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
   auto known = find_worker(on, command.spec().name());
   if (!known && on.tables.size(table::worker) >= on.state.limits.workers_max) {
     return refuse(errc::resource_exhausted,
-                  "there are " + std::to_string(on.state.limits.workers_max) + " workers on record already");
+                  "the limit of " + std::to_string(on.state.limits.workers_max) + " known workers has been reached");
   }
   const bool is_same_process = known && known->spec().incarnation() == command.spec().incarnation();
   v1::Worker record;

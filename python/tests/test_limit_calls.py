@@ -183,7 +183,7 @@ def test_a_limit_has_a_total_for_all_its_keys(hive_server: Server) -> None:
     assert client.set_limit("api", max_running=2, total=3)["total"] == 3
     with pytest.raises(InvalidArgumentError) as refused:
         client.create_task("call", limits=["api:a=2", "api:b=2"])
-    assert "whose total is 3" in str(refused.value)
+    assert "which allows 3 in total" in str(refused.value)
 
 
 def test_a_plan_waits_for_its_limits(hive_server: Server) -> None:
@@ -225,7 +225,7 @@ def test_many_tasks_are_changed_at_once(hive_server: Server) -> None:
     assert end_of(purged["id"])["changed"] == 0
     with pytest.raises(InvalidArgumentError) as wide:
         client.start_bulk_change("purge")
-    assert "must say which tasks" in str(wide.value)
+    assert "must select tasks" in str(wide.value)
     with pytest.raises(NotFoundError):
         client.get_bulk_change(999)
 

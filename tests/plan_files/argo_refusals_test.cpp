@@ -103,7 +103,6 @@ TEST_CASE("what the rules of plans refuse has the line of the template") {
   CHECK(refusal_of(workflow("  - name: main\n    dag:\n      tasks:\n      - {name: a, template: echo}\n"
                             "      - {name: b, template: echo, when: '{{tasks.a.outputs.result}} == x'}\n" +
                             echo)) ==
-        "w.yaml:12: spec.templates[1]: as the step 'b': condition: column 1: the step does not need 'a', and may not "
-        "know "
-        "what became of it: add it to needs");
+        "w.yaml:12: spec.templates[1]: as the step 'b': condition: column 1: the step refers to 'a' but does not "
+        "depend on it: add it to needs");
 }

@@ -9,6 +9,8 @@
 #include <string>
 #include <utility>
 
+#include "base/wording.hpp"
+
 namespace hive::expr {
 namespace {
 
@@ -16,9 +18,10 @@ error refuse_types(binary_operator which, const value& left, const value& right)
   const std::array both{left, right};
   std::string message = "'" + std::string{symbol_of(which)} + "' does not take " + type_names(both);
   const bool is_mixed = (left.is_int() && right.is_double()) || (left.is_double() && right.is_int());
-  if (is_mixed) message += "; double(x) makes a double of an integer";
+  if (is_mixed) message += reworded("; convert the integer with double(x)", "; double(x) makes a double of an integer");
   const bool is_text = which == binary_operator::add && left.is_string() != right.is_string();
-  if (is_text) message += "; string(x) makes a string of anything";
+  if (is_text)
+    message += reworded("; convert the other operand with string(x)", "; string(x) makes a string of anything");
   return refuse(std::move(message));
 }
 
@@ -124,7 +127,8 @@ result<value> calculate(binary_operator which, double left, double right) {
       number = left / right;
   }
   if (!std::isfinite(number))
-    return refuse("the result of '" + std::string{symbol_of(which)} + "' is no finite number");
+    return refuse("the result of '" + std::string{symbol_of(which)} +
+                  reworded("' is not a finite number", "' is no finite number"));
   return value{number};
 }
 

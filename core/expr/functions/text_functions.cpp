@@ -2,6 +2,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/expr/functions/functions.hpp"
 #include "core/expr/notation/characters.hpp"
 
@@ -147,7 +148,11 @@ result<value> evaluate_quote(const function_call& call) {
   const std::string text = to_text(call[0]);
   std::string word = "'";
   for (const char letter : text) {
-    if (letter == '\0') return error{errc::invalid_argument, "quote(): no shell word has a NUL character in it", {}};
+    if (letter == '\0')
+      return error{errc::invalid_argument,
+                   reworded("quote(): a shell word cannot contain a NUL character",
+                            "quote(): no shell word has a NUL character in it"),
+                   {}};
     if (letter == '\'') {
       word += R"('\'')";
     } else {

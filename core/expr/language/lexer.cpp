@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/wording.hpp"
 #include "core/expr/language/string_literal.hpp"
 #include "core/expr/notation/characters.hpp"
 #include "core/expr/notation/number_text.hpp"
@@ -121,7 +122,8 @@ result<token> lexer::name() {
   const char quote = end < text_.size() ? text_[end] : ' ';
   if (quote == '"' || quote == '\'') {
     if (word == "r" || word == "R") return string(end);
-    return refuse("a string has no prefix but r; CEL's bytes are not supported");
+    return refuse(reworded("the only string prefix is r; CEL's bytes are not supported",
+                           "a string has no prefix but r; CEL's bytes are not supported"));
   }
   if (word == "in") return take(token_kind::sign, end);
   if (word == "null") return take(token_kind::literal, end);
@@ -146,7 +148,8 @@ result<token> lexer::string(std::size_t quote_offset) {
     if (!is_long && (text_[end] == '\n' || text_[end] == '\r')) break;
     if (!is_raw && text_[end] == '\\') ++end;
   }
-  return refuse(is_long ? "the string does not end" : "the string does not end in its line");
+  return refuse(reworded(is_long ? "the string has no closing quotes" : "the string has no closing quote on its line",
+                         is_long ? "the string does not end" : "the string does not end in its line"));
 }
 
 result<token> lexer::number(bool is_negative) {
@@ -159,7 +162,8 @@ result<token> lexer::number(bool is_negative) {
   const std::string_view digits = rest().substr(0, length);
   if (offset_ + length < text_.size() && is_name_part(text_[offset_ + length])) {
     const bool is_unsigned = (text_[offset_ + length] | 0x20) == 'u';
-    return refuse(is_unsigned ? "unsigned integers are not supported" : "a number ends before a letter");
+    return refuse(is_unsigned ? "unsigned integers are not supported"
+                              : reworded("a letter cannot directly follow a number", "a number ends before a letter"));
   }
   if (!is_real || is_hex) {
     auto whole = read_whole(digits, is_negative);
@@ -173,7 +177,8 @@ result<token> lexer::number(bool is_negative) {
 
 result<token> lexer::quoted_name() {
   const std::size_t end = text_.find('`', offset_ + 1);
-  if (end == std::string_view::npos || end == offset_ + 1) return refuse("a name in ` ` does not end");
+  if (end == std::string_view::npos || end == offset_ + 1)
+    return refuse(reworded("the name in backticks is empty or has no closing backtick", "a name in ` ` does not end"));
   return take(token_kind::quoted_name, end + 1);
 }
 
@@ -186,13 +191,15 @@ result<token> lexer::sign() {
   if (std::string_view{"()[]{}.,:?+-*/%!<>"}.find(first) != std::string_view::npos) {
     return take(token_kind::sign, offset_ + 1);
   }
-  if (first == '=') return refuse("'=' is no operator; '==' compares");
+  if (first == '=')
+    return refuse(reworded("'=' is not an operator; use '==' to compare", "'=' is no operator; '==' compares"));
   if (first == '&' || first == '|')
     return refuse("there is no operator '" + std::string(1, first) + "'; did you mean '" + std::string(2, first) +
                   "'?");
   std::size_t end = offset_;
   next_code_point(text_, end);
-  return refuse("'" + std::string{text_.substr(offset_, end - offset_)} + "' means nothing here");
+  return refuse(reworded("unexpected character '" + std::string{text_.substr(offset_, end - offset_)} + "'",
+                         "'" + std::string{text_.substr(offset_, end - offset_)} + "' means nothing here"));
 }
 
 }  // namespace hive::expr

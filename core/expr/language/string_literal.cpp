@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "base/wording.hpp"
 #include "core/expr/notation/characters.hpp"
 
 namespace hive::expr {
@@ -61,7 +62,10 @@ result<std::string> unescape(std::string_view text) {
       std::size_t end = 0;
       next_code_point(text, end);
       const std::string escape{text.substr(0, end)};
-      return error{errc::invalid_argument, "bad escape '\\" + escape + "'; r'...' takes a backslash as it is", {}};
+      return error{errc::invalid_argument,
+                   "bad escape '\\" + escape +
+                       reworded("'; use r'...' for a literal backslash", "'; r'...' takes a backslash as it is"),
+                   {}};
     }
     append_utf8(out, point);
     text.remove_prefix(begin + count);

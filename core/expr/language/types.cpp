@@ -35,7 +35,7 @@ result<value> type_of_binary(const node& what, const std::vector<value>& both) {
   if (left.is_null() || right.is_null()) return what.binary <= binary_operator::in ? value{true} : value{};
   const bool is_equality = what.binary == binary_operator::equal || what.binary == binary_operator::not_equal;
   if (is_equality && left.type_name() != right.type_name() && !(is_number(left) && is_number(right)))
-    return refuse_at(what.place, type_names(both) + " are never equal; int(x) and string(x) convert");
+    return refuse_at(what.place, type_names(both) + " are never equal; convert one with int(x) or string(x)");
   budget cost;
   return tried(what, apply(what.binary, left, right, cost));
 }
@@ -92,7 +92,7 @@ result<value> find_type(const node& root, const type_lookup& types) {
     auto found = find_type(operand, types);
     if (!found) return found;
     if (is_condition(root, operands.size()) && !found->is_null() && !found->is_bool())
-      return refuse_at(operand.place, "a boolean must stand here, not " + std::string{found->type_name()});
+      return refuse_at(operand.place, "expected a boolean, found " + std::string{found->type_name()});
     operands.push_back(*std::move(found));
   }
   return type_of(root, operands, types);

@@ -1,5 +1,6 @@
 #include "core/expr/notation/json_scanner.hpp"
 
+#include "base/wording.hpp"
 #include "core/expr/notation/characters.hpp"
 
 namespace hive::expr {
@@ -20,7 +21,9 @@ bool json_scanner::take(char wanted) {
 }
 
 error json_scanner::refuse(const std::string& what, std::size_t offset) {
-  return {errc::invalid_argument, "no valid JSON at byte " + std::to_string(offset + 1) + ": " + what, {}};
+  return {errc::invalid_argument,
+          reworded("invalid JSON at byte ", "no valid JSON at byte ") + std::to_string(offset + 1) + ": " + what,
+          {}};
 }
 
 result<std::string> json_scanner::string() {
@@ -40,7 +43,7 @@ result<std::string> json_scanner::string() {
     if (letter == '"') return out;
     if (const auto escaped = escape(out); !escaped) return escaped.failure();
   }
-  return refuse("the string does not end", begin);
+  return refuse(reworded("the string has no closing quote", "the string does not end"), begin);
 }
 
 result<char32_t> json_scanner::escaped_unit() {
@@ -62,7 +65,7 @@ result<void> json_scanner::escape(std::string& out) {
     out += meanings[index];
     return {};
   }
-  if (name != 'u') return refuse("no such escape");
+  if (name != 'u') return refuse(reworded("unknown escape sequence", "no such escape"));
   ++offset_;
   auto point = escaped_unit();
   if (!point) return point.failure();
@@ -70,10 +73,11 @@ result<void> json_scanner::escape(std::string& out) {
     offset_ += 2;
     const auto low = escaped_unit();
     if (!low) return low.failure();
-    if (*low < 0xDC00 || *low > 0xDFFF) return refuse("half of a surrogate pair");
+    if (*low < 0xDC00 || *low > 0xDFFF)
+      return refuse(reworded("unpaired UTF-16 surrogate", "half of a surrogate pair"));
     point = 0x10000 + ((*point - 0xD800) << 10U) + (*low - 0xDC00);
   }
-  if (!is_code_point(*point)) return refuse("half of a surrogate pair");
+  if (!is_code_point(*point)) return refuse(reworded("unpaired UTF-16 surrogate", "half of a surrogate pair"));
   append_utf8(out, *point);
   return {};
 }
@@ -92,11 +96,12 @@ result<std::string_view> json_scanner::number() {
   };
   const std::size_t begin = offset_;
   take_one_of("-");
-  if (!take_one_of("0") && !digits()) return refuse("a value must stand here", begin);
-  if (take_one_of(".") && !digits()) return refuse("digits must follow the point");
+  if (!take_one_of("0") && !digits()) return refuse(reworded("expected a value", "a value must stand here"), begin);
+  if (take_one_of(".") && !digits())
+    return refuse(reworded("expected digits after the decimal point", "digits must follow the point"));
   if (take_one_of("eE")) {
     take_one_of("+-");
-    if (!digits()) return refuse("digits must follow the e");
+    if (!digits()) return refuse(reworded("expected digits in the exponent", "digits must follow the e"));
   }
   return text_.substr(begin, offset_ - begin);
 }
@@ -107,7 +112,7 @@ result<std::string_view> json_scanner::word() {
     offset_ += known.size();
     return known;
   }
-  return refuse("a value must stand here");
+  return refuse(reworded("expected a value", "a value must stand here"));
 }
 
 }  // namespace hive::expr

@@ -105,7 +105,7 @@ TEST_CASE("a member whose replicator hangs leads no more, whatever it reported l
   CHECK(health_problem(health_question::ready, signs) == "replication has not reported for 6 s");
   // One that has given up does not report either, but its last word says more.
   signs.status.set_failure("the disk is full");
-  CHECK(health_problem(health_question::ready, signs) == "replication stands still: the disk is full");
+  CHECK(health_problem(health_question::ready, signs) == "replication has stopped: the disk is full");
 }
 
 TEST_CASE_METHOD(health_fixture, "a node that stands alone is not ready while its disk takes no batch") {

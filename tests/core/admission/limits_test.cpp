@@ -83,7 +83,7 @@ TEST_CASE("units count, and more than there are is refused") {
   const auto refused = hive.create(large);
   CHECK(refused.status().code() == v1::ERROR_CODE_INVALID_ARGUMENT);
   CHECK(refused.status().field() == "spec.limits[0].units");
-  CHECK(refused.status().message() == "is 5, and limit \"mem\" has 4");
+  CHECK(refused.status().message() == "the task asks for 5 units, but limit \"mem\" allows only 4");
 }
 
 TEST_CASE("before the rules know limits whatever a task says of them changes nothing") {
@@ -322,7 +322,7 @@ TEST_CASE("a client cannot start a task by hand that a limit holds up") {
   REQUIRE(is_ok(hive.update(first, v1::TASK_STATE_RUNNING).status()));
   const auto refused = hive.update(second, v1::TASK_STATE_RUNNING);
   CHECK(refused.status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
-  CHECK(refused.status().message() == "limit \"one\" has no room");
+  CHECK(refused.status().message() == "limit \"one\" has no free capacity");
   REQUIRE(is_ok(hive.update(first, v1::TASK_STATE_COMPLETED).status()));
   CHECK(is_ok(hive.update(second, v1::TASK_STATE_RUNNING).status()));
 }
@@ -411,8 +411,8 @@ TEST_CASE("explain names every obstacle, who has what is waited for, and when it
   REQUIRE(is_ok(hive.hold("api", "a", 30'000).status()));
   const auto [text, due] = explain(second);
   CHECK_THAT(text, Catch::Matchers::StartsWith("The limit \"api\", key \"a\" is held until"));
-  CHECK_THAT(text, Catch::Contains("Waits for limit \"one\": 1 of 1 in use."));
-  CHECK_THAT(text, Catch::Contains("Task " + to_string(task_id{first}) + " has it since"));
+  CHECK_THAT(text, Catch::Contains("Waiting for limit \"one\": 1 of 1 in use."));
+  CHECK_THAT(text, Catch::Contains("Task " + to_string(task_id{first}) + " has held it since"));
   CHECK(due == hive.now + 30'000);
   REQUIRE(is_ok(hive.pause("default", true).status()));
   CHECK_THAT(explain(second).first, Catch::Matchers::StartsWith("Its queue \"default\" is paused."));

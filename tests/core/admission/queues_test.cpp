@@ -45,7 +45,7 @@ TEST_CASE("a queue that is full refuses new tasks until one is taken") {
   const auto refused = hive.create(queue_fixture::in("night"));
   CHECK(to_error(refused.status()).code == errc::resource_exhausted);
   CHECK(refused.status().field() == "spec.queue");
-  CHECK_THAT(refused.status().message(), Catch::Contains("2 tasks wait in it"));
+  CHECK_THAT(refused.status().message(), Catch::Contains("2 tasks are waiting"));
   CHECK(hive.create(unique).id() == known);  // nothing new is asked for
   hive.created();                            // another queue
   REQUIRE(hive.leased(hive.worker, 1).size() == 1);

@@ -97,7 +97,7 @@ TEST_CASE("a dry run changes nothing, a refusal says why, and events say who ask
   const auto moved = hive.run(move);
   CHECK(moved.refused() == 1);
   REQUIRE(moved.refusals_size() == 1);
-  CHECK_THAT(moved.refusals(0).message(), Catch::Contains("the array has started"));
+  CHECK_THAT(moved.refusals(0).message(), Catch::Contains("cannot delay an array that has started"));
   CHECK(hive.run(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 2);
   CHECK(hive.status(first).state() == v1::TASK_STATE_QUEUED);
   CHECK(hive.run(bulk_fixture::change(v1::BulkChange::ACTION_CANCEL)).changed() == 3);

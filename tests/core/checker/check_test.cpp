@@ -113,7 +113,7 @@ TEST_CASE("the checker names the task whose rows do not fit together") {
   }
   SECTION("a result that nobody knows of") {
     tables.put(table::task_result, waiting_row, "");
-    CHECK_THAT(fixture.violations(), Contains(name + ": has a result that its status denies"));
+    CHECK_THAT(fixture.violations(), Contains(name + ": has a result, but its status says it has none"));
   }
 }
 
@@ -144,7 +144,7 @@ TEST_CASE("the checker misses timers, leases and logs") {
   }
   SECTION("a counter") {
     tables.put(table::counter, key{}.bytes("w").u8(v1::WORKER_STATE_ACTIVE), key{}.u64(5));
-    CHECK_THAT(fixture.violations(), Contains("table counter, key 7701: says 5, counted are 1"));
+    CHECK_THAT(fixture.violations(), Contains("table counter, key 7701: stores 5, but the actual count is 1"));
   }
   SECTION("an event") {
     tables.erase(table::event, key{}.u64(2));
@@ -176,12 +176,12 @@ TEST_CASE("the checker proves plans") {
   }
   SECTION("a name") {
     tables.erase(table::plan_step_name, key{}.u64(fixture.plan.id).bytes("second"));
-    CHECK_THAT(fixture.violations(), Contains("step 1") && Contains("its name does not lead to it"));
+    CHECK_THAT(fixture.violations(), Contains("step 1") && Contains("the name index does not point to it"));
   }
   SECTION("the parent") {
     fixture.change<v1::TaskStatus>(table::task_status, key{}.u64(fixture.plan.id),
                                    [](auto& status) { status.set_is_plan_parent(false); });
-    CHECK_THAT(fixture.violations(), Contains("its parent task does not know of it"));
+    CHECK_THAT(fixture.violations(), Contains("its parent task is not marked as a plan's parent"));
   }
 }
 

@@ -176,8 +176,10 @@ TEST_CASE("who makes a schedule is told of hours of the next year that do not ex
   const std::int64_t now = time_of("2026-08-01T00:00:00Z");
   const auto told = calendar_of(spec_of("Europe/Berlin", "30 2 * * *")).surprises(now);
   REQUIRE(told.size() == 2);
-  CHECK(told[0] == "2026-10-25T02:30 comes twice on the clock there: it fires at 2026-10-25T02:30:00+02:00 only");
-  CHECK(told[1] == "2027-03-28T02:30 does not exist on the clock there: it fires at 2027-03-28T03:00:00+02:00");
+  CHECK(told[0] ==
+        "2026-10-25T02:30 occurs twice in this time zone; the schedule fires at 2026-10-25T02:30:00+02:00 only");
+  CHECK(told[1] ==
+        "2027-03-28T02:30 does not exist in this time zone; the schedule fires at 2027-03-28T03:00:00+02:00");
   CHECK(calendar_of(spec_of("Europe/Berlin", "30 2 * * MON-FRI")).surprises(now).empty());
   CHECK(calendar_of(spec_of("Europe/Berlin", "30 * * * *")).surprises(now).empty());
   CHECK(calendar_of(spec_of("UTC", "30 2 * * *")).surprises(now).empty());

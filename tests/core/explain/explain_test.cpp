@@ -59,7 +59,7 @@ TEST_CASE("a queued task names the capability that nobody has, and the closest w
   add_worker(fixture, "near", {"cuda"});
   add_worker(fixture, "far", {});
   const auto answer = explain(fixture, task);
-  CHECK(answer.summary() == "No worker is registered that has capability 'gpu'.");
+  CHECK(answer.summary() == "No registered worker has capability 'gpu'.");
   CHECK_THAT(details(answer), Contains("The closest of 2 registered workers is 'near'; it lacks capability 'gpu'."));
 }
 
@@ -72,7 +72,7 @@ TEST_CASE("a task that its worker gave back says so and when it is offered again
   said.mutable_returned()->set_why("no handler");
   REQUIRE(is_ok(fixture.say(worker, said).status()));
   const auto answer = explain(fixture, task);
-  CHECK_THAT(answer.summary(), Contains("Its worker gave it back; it is queued again at"));
+  CHECK_THAT(answer.summary(), Contains("The worker returned the task; it will be queued again at"));
   CHECK_THAT(details(answer), Contains("The worker said: no handler"));
 }
 
@@ -85,7 +85,7 @@ TEST_CASE("a queued task says when each capability is there, but not in one work
   add_worker(fixture, "one", {"cuda"});
   add_worker(fixture, "two", {"gpu"});
   const auto answer = explain(fixture, task);
-  CHECK(answer.summary() == "No worker is registered that has all it asks for.");
+  CHECK(answer.summary() == "No registered worker meets all its requirements.");
   CHECK_THAT(details(answer), Contains("is 'one'; it lacks capability 'gpu'"));
 }
 
@@ -100,7 +100,7 @@ TEST_CASE("a queued task names a missing handler and a missing label") {
   worker.add_task_types("analysis");
   REQUIRE(is_ok(fixture.register_worker(worker).status()));
   CHECK(explain(fixture, task).summary() ==
-        "No worker is registered that has a handler for the type 'render' and label 'zone=north'.");
+        "No registered worker has a handler for the type 'render' and label 'zone=north'.");
 }
 
 TEST_CASE("a queued task counts fitting workers, their slots and the tasks ahead") {
@@ -112,26 +112,27 @@ TEST_CASE("a queued task counts fitting workers, their slots and the tasks ahead
   add_worker(fixture, "one", {});
   add_worker(fixture, "two", {});
   const auto busy = explain(fixture, low);
-  CHECK(busy.summary() == "Waits for a free slot: 2 workers fit, 8 slots, all busy.");
+  CHECK(busy.summary() == "Waiting for a free slot: 2 workers match, 8 slots, all busy.");
   CHECK(busy.tasks_ahead() == 2);
-  CHECK_THAT(details(busy), Contains("2 tasks that ask for the same go first"));
-  CHECK_THAT(explain(fixture, low, with_free_slots(1)).summary(), Contains("About to be handed out"));
+  CHECK_THAT(details(busy), Contains("2 tasks with the same requirements are ahead of it"));
+  CHECK_THAT(explain(fixture, low, with_free_slots(1)).summary(), Contains("About to be assigned"));
 }
 
 TEST_CASE("a queued task says that fitting workers drain, are lost or are not connected") {
   machine_fixture fixture;
   const auto task = fixture.created();
   const auto worker = fixture.registered("w");
-  CHECK(explain(fixture, task, nobody_connected).summary() == "1 worker fits, but none takes work: 1 not connected.");
+  CHECK(explain(fixture, task, nobody_connected).summary() ==
+        "1 worker matches, but none is accepting tasks: 1 not connected.");
   v1::Command drain;
   drain.mutable_drain_worker()->set_worker_id(worker.id());
   REQUIRE(is_ok(fixture.apply(drain).status()));
-  CHECK(explain(fixture, task).summary() == "1 worker fits, but none takes work: 1 draining.");
+  CHECK(explain(fixture, task).summary() == "1 worker matches, but none is accepting tasks: 1 draining.");
   v1::Command end;
   end.mutable_end_worker()->set_worker_id(worker.id());
   end.mutable_end_worker()->set_is_lost(true);
   REQUIRE(is_ok(fixture.apply(end).status()));
-  CHECK(explain(fixture, task).summary() == "Every worker that could run it is away: 1 lost.");
+  CHECK(explain(fixture, task).summary() == "Every matching worker is offline: 1 lost.");
 }
 
 TEST_CASE("a scheduled task says until when") {
@@ -139,7 +140,7 @@ TEST_CASE("a scheduled task says until when") {
   auto spec = machine_fixture::spec();
   spec.set_not_before_unix_ms(fixture.now + 12'500);
   const auto answer = explain(fixture, fixture.created(spec));
-  CHECK(answer.summary() == "Not to be started before " + format_time(fixture.now + 12'500) + " (in 12.5 s).");
+  CHECK(answer.summary() == "Scheduled to start at " + format_time(fixture.now + 12'500) + " (in 12.5 s).");
   CHECK(answer.due_unix_ms() == fixture.now + 12'500);
 }
 
@@ -149,7 +150,7 @@ TEST_CASE("a blocked step names what it waits for, and in which state that is") 
   complete_by_hand(fixture, plan.first_step_task_id);
   update_by_hand(fixture, plan.first_step_task_id + 1, v1::TASK_STATE_RUNNING);
   CHECK(explain(fixture, plan.first_step_task_id + 2).summary() ==
-        "Waits for 1 step of its plan 'demo': 'clean' (running).");
+        "Waiting for 1 step of its plan 'demo': 'clean' (running).");
 }
 
 TEST_CASE("a blocked step names ten of many needs") {
@@ -177,12 +178,13 @@ TEST_CASE("held and final tasks say who, why and what can be done") {
   cancel.mutable_cancel_task()->set_task_id(task);
   cancel.mutable_cancel_task()->set_message("not needed");
   REQUIRE(is_ok(fixture.apply(cancel).status()));
-  CHECK_THAT(explain(fixture, task).summary(), Contains("Asked to stop; ends canceled when worker 'ada' confirms"));
+  CHECK_THAT(explain(fixture, task).summary(),
+             Contains("Cancellation requested. The task is canceled when worker 'ada' confirms"));
   CHECK_THAT(details(explain(fixture, task)), Contains("not needed"));
 
   const auto other = fixture.created();
   update_by_hand(fixture, other, v1::TASK_STATE_RUNNING);
-  CHECK_THAT(explain(fixture, other).summary(), Contains("Driven by a client, by hand"));
+  CHECK_THAT(explain(fixture, other).summary(), Contains("Run manually by a client"));
   update_by_hand(fixture, other, v1::TASK_STATE_FAILED);
   const auto failed = explain(fixture, other);
   CHECK_THAT(failed.summary(), Contains("(updated_by_client)"));

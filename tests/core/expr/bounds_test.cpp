@@ -13,8 +13,8 @@ using hive::test::evaluated;
 
 namespace {
 
-const std::string work = "this takes more than the 100000 units of work allowed";
-const std::string room = "the values in use are larger than 4 MiB";
+const std::string work = "the expression exceeds the limit of 100000 units of work; simplify it or use less data";
+const std::string room = "the expression needs more than 4 MiB of memory; use less data";
 
 std::string quoted(std::size_t bytes, char letter = 'a') { return "\"" + std::string(bytes, letter) + "\""; }
 
@@ -67,7 +67,8 @@ TEST_CASE("a budget may be shared, and what is left ends the next expression") {
   const auto refused = five.evaluate(scope, cost);
   REQUIRE(!refused);
   CHECK(to_string(refused.failure()) ==
-        "resource_exhausted: column 7: this takes more than the 10 units of work allowed");
+        "resource_exhausted: column 7: the expression exceeds the limit of 10 units of work; simplify it or use less "
+        "data");
 }
 
 TEST_CASE("nested macros end when their work is done") {

@@ -36,17 +36,16 @@ TEST_CASE("integers and doubles are compared by their exact value") {
 }
 
 TEST_CASE("arithmetic never mixes integers with doubles") {
-  CHECK(
-      evaluated("1 + 1.0") ==
-      "invalid_argument: column 3: '+' does not take an integer and a double; double(x) makes a double of an integer");
+  CHECK(evaluated("1 + 1.0") ==
+        "invalid_argument: column 3: '+' does not take an integer and a double; convert the integer with double(x)");
   CHECK(evaluated("double(1) + 1.5") == "2.5");
 }
 
 TEST_CASE("a double that is not finite is an error") {
-  CHECK(evaluated("1e308 * 10.0") == "invalid_argument: column 7: the result of '*' is no finite number");
-  CHECK(evaluated("0.0 / 0.0") == "invalid_argument: column 5: the result of '/' is no finite number");
-  CHECK(evaluated("double('inf')") == "invalid_argument: column 1: double(): the string is no finite number");
-  CHECK(evaluated("double('1e999')") == "invalid_argument: column 1: double(): the string is no finite number");
+  CHECK(evaluated("1e308 * 10.0") == "invalid_argument: column 7: the result of '*' is not a finite number");
+  CHECK(evaluated("0.0 / 0.0") == "invalid_argument: column 5: the result of '/' is not a finite number");
+  CHECK(evaluated("double('inf')") == "invalid_argument: column 1: double(): the string is not a finite number");
+  CHECK(evaluated("double('1e999')") == "invalid_argument: column 1: double(): the string is not a finite number");
 }
 
 TEST_CASE("doubles are computed one operation at a time") {
@@ -63,14 +62,14 @@ TEST_CASE("strings are code points, in the order of their bytes") {
 TEST_CASE("maps are kept in the order of their keys' bytes") {
   CHECK(evaluated("{'b': 1, 'B': 2, '\u00e9': 3, 'a': 4}") == "{\"B\":2,\"a\":4,\"b\":1,\"\u00e9\":3}");
   CHECK(evaluated("{'b': 1, 'a': 2}.map(key, key)") == R"(["a","b"])");
-  CHECK(evaluated("{'a': 1, 'a': 2}") == "invalid_argument: column 10: the key 'a' stands there twice");
+  CHECK(evaluated("{'a': 1, 'a': 2}") == "invalid_argument: column 10: the key 'a' appears twice");
 }
 
 TEST_CASE("&& and || absorb an error if the other side decides") {
   CHECK(evaluated("1 / 0 > 1 || true") == "true");
   CHECK(evaluated("nobody && false") == "false");
   CHECK(evaluated("1 / 0 > 1 || false") == "invalid_argument: column 3: division by zero");
-  CHECK(evaluated("true && 1 && 1 / 0 > 1") == "invalid_argument: column 9: a boolean must stand here, not an integer");
+  CHECK(evaluated("true && 1 && 1 / 0 > 1") == "invalid_argument: column 9: expected a boolean, found an integer");
 }
 
 TEST_CASE("macros go over lists in order, and over the keys of maps") {
@@ -79,7 +78,7 @@ TEST_CASE("macros go over lists in order, and over the keys of maps") {
   CHECK(evaluated("[3, 1, 2].map(x, x > 1, x * 2)") == "[6,4]");
   CHECK(evaluated("{'a': 1, 'b': 2}.exists(key, key == 'b')") == "true");
   CHECK(evaluated("[1, 2].all(x, [1, 2].exists(y, x == y))") == "true");
-  CHECK(evaluated("'abc'.all(x, true)") == "invalid_argument: column 7: all() goes over a list or a map, not a string");
+  CHECK(evaluated("'abc'.all(x, true)") == "invalid_argument: column 7: all() needs a list or a map, not a string");
   CHECK(evaluated("[2, 1, 0].map(x, 2 / x)") == "invalid_argument: column 20: division by zero");
 }
 
@@ -122,16 +121,16 @@ TEST_CASE("a name with other characters stands in brackets, and the message says
   CHECK(evaluated("steps['flip-coin'].output", names) == R"("heads")");
   CHECK(evaluated("steps.`flip-coin`.output", names) == R"("heads")");
   CHECK(evaluated("steps.flip-coin.output", names) ==
-        "invalid_argument: column 1: there is no field 'flip'; a name with '-' in it is written "
+        "invalid_argument: column 1: there is no field 'flip'; write a name that contains '-' as "
         "steps['flip-coin'].output");
 }
 
 TEST_CASE("conversions take what they can read as a whole, and nothing else") {
   CHECK(evaluated("[int('-5'), int(-1.9), int(7)]") == "[-5,-1,7]");
-  CHECK(evaluated("int('5 ')") == "invalid_argument: column 1: int(): the string is no integer of 64 bits");
+  CHECK(evaluated("int('5 ')") == "invalid_argument: column 1: int(): the string is not a 64-bit integer");
   CHECK(evaluated("int(1e19)") == "invalid_argument: column 1: int(): the number does not fit 64 bits");
   CHECK(evaluated("int(true)") ==
-        "invalid_argument: column 1: int() does not take a boolean; it is written int(NUMBER or TEXT)");
+        "invalid_argument: column 1: int() does not take a boolean; usage: int(NUMBER or TEXT)");
   CHECK(evaluated("[double('0.5'), double(2), double('1e-999')]") == "[0.5,2,0]");
   CHECK(evaluated("[string(1), string(1.50), string(true), string(null), string([1, 'a']), string('a')]") ==
         R"(["1","1.5","true","","[1,\"a\"]","a"])");
@@ -157,7 +156,8 @@ TEST_CASE("quote() writes one shell word") {
   CHECK(evaluated("quote('a b')") == R"("'a b'")");
   CHECK(evaluated("quote(\"it's $HOME\")") == R"("'it'\\''s $HOME'")");
   CHECK(evaluated("[quote(''), quote(5), quote(null)]") == R"(["''","'5'","''"])");
-  CHECK(evaluated("quote('\\x00')") == "invalid_argument: column 1: quote(): no shell word has a NUL character in it");
+  CHECK(evaluated("quote('\\x00')") ==
+        "invalid_argument: column 1: quote(): a shell word cannot contain a NUL character");
 }
 
 TEST_CASE("every function can be called in both ways") {

@@ -30,31 +30,29 @@ TEST_CASE("an unknown function is refused with the nearest one") {
         "invalid_argument: column 5: there is no function 'startWith'; did you mean 'startsWith'?");
   CHECK(refusal("[1].exist(x, x > 1)") ==
         "invalid_argument: column 5: there is no function 'exist'; did you mean 'exists'?");
-  CHECK(refusal("size()") ==
-        "invalid_argument: column 1: wrong number of arguments; it is written size(TEXT, LIST or MAP)");
+  CHECK(refusal("size()") == "invalid_argument: column 1: wrong number of arguments; usage: size(TEXT, LIST or MAP)");
 }
 
 TEST_CASE("what is no expression is refused with its place") {
-  CHECK(refusal("") == "invalid_argument: column 1: a value must stand here, not the end");
-  CHECK(refusal("1 +") == "invalid_argument: column 4: a value must stand here, not the end");
-  CHECK(refusal("(1") == "invalid_argument: column 3: ')' must stand here, not the end");
-  CHECK(refusal("1\n+ )") == "invalid_argument: line 2, column 3: a value must stand here, not ')'");
-  CHECK(refusal("'\u00e9' = 1") == "invalid_argument: column 5: '=' is no operator; '==' compares");
+  CHECK(refusal("") == "invalid_argument: column 1: expected a value, found the end");
+  CHECK(refusal("1 +") == "invalid_argument: column 4: expected a value, found the end");
+  CHECK(refusal("(1") == "invalid_argument: column 3: expected ')', found the end");
+  CHECK(refusal("1\n+ )") == "invalid_argument: line 2, column 3: expected a value, found ')'");
+  CHECK(refusal("'\u00e9' = 1") == "invalid_argument: column 5: '=' is not an operator; use '==' to compare");
   CHECK(refusal("a & b") == "invalid_argument: column 3: there is no operator '&'; did you mean '&&'?");
   CHECK(refusal("a and b") ==
-        "invalid_argument: column 3: an operator or the end must stand here, not 'and'; did you mean '&&'?");
-  CHECK(refusal("'abc") == "invalid_argument: column 1: the string does not end in its line");
-  CHECK(refusal("r'''abc'") == "invalid_argument: column 1: the string does not end");
-  CHECK(refusal(R"('\d')") == "invalid_argument: column 1: bad escape '\\d'; r'...' takes a backslash as it is");
-  CHECK(refusal("a # b") == "invalid_argument: column 3: '#' means nothing here");
+        "invalid_argument: column 3: expected an operator or the end, found 'and'; did you mean '&&'?");
+  CHECK(refusal("'abc") == "invalid_argument: column 1: the string has no closing quote on its line");
+  CHECK(refusal("r'''abc'") == "invalid_argument: column 1: the string has no closing quotes");
+  CHECK(refusal(R"('\d')") == "invalid_argument: column 1: bad escape '\\d'; use r'...' for a literal backslash");
+  CHECK(refusal("a # b") == "invalid_argument: column 3: unexpected character '#'");
   CHECK(refusal("9223372036854775808") == "invalid_argument: column 1: the integer does not fit 64 bits");
-  CHECK(refusal("12abc") == "invalid_argument: column 1: a number ends before a letter");
+  CHECK(refusal("12abc") == "invalid_argument: column 1: a letter cannot directly follow a number");
   CHECK(refusal("if") == "invalid_argument: column 1: 'if' is a reserved word");
   CHECK(refusal("f(1,)") == "invalid_argument: column 1: there is no function 'f'");
-  CHECK(refusal("size(1,)") == "invalid_argument: column 8: an argument must stand here, not ')'");
+  CHECK(refusal("size(1,)") == "invalid_argument: column 8: expected an argument, found ')'");
   CHECK(refusal("has(a)") == "invalid_argument: column 1: has() takes a field, as in has(params.target)");
-  CHECK(refusal("[1].map(1, 2)") ==
-        "invalid_argument: column 9: a name for the element must stand here, as in LIST.map(x, x > 1)");
+  CHECK(refusal("[1].map(1, 2)") == "invalid_argument: column 9: expected a variable name, as in LIST.map(x, x > 1)");
   CHECK(refusal("'a'.matches('(')").find("column 13: the regular expression '('") != std::string::npos);
   CHECK(refusal("\xff") == "invalid_argument: the expression is not UTF-8");
 }
@@ -62,17 +60,17 @@ TEST_CASE("what is no expression is refused with its place") {
 TEST_CASE("an expression has at most 4 KiB and a depth of 64") {
   CHECK(refusal("'" + std::string(4094, 'a') + "'") == "none");
   CHECK(refusal("'" + std::string(4095, 'a') + "'") ==
-        "invalid_argument: column 1: an expression has at most 4096 bytes");
+        "invalid_argument: column 1: the expression is longer than 4096 bytes");
   const auto around = [](std::size_t count, const std::string& open, const std::string& close) {
     std::string source = "1";
     for (std::size_t i = 0; i < count; ++i) source = open + source + close;
     return source;
   };
   CHECK(refusal(around(60, "(", ")")) == "none");
-  CHECK(refusal(around(65, "(", ")")).find("more than 64 expressions in each other") != std::string::npos);
+  CHECK(refusal(around(65, "(", ")")).find("expressions are nested more than 64 levels deep") != std::string::npos);
   CHECK(refusal(around(63, "[", "]")) == "none");
-  CHECK(refusal(around(64, "[", "]")).find("more than 64 operations in each other") != std::string::npos);
-  CHECK(refusal(around(64, "", " + 1")).find("more than 64 operations in each other") != std::string::npos);
+  CHECK(refusal(around(64, "[", "]")).find("operations are nested more than 64 levels deep") != std::string::npos);
+  CHECK(refusal(around(64, "", " + 1")).find("operations are nested more than 64 levels deep") != std::string::npos);
   CHECK(refusal(around(2000, "-", "")).find("more than 64") != std::string::npos);
   // Conditions are often many; a chain of them is not deep.
   CHECK(refusal(around(500, "a || ", "")) == "none");
@@ -95,7 +93,7 @@ TEST_CASE("a wrong reference is refused with its place and how to write it") {
   CHECK(to_string(expr::expression::parse("params.a + b").value().check_references(check).failure()) ==
         "invalid_argument: column 12: there is no name 'b'");
   CHECK(to_string(expr::expression::parse("params.a-b").value().check_references(check).failure()) ==
-        "invalid_argument: column 10: there is no name 'b'; a name with '-' in it is written params['a-b']");
+        "invalid_argument: column 10: there is no name 'b'; write a name that contains '-' as params['a-b']");
 }
 
 TEST_CASE("an expression is written in one way") {

@@ -50,13 +50,14 @@ TEST_CASE("a member that comes out null is left out, an element is not") {
 
 TEST_CASE("an error names the place in the document") {
   CHECK(refusal(R"({"argv": ["a", "b ${{ 1 + }}"]})") ==
-        "invalid_argument: argv[1]: column 11: a value must stand here, not '}'");
+        "invalid_argument: argv[1]: column 11: expected a value, found '}'");
   CHECK(refusal(R"({"env": {"A B": "${{ x"}})") == "invalid_argument: env['A B']: column 4: '${{' without '}}'");
   CHECK(refusal(R"("${{ x")") == "invalid_argument: column 4: '${{' without '}}'");
   CHECK(filled(R"({"a": [{"b": "${{ 1 / 0 }}"}]})") == "invalid_argument: a[0].b: column 7: division by zero");
-  CHECK(refusal(R"({"a": })") == "invalid_argument: a: no valid JSON at byte 7: a value must stand here");
-  CHECK(refusal("[1] 2") == "invalid_argument: no valid JSON at byte 5: nothing may follow the value");
-  CHECK(refusal(std::string(1000, '[')).find("more than 64 lists and maps in each other") != std::string::npos);
+  CHECK(refusal(R"({"a": })") == "invalid_argument: a: invalid JSON at byte 7: expected a value");
+  CHECK(refusal("[1] 2") == "invalid_argument: invalid JSON at byte 5: unexpected text after the value");
+  CHECK(refusal(std::string(1000, '[')).find("lists and maps are nested more than 64 levels deep") !=
+        std::string::npos);
 }
 
 TEST_CASE("a document's references are those of all its templates") {

@@ -77,11 +77,10 @@ TEST_CASE("numbers without point and exponent are integers, others doubles") {
 
 TEST_CASE("an integer that does not fit, and a key twice, are errors") {
   CHECK(rewritten("9223372036854775808") ==
-        "invalid_argument: no valid JSON at byte 1: the integer does not fit 64 bits; write it as a string");
-  CHECK(rewritten("[1e999]") ==
-        "invalid_argument: no valid JSON at byte 2: the number is beyond the range of a double");
+        "invalid_argument: invalid JSON at byte 1: the integer does not fit 64 bits; write it as a string");
+  CHECK(rewritten("[1e999]") == "invalid_argument: invalid JSON at byte 2: the number is beyond the range of a double");
   CHECK(rewritten(R"({"a": 1, "\u0061": 2})") ==
-        "invalid_argument: no valid JSON at byte 10: the key 'a' stands there twice");
+        "invalid_argument: invalid JSON at byte 10: the key 'a' appears twice");
 }
 
 TEST_CASE("JSON is written without spaces, keys in the order of their bytes") {
@@ -131,7 +130,8 @@ TEST_CASE("what is no JSON is refused") {
 
 TEST_CASE("JSON nests at most 64 deep") {
   CHECK(rewritten(std::string(64, '[') + std::string(64, ']')).size() == 128);
-  CHECK(rewritten(std::string(100'000, '[')).find("more than 64 lists and maps in each other") != std::string::npos);
+  CHECK(rewritten(std::string(100'000, '[')).find("lists and maps are nested more than 64 levels deep") !=
+        std::string::npos);
 }
 
 TEST_CASE("the text of null is empty, of a string itself, of everything else JSON") {

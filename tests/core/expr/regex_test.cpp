@@ -84,7 +84,7 @@ TEST_CASE("what is no regular expression, or none in linear time, is refused") {
       {"[[:nope:]]", "an unknown class [:nope:]"},
       {"*", "nothing to repeat"},
       {"a**", "two repetitions in a row"},
-      {"a{3,2}", "a repetition whose end is before its beginning"},
+      {"a{3,2}", "a repetition whose maximum is below its minimum"},
       {"a{1001}", "more than 1000 repetitions"},
       {"(a{1000}){1000}", "more than 10,000 instructions"},
       {"(a)\\1", "a backreference, which is not supported"},
@@ -98,8 +98,8 @@ TEST_CASE("what is no regular expression, or none in linear time, is refused") {
   for (const auto& [pattern, problem] : cases) {
     CHECK(matched(pattern, "") == "the regular expression '" + pattern + "' has " + problem);
   }
-  CHECK(matched(std::string(100, '('), "").ends_with("has more than 64 groups in each other"));
-  CHECK(matched(std::string(5000, 'a'), "") == "a regular expression has at most 4096 bytes");
+  CHECK(matched(std::string(100, '('), "").ends_with("has groups nested more than 64 levels deep"));
+  CHECK(matched(std::string(5000, 'a'), "") == "the regular expression is longer than 4096 bytes");
 }
 
 TEST_CASE("the matcher agrees with that of the standard library") {

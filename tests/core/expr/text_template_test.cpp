@@ -62,14 +62,13 @@ TEST_CASE("the end of an expression is found where it is, not in strings and map
 
 TEST_CASE("an expression that is none, or has no end, is refused with its column in the text") {
   CHECK(filled("ab ${{ x") == "invalid_argument: column 7: '${{' without '}}'");
-  CHECK(filled("ab ${{ 'x }}") == "invalid_argument: column 8: the string does not end in its line");
-  CHECK(filled("\u00e9 ${{ x + }}") == "invalid_argument: column 11: a value must stand here, not '}'");
-  CHECK(filled("a\nb ${{ x y }}") ==
-        "invalid_argument: line 2, column 9: an operator or the end must stand here, not 'y'");
+  CHECK(filled("ab ${{ 'x }}") == "invalid_argument: column 8: the string has no closing quote on its line");
+  CHECK(filled("\u00e9 ${{ x + }}") == "invalid_argument: column 11: expected a value, found '}'");
+  CHECK(filled("a\nb ${{ x y }}") == "invalid_argument: line 2, column 9: expected an operator or the end, found 'y'");
   CHECK(filled("a\n${{ 1 / 0 }}") == "invalid_argument: line 2, column 7: division by zero");
-  CHECK(filled("${{ }}") == "invalid_argument: column 5: a value must stand here, not '}'");
+  CHECK(filled("${{ }}") == "invalid_argument: column 5: expected a value, found '}'");
   CHECK(filled("${{ '" + std::string(5000, 'a') + "' }}") ==
-        "invalid_argument: column 4: an expression has at most 4096 bytes");
+        "invalid_argument: column 4: the expression is longer than 4096 bytes");
 }
 
 TEST_CASE("a text's references are those of all its expressions") {

@@ -58,7 +58,7 @@ const std::vector<bad_document>& bad_documents() {
       {"steps[1].needs[0]", "unknown step \"ghost\"", [](auto& d) { d.mutable_steps(1)->set_needs(0, "ghost"); }},
       {"steps[3].needs[1]", "unknown step \"\"", [](auto& d) { d.mutable_steps(3)->set_needs(1, ""); }},
       {"steps[3].needs[1]", "unknown step \"C\"", [](auto& d) { d.mutable_steps(3)->set_needs(1, "C"); }},
-      {"steps[3].needs[2]", "this need is given twice: \"b\"", [](auto& d) { d.mutable_steps(3)->add_needs("b"); }},
+      {"steps[3].needs[2]", "this step is listed twice: \"b\"", [](auto& d) { d.mutable_steps(3)->add_needs("b"); }},
       {"steps[0].needs[0]", "a step cannot need itself: \"a\"", [](auto& d) { d.mutable_steps(0)->add_needs("a"); }},
       {"steps[0].needs[0]", "cycle: a -> b -> a", [](auto& d) { d.mutable_steps(0)->add_needs("b"); }},
       {"steps[0].needs[0]", "cycle: a -> d -> b -> a", [](auto& d) { d.mutable_steps(0)->add_needs("d"); }},
@@ -79,20 +79,20 @@ const std::vector<bad_document>& bad_documents() {
        [](auto& d) { d.mutable_steps(1)->mutable_task()->add_labels(); }},
       {"steps[1].task.required_capabilities[0]", "must not be empty",
        [](auto& d) { d.mutable_steps(1)->mutable_task()->add_required_capabilities(""); }},
-      {"steps[1].task.idempotency_key", "give the plan one",
+      {"steps[1].task.idempotency_key", "set it on the plan",
        [](auto& d) { d.mutable_steps(1)->mutable_task()->set_idempotency_key("k"); }},
-      {"parameters[0].minimum", "is for numbers; the parameter is a string",
+      {"parameters[0].minimum", "applies only to numbers, but the parameter is a string",
        [](auto& d) { parameter_of(d, v1::PlanParameter::TYPE_STRING).set_minimum(1); }},
-      {"parameters[0].maximum", "is for numbers; the parameter is a list",
+      {"parameters[0].maximum", "applies only to numbers, but the parameter is a list",
        [](auto& d) { parameter_of(d, v1::PlanParameter::TYPE_LIST).set_maximum(1); }},
-      {"parameters[0].pattern", "is for strings; the parameter is an integer",
+      {"parameters[0].pattern", "applies only to strings, but the parameter is an integer",
        [](auto& d) { parameter_of(d, v1::PlanParameter::TYPE_INTEGER).set_pattern("[0-9]+"); }},
-      {"arguments.x", "must be a string, is",
+      {"arguments.x", "must be a string, got",
        [](auto& d) {
          parameter_of(d, v1::PlanParameter::TYPE_UNSPECIFIED).set_pattern("[0-9]+");
          d.set_arguments(R"({"x": 5})");
        }},
-      {"arguments.x", "must be a number, is",
+      {"arguments.x", "must be a number, got",
        [](auto& d) {
          parameter_of(d, v1::PlanParameter::TYPE_UNSPECIFIED).set_maximum(7);
          d.set_arguments(R"({"x": "5"})");
@@ -137,7 +137,7 @@ TEST_CASE("the limits of a plan are refused one beyond, accepted at the limit") 
   CHECK(failure_of(wider, limits).field == "steps[3].needs");
   v1::PlanDocument denser = diamond();
   denser.mutable_steps(2)->add_needs("b");
-  CHECK_THAT(failure_of(denser, limits).message, Catch::Contains("4 needs in all"));
+  CHECK_THAT(failure_of(denser, limits).message, Catch::Contains("4 dependencies in total"));
 }
 
 TEST_CASE("steps are sorted topologically and keep the document's order where the graph allows it") {

@@ -115,7 +115,7 @@ TEST_CASE("a task that may not have a plan is refused as parent, without trace")
     CHECK(on.tables.inner == before);
   };
   refuse(4711, errc::not_found, "no task");
-  refuse(on.plan, errc::failed_precondition, "it has a plan already");
+  refuse(on.plan, errc::failed_precondition, "it already has a plan");
   refuse(on.ids["only"], errc::failed_precondition, "it is a step of plan");
   on.lease();
   refuse(task, errc::failed_precondition, "a worker is executing it");

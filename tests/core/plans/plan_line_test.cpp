@@ -77,7 +77,7 @@ TEST_CASE("a plan waits for its limits as a whole, holds them to its end, and th
   CHECK(hive.state_of(first) == v1::PLAN_STATE_RUNNING);
   CHECK(hive.state_of(second) == v1::PLAN_STATE_WAITING);
   CHECK(hive.task(second).state() == v1::TASK_STATE_BLOCKED);
-  CHECK_THAT(hive.explain(second), Catch::Contains("Waits for limit \"deploy\": 1 of 1 in use"));
+  CHECK_THAT(hive.explain(second), Catch::Contains("Waiting for limit \"deploy\": 1 of 1 in use"));
   CHECK_THAT(hive.explain(hive.ids.at("a")), Catch::Contains("has not started: hivectl task explain"));
   hive.plan = second;
   CHECK(to_error(hive.pause().status()).code == errc::failed_precondition);
@@ -148,7 +148,7 @@ TEST_CASE("a newer plan of a unique key cancels the one that runs, and starts wh
   const auto second = hive.create_unique(v1::Unique::RESTART);
   CHECK(hive.state_of(first) == v1::PLAN_STATE_CANCELING);
   CHECK(hive.state_of(second) == v1::PLAN_STATE_WAITING);
-  CHECK_THAT(hive.explain(second), Catch::Contains("has ended, which is canceled"));
+  CHECK_THAT(hive.explain(second), Catch::Contains("to stop. It is being canceled"));
   const auto third = hive.create_unique(v1::Unique::RESTART);  // takes the place of the one that waits
   CHECK(hive.state_of(second) == v1::PLAN_STATE_CANCELED);
   CHECK(hive.state_of(third) == v1::PLAN_STATE_WAITING);

@@ -158,7 +158,7 @@ TEST_CASE("a list refuses bad limits, states and tokens, and names the field") {
   CHECK(list_failure(fixture, request).field == "page_token");
   request.set_page_token(token);
   request.set_type("other");
-  CHECK_THAT(list_failure(fixture, request).message, Contains("another filter"));
+  CHECK_THAT(list_failure(fixture, request).message, Contains("a different filter"));
 }
 
 TEST_CASE("staged plans are invisible") {

@@ -75,7 +75,7 @@ TEST_CASE("an address must be one, without a password") {
   const auto [url, why] = GENERATE(
       Catch::Generators::table<std::string, std::string>({{"ftp://a", "must begin"},
                                                           {"https://", "must begin"},
-                                                          {"https://a b", "no blanks"},
+                                                          {"https://a b", "without spaces"},
                                                           {"https://user:word@example.org/", "password"},
                                                           {"https://example.org/" + std::string(2'100, 'a'), "2048"}}));
   const auto refused = hive.set(url);

@@ -57,7 +57,7 @@ TEST_CASE("of three nodes one says that it leads, and none is ready when the maj
   }));
   const auto follows = page(members, follower, "/leader");
   CHECK(follows.status == 503);
-  CHECK(follows.body == "it does not lead; " + members.endpoint(members.wait_leader()) + " does\n");
+  CHECK(follows.body == "the node is not the leader; the leader is " + members.endpoint(members.wait_leader()) + "\n");
   // hivectl says the same.
   const auto told = run({program("hivectl"), "--endpoint", members.endpoint(follower), "health", "leader"});
   CHECK(told.status == exit_status(errc::unavailable));
@@ -68,7 +68,7 @@ TEST_CASE("of three nodes one says that it leads, and none is ready when the maj
   for (std::size_t i = 0; i < 3; ++i)
     if (i != left) members.kill(i);
   CHECK(eventually([&] { return says(members, left, "/ready", 503, "no leader is known"); }));
-  CHECK(says(members, left, "/leader", 503, "it does not lead; no leader is known"));
+  CHECK(says(members, left, "/leader", 503, "the node is not the leader; no leader is known"));
   CHECK(says(members, left, "/live", 200, "ok"));
   CHECK(page(members, left, "/metrics").status == 200);
 
@@ -102,7 +102,8 @@ TEST_CASE("every member counts every task, so that the counters of members are n
 TEST_CASE("a node that waits for its cluster is live and not ready") {
   cluster members(0);
   const std::size_t waiting = members.add_waiting(7);
-  CHECK(eventually([&] { return says(members, waiting, "/ready", 503, "it waits for hivectl cluster init or add"); }));
+  CHECK(eventually(
+      [&] { return says(members, waiting, "/ready", 503, "the node is waiting for hivectl cluster init or add"); }));
   CHECK(says(members, waiting, "/live", 200, "ok"));
 }
 

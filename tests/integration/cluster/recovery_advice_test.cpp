@@ -104,7 +104,8 @@ TEST_CASE("emptied founders without cluster.peers found nothing, and one alone w
     members.start(i);
   }
   CHECK_THROWS(members.wait_leader(3s));
-  for (std::size_t i = 0; i < 3; ++i) await_readiness(members, i, "it waits for hivectl cluster init or add");
+  for (std::size_t i = 0; i < 3; ++i)
+    await_readiness(members, i, "the node is waiting for hivectl cluster init or add");
 }
 
 TEST_CASE("a stand-by is ready while its leader is merely quiet, and not once it is removed") {

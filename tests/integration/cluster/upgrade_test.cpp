@@ -125,8 +125,7 @@ TEST_CASE("a program does not open data whose rules it does not know, and says s
   };
   start_as(HIVE_NEXT_HIVED);
   REQUIRE(members.connect()->create_task(task_of("noop")));
-  CHECK_THROWS_WITH(start_as(program("hived")),
-                    Catch::Contains("use the version that was here before, or a later one"));
+  CHECK_THROWS_WITH(start_as(program("hived")), Catch::Contains("use the version that wrote the data, or a later one"));
   start_as(HIVE_NEXT_HIVED);
   CHECK(members.connect()->create_task(task_of("noop")));
 }

@@ -119,7 +119,7 @@ TEST_CASE("what is no array is refused before anything is sent") {
   CHECK(refused({"--from-json", file_with(server, "map", "{}")}).find("must hold a JSON list") != std::string::npos);
   CHECK(refused({"--max-parallel", "3"}).find("applies only to arrays") != std::string::npos);
   CHECK(refused({"--array", "1-3", "--max-failures", "101%"}).find("0% to 100%") != std::string::npos);
-  CHECK(refused({"--array", "1-3", "--queue-timeout", "5s"}).find("wait as long as they must") != std::string::npos);
+  CHECK(refused({"--array", "1-3", "--queue-timeout", "5s"}).find("cannot have a queue timeout") != std::string::npos);
   CHECK(ask(server, {"task", "list", "--count"}).value("total", 0) == 0);
 }
 
@@ -172,7 +172,7 @@ TEST_CASE("an array fails with its items, goes on or stops, and runs those again
 
   std::ofstream{ready} << "now";
   const std::string item = ask(server, {"task", "list", "--array", all, "--state", "failed"}).at("tasks")[0].at("id");
-  CHECK(server.ctl({"task", "retry", item}).output.find("retry its array") != std::string::npos);
+  CHECK(server.ctl({"task", "retry", item}).output.find("retry the array") != std::string::npos);
   CHECK(server.ctl({"task", "purge", item}).output.find("purged with its array") != std::string::npos);
   CHECK(server.ctl({"task", "retry", all}).status == 0);
   CHECK(state_of(ended(server, all)) == "completed");
@@ -355,7 +355,7 @@ steps:
   const json near = ended(server, step_of(server, plan, "near").at("task_id"));
   CHECK(worker_of(near) == "on_mac");
 
-  CHECK(server.ctl({"task", "explain", first}).output.find("No worker is registered that has") != std::string::npos);
+  CHECK(server.ctl({"task", "explain", first}).output.find("No registered worker has") != std::string::npos);
   const std::string whole = server.ctl({"task", "explain", test}).output;
   CHECK(whole.find("hivectl task explain " + first) != std::string::npos);
   const auto arm_worker = server.start_process_worker("on_arm", 1, {}, {"--capability", "arm"});
@@ -374,5 +374,5 @@ TEST_CASE("an array that no worker takes says why") {
     lacking = server.ctl({"task", "explain", array}).output;
     return lacking.find("gpu") != std::string::npos;
   }));
-  CHECK(lacking.find("3 of 3 items wait") != std::string::npos);
+  CHECK(lacking.find("3 of 3 items waiting") != std::string::npos);
 }

@@ -43,7 +43,7 @@ TEST_CASE("a release that is rejected pages somebody and tells") {
   CHECK(server.ctl({"plan", "status", plan}).output.find("not on a Friday") != std::string::npos);
   const auto late = server.ctl({"plan", "approve", plan, "ask"});
   CHECK(late.status == exit_status(errc::failed_precondition));
-  CHECK(late.output.find("it has been answered: rejected by") != std::string::npos);
+  CHECK(late.output.find("the approval was already answered: rejected by") != std::string::npos);
 }
 
 TEST_CASE("parameters are checked before anything is sent") {
@@ -58,7 +58,7 @@ TEST_CASE("parameters are checked before anything is sent") {
   };
   CHECK(refused({}).find("is required: what to call it") != std::string::npos);
   CHECK(refused({"version=x"}).find("must match") != std::string::npos);
-  CHECK(refused({"version=1.4", "with_docs=perhaps"}).find("must be true or false, is a string") != std::string::npos);
+  CHECK(refused({"version=1.4", "with_docs=perhaps"}).find("must be true or false, got a string") != std::string::npos);
   CHECK(refused({"vresion=1.4"}).find("did you mean 'version'?") != std::string::npos);
   CHECK(refused({"version"}).find("is not NAME=VALUE") != std::string::npos);
   CHECK(refused({"version=1.4", "version=1.5"}).find("given twice") != std::string::npos);
@@ -249,7 +249,7 @@ result: "[params.n, params.colour, params.list]"
   };
   CHECK(refusal("n=0").find("must be at least 1") != std::string::npos);
   CHECK(refusal("n=6").find("must be at most 5") != std::string::npos);
-  CHECK(refusal("n=many").find("must be an integer, is a string") != std::string::npos);
+  CHECK(refusal("n=many").find("must be an integer, got a string") != std::string::npos);
   CHECK(refusal("colour=blue").find("must be one of") != std::string::npos);
   CHECK(refusal("list={}").find("must be a list") != std::string::npos);
   const auto plan = submitted(server, {"-p", "n=5", "-p", "colour=green", "-p", "list=[1]", file});

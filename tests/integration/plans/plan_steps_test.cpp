@@ -16,7 +16,8 @@ TEST_CASE("each region is approved by itself, also over a kill") {
   server.start();
   CHECK_THAT(server.ctl({"plan", "status", plan}).output,
              Contains("ask[0] is waiting") && Contains("Ship to asia?") && !Contains("ask[1]"));
-  CHECK_THAT(server.ctl({"plan", "explain", plan, "ask[2]"}).output, Contains("approve or reject") && Contains("asia"));
+  CHECK_THAT(server.ctl({"plan", "explain", plan, "ask[2]"}).output,
+             Contains("Waiting for approval") && Contains("asia"));
   CHECK_THAT(server.ctl({"plan", "approve", plan}).output, Contains("ask[0], ask[2]"));
   CHECK_THAT(server.ctl({"plan", "approve", plan, "ask[1]"}).output, Contains("as the board"));
   for (const char* none : {"ask[3]", "ask[]", "ask[-1]", "ask[99999999999]", "[0]", "ship[0]"})

@@ -142,7 +142,7 @@ TEST_CASE("what a schedule makes counts for limits and queues, and has its uniqu
   CHECK(task["unique"]["key"] == "u");
   CHECK(task["unique"]["for_ms"] == 7'200'000);
   ctl(server, {"schedule", "trigger", "s"});
-  CHECK(has(ctl(server, {"schedule", "trigger", "s"}, 13).output, "which has its key"));
+  CHECK(has(ctl(server, {"schedule", "trigger", "s"}, 13).output, "already has the same key"));
   CHECK(ask(server, {"task", "list", "--count"})["total"] == 1);
   ctl(server, {"schedule", "update", "s", "--queue", "day", "--limit", "cpu", "--fair-key", "other", "--unique", "v",
       "--unique-while", "always", "--unique-for", "1h", "--on-conflict", "reject", "--", "true"});

@@ -59,7 +59,7 @@ void check_timers(const node& served) {
   take(connection->cancel_task(held, {}, 300ms));
   const auto canceled = take(connection->wait_task(held, 30s));
   CHECK(canceled.status().state() == v1::TASK_STATE_CANCELED);
-  CHECK(canceled.status().reason_text() == "its worker did not confirm in time");
+  CHECK(canceled.status().reason_text() == "the worker did not confirm the cancellation within the grace period");
 
   CHECK(take(connection->wait_task(failing, 30s)).status().attempt() == 4);
   CHECK(take(connection->wait_task(lost, 30s)).status().reason() == v1::REASON_QUEUE_TIMEOUT);

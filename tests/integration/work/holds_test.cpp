@@ -74,7 +74,7 @@ TEST_CASE("plans take turns at a limit, each as a whole, and a killed node loses
   CHECK(plan_state(server, also) == "waiting");
   CHECK(plan_state(server, plans.back()) == "waiting");
   CHECK_THAT(explained(server, plans.back()),
-             Catch::Contains("Waits for limit \"deploy\": 1 of 1 in use") && Catch::Contains(plans.front()));
+             Catch::Contains("Waiting for limit \"deploy\": 1 of 1 in use") && Catch::Contains(plans.front()));
   CHECK(ask(server, {"limit", "show", "deploy"}).at("limit").at("waiting") == 6);
   server.kill();
   server.start();

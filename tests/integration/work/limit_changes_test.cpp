@@ -28,7 +28,7 @@ TEST_CASE("a limit that is lowered stops nothing, tells who never fits, and lets
   REQUIRE(server.ctl({"limit", "set", "db", "--max-running", "1"}).status == 0);
   const auto next = created(server, {"--limit", "db"}, "true");
   CHECK_THAT(explained(server, next), Catch::Contains("2 of 1 in use"));
-  CHECK_THAT(explained(server, large), Catch::Contains("never starts unless the limit is raised"));
+  CHECK_THAT(explained(server, large), Catch::Contains("cannot start until the limit is raised"));
   CHECK(state_of(server, first) == "running");
   REQUIRE(server.ctl({"limit", "delete", "db"}).status == 0);
   CHECK(becomes(server, large, "completed"));
@@ -45,7 +45,7 @@ TEST_CASE("after a pause as many start at once as the burst of a rate says") {
   REQUIRE(becomes(server, tasks[2], "completed"));
   CHECK(state_of(server, tasks[3]) == "queued");
   CHECK(state_of(server, tasks[4]) == "queued");
-  CHECK_THAT(explained(server, tasks[3]), Catch::Contains("The rate of limit \"api\""));
+  CHECK_THAT(explained(server, tasks[3]), Catch::Contains("Waiting for limit \"api\": its rate"));
   REQUIRE(server.ctl({"limit", "set", "api", "--rate", "none"}).status == 0);
   CHECK(becomes(server, tasks[4], "completed"));
 }
@@ -123,7 +123,7 @@ TEST_CASE("a queue has a maximum and a rate of its own, which are gone when it i
   REQUIRE(server.ctl({"queue", "create", "slow", "--rate", "1/1h"}).status == 0);
   CHECK(becomes(server, created(server, {"--queue", "slow"}, "true"), "completed"));
   CHECK_THAT(explained(server, created(server, {"--queue", "slow"}, "true")),
-             Catch::Contains("The rate of queue \"slow\""));
+             Catch::Contains("Waiting for queue \"slow\": its rate"));
 }
 
 TEST_CASE("the C++ client refuses texts of limits and schedules that no node can read, by their field") {

@@ -113,7 +113,7 @@ TEST_CASE("explain and show tell who has what a task waits for") {
   const auto holder = created(server, {"--limit", "gpu"}, "sleep 60");
   const auto waiting = created(server, {"--limit", "gpu", "--limit", "gpu:big=4"}, "true");
   REQUIRE(eventually([&] { return explained(server, waiting).find(holder) != std::string::npos; }));
-  CHECK_THAT(explained(server, waiting), Catch::Contains("Waits for limit \"gpu\": 1 of 1 in use."));
+  CHECK_THAT(explained(server, waiting), Catch::Contains("Waiting for limit \"gpu\": 1 of 1 in use."));
   const json shown = ask(server, {"limit", "show", "gpu"});
   CHECK(shown.at("keys").at(0).at("holders").at(0).at("task_id") == holder);
   CHECK(ask(server, {"limit", "list"}).at(0).at("waiting") == 1);

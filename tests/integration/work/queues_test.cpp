@@ -92,7 +92,7 @@ TEST_CASE("steps that wait can be moved, those of a plan by one command") {
   const auto step = ask(server, {"task", "list", "--queue", "night"}).at("tasks").at(0).at("id");
   const auto delayed = server.ctl({"task", "move", step.get<std::string>(), "--delay", "1h"});
   CHECK(delayed.status == refused);
-  CHECK_THAT(delayed.output, Catch::Contains("its plan says when a step starts"));
+  CHECK_THAT(delayed.output, Catch::Contains("cannot delay a step"));
   REQUIRE(server.ctl({"queue", "pause", "night"}).status == 0);
   const auto worker = server.start_process_worker("w", 4);
   const auto other = created(server, {}, "true");
@@ -109,7 +109,7 @@ TEST_CASE("a full queue refuses new tasks, and takes them again when one has sta
   created(server, {"--queue", "night"}, "true");
   const auto more = server.ctl({"task", "create", "--queue", "night", "--", "true"}, 10s);  // at once
   CHECK(more.status == full);
-  CHECK_THAT(more.output, Catch::Contains("queue \"night\" is full: 2 tasks wait in it"));
+  CHECK_THAT(more.output, Catch::Contains("queue \"night\" is full: 2 tasks are waiting"));
   const auto worker = server.start_process_worker("w", 1);
   REQUIRE(becomes(server, first, "running"));
   CHECK(server.ctl({"task", "create", "--queue", "night", "--", "true"}).status == 0);
@@ -142,7 +142,7 @@ TEST_CASE("a task that backs off runs at once when it is moved to now, and an ar
   const auto array = created(server, {"--array", "1-3", "--queue", "night"}, "true");
   const auto moved = server.ctl({"task", "move", array, "--delay", "1h"});
   CHECK(moved.status == refused);
-  CHECK_THAT(moved.output, Catch::Contains("the array has started"));
+  CHECK_THAT(moved.output, Catch::Contains("cannot delay an array that has started"));
   CHECK(ask(server, {"task", "move", "--queue", "night", "--to-queue", "default"}).at("changed") == 1);
   CHECK(becomes(server, array, "completed"));
 }
