@@ -50,7 +50,7 @@ result<void> sync_folder(const std::filesystem::path& folder) {
 }
 
 result<void> create_folder(const std::filesystem::path& folder) {
-  if (folder.empty()) return error{errc::invalid_argument, "the storage folder must be named", "storage.folder"};
+  if (folder.empty()) return error{errc::invalid_argument, "the storage folder must be set", "storage.folder"};
   std::error_code failure;
   const auto absolute = std::filesystem::absolute(folder, failure);
   if (std::filesystem::is_directory(absolute, failure)) return {};

@@ -53,7 +53,7 @@ class reader_count {
 };
 
 [[noreturn]] void refuse_reader() {
-  throw core::table_error{errc::unavailable, "the state is being replaced by another node's; try again"};
+  throw core::table_error{errc::unavailable, "this node is installing a snapshot from the leader; try again"};
 }
 
 class counted_snapshot final : public read_snapshot {
@@ -125,13 +125,13 @@ class replaceable_store final : public store {
     return current_->is_behind();
   }
   result<void> checkpoint() override {
-    if (!readers_.enter()) return error{errc::unavailable, "the state is being replaced by another node's", {}};
+    if (!readers_.enter()) return error{errc::unavailable, "this node is installing a snapshot from the leader", {}};
     const leaver leave{readers_};
     return current_->checkpoint();
   }
   result<void> close() override { return current_ ? current_->close() : result<void>{}; }
   result<void> copy_to(const std::filesystem::path& target) override {
-    if (!readers_.enter()) return error{errc::unavailable, "the state is being replaced by another node's", {}};
+    if (!readers_.enter()) return error{errc::unavailable, "this node is installing a snapshot from the leader", {}};
     const leaver leave{readers_};
     return current_->copy_to(target);
   }
@@ -184,7 +184,7 @@ result<void> replaceable_store::open_current() {
 
 result<void> replaceable_store::replace(const std::filesystem::path& folder) {
   const std::lock_guard lock(opening_);
-  if (!readers_.close()) return error{errc::unavailable, "reads of the old state have not come to an end", {}};
+  if (!readers_.close()) return error{errc::unavailable, "reads of the old state are still in progress", {}};
   is_lost_ = false;
   // LMDB must not have two environments of one file open in a process, so the old one goes first.
   current_.reset();

@@ -38,13 +38,13 @@ std::string store::why_full() const {
   const auto now = figures();
   const auto lacking = lacks();
   if (lacking == shortage::map) {
-    return "the storage is full, " + std::to_string(now.used_bytes) + " of " + std::to_string(now.map_bytes) +
-           " bytes are used: new work is refused until tasks are purged, or storage.map_bytes_max is raised";
+    return "the storage is full: " + std::to_string(now.used_bytes) + " of " + std::to_string(now.map_bytes) +
+           " bytes are used. New work is rejected until you purge tasks or raise storage.map_bytes_max";
   }
   const bool has_room = now.disk_free_bytes >= disk_bytes_min || now.free_pages * now.page_bytes >= reusable_bytes_min;
   if (lacking == shortage::none && has_room) return {};
-  return "the disk of the data folder is full, " + std::to_string(now.disk_free_bytes) +
-         " bytes are free: new work is refused until there is room on it";
+  return "the disk of the data folder is full: " + std::to_string(now.disk_free_bytes) +
+         " bytes are free. New work is rejected until you free disk space";
 }
 
 result<std::unique_ptr<store>> store::open(const store_options& options) {

@@ -33,7 +33,7 @@ void note_broken_rule(const service_context& context, const v1::Command& command
 }
 
 v1::CommandBatch read_batch(std::uint64_t index, std::string_view payload) {
-  if (payload.size() < entry_head_bytes) raise_damage(index, "is cut");
+  if (payload.size() < entry_head_bytes) raise_damage(index, "is truncated");
   payload.remove_prefix(entry_head_bytes);
   v1::CommandBatch batch;
   if (!batch.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) raise_damage(index, "cannot be read");
@@ -88,9 +88,10 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload, core::t
       continue;
     const v1::Outcome outcome = execute(command, tables, entry);
     if (machine_.failed_at() && batch.has_verdict()) {
-      throw contradiction{errc::data_loss,
-                          "entry " + std::to_string(index) + " of the log was executed by the leader, but here " +
-                              outcome.status().message() + "; give this node the leader's version, or replace it"};
+      throw contradiction{errc::data_loss, "entry " + std::to_string(index) +
+                                               " of the log succeeded on the leader, but on this node " +
+                                               outcome.status().message() +
+                                               "; run the leader's hive version on this node, or replace the node"};
     }
     if (!batch.has_verdict()) {
       for (const auto& made : entry.effects.assignments) assigned_bytes += core::size_of(made);

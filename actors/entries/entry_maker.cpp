@@ -172,10 +172,9 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
     write.outcomes.reserve(request.commands.size());
     for (v1::Command& command : request.commands) {
       if (core::level_of(command) > level) {
-        write.outcomes.push_back(
-            refuse({errc::failed_precondition,
-                    "a node of this cluster is too old for this: it can be used when all nodes have been upgraded",
-                    {}}));
+        write.outcomes.push_back(refuse({errc::failed_precondition,
+                                         "a node in this cluster is too old for this feature: upgrade all nodes first",
+                                         {}}));
       } else if (refusal && core::needs_room(command)) {
         if (context_->probe != nullptr) context_->probe->work_refused_for_room();
         write.outcomes.push_back(refuse(*refusal));

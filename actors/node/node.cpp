@@ -85,7 +85,7 @@ caf::result<v1::HelloResponse, node_directory> node_state::on_hello(const v1::He
   if (request.protocol_version() != protocol_version) {
     return refuse(*context, name,
                   {errc::failed_precondition,
-                   "this node speaks protocol version " + std::to_string(protocol_version) + ", the client " +
+                   "this node uses protocol version " + std::to_string(protocol_version) + ", but the client uses " +
                        std::to_string(request.protocol_version()),
                    "protocol_version"});
   }
@@ -109,7 +109,8 @@ caf::result<v1::HelloResponse, node_directory> node_state::on_hello(const v1::He
 caf::result<v1::CheckResponse> node_state::on_check() {
   if (context->is_stopping) return refuse(*context, name, node_is_stopping());
   if (check) {
-    return refuse(*context, name, {errc::resource_exhausted, "a check is under way: try again when it is done", {}});
+    return refuse(*context, name,
+                  {errc::resource_exhausted, "a check is already running: try again when it has finished", {}});
   }
   check = self->make_response_promise<v1::CheckResponse>();
   auto promise = *check;

@@ -11,7 +11,7 @@ namespace hive {
 namespace {
 
 error stands_alone() {
-  return {errc::failed_precondition, "this node stands alone: set cluster.name and cluster.node_id and start it anew",
+  return {errc::failed_precondition, "this is a standalone node: set cluster.name and cluster.node_id, then restart it",
           "cluster.name"};
 }
 

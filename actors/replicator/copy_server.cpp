@@ -49,7 +49,7 @@ class copy_file {
       if (got <= 0)
         return error{errc::internal,
                      "cannot read the copy in " + folder_.string() + ": " +
-                         (got < 0 ? std::strerror(errno) : "it has become shorter"),
+                         (got < 0 ? std::strerror(errno) : "the file was truncated"),
                      {}};
       done += static_cast<std::size_t>(got);
     }
@@ -95,8 +95,8 @@ result<copy_file_ptr> copy_store(const service_context& context, const std::file
   const auto needed = context.store->figures().used_bytes + disk_reserve_bytes;
   if (!unknown && space.available < needed) {
     return error{errc::resource_exhausted,
-                 "a copy needs " + std::to_string(needed) + " bytes of disk in " + disk.string() + ", and there are " +
-                     std::to_string(space.available),
+                 "a copy needs " + std::to_string(needed) + " bytes of disk space in " + disk.string() +
+                     ", but the free space is only " + std::to_string(space.available),
                  {}};
   }
   if (auto copied = context.store->copy_to(folder); !copied) {
@@ -129,7 +129,7 @@ caf::result<copy_info> copy_server_state::on_open() {
       (waiting.empty() && files() >= copies_max)) {
     return refuse(*context, name,
                   {errc::resource_exhausted,
-                   "there are " + std::to_string(files()) + " copies of the state already: try again in a while",
+                   "there are " + std::to_string(files()) + " copies of the state in use: try again later",
                    {}});
   }
   waiting.push_back(self->make_response_promise<copy_info>());
@@ -176,8 +176,8 @@ caf::result<copy_bytes> copy_server_state::on_read(const read_copy& request) {
   const auto found = holders.find(request.id);
   if (found == holders.end()) {
     return make_error({errc::not_found,
-                       "there is no copy " + std::to_string(request.id) + ": it was dropped, not read for " +
-                           std::to_string(copy_idle_max.count()) + " minutes, or the node was started anew",
+                       "there is no copy " + std::to_string(request.id) + ": it was released, it was idle for " +
+                           std::to_string(copy_idle_max.count()) + " minutes, or the node restarted",
                        {}});
   }
   found->second.read_at = self->clock().now();

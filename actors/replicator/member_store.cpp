@@ -36,15 +36,15 @@ error belongs_to(std::string_view identity) {
   const std::string name{identity.size() < 8 ? "" : identity.substr(8)};
   return {errc::failed_precondition,
           "the data folder belongs to node " + std::to_string(id) + " of the cluster \"" + name +
-              "\"; set cluster.name and cluster.node_id so, or use another folder",
+              "\"; set cluster.name and cluster.node_id to match, or use another folder",
           "node.data_dir"};
 }
 
 error wrong_state(std::uint64_t node_id, std::uint64_t index) {
   return {errc::data_loss,
-          "most other nodes have another state behind entry " + std::to_string(index) +
-              " of the log, so the memory or the disk of this one is damaged, or hive has a bug: empty its data "
-              "folder, start it and replace it: hivectl cluster replace " +
+          "this node's state differs from the majority's after entry " + std::to_string(index) +
+              " of the log. Its memory or disk is faulty, or hive has a bug. Empty its data folder, start it, then "
+              "run: hivectl cluster replace " +
               std::to_string(node_id),
           "node.data_dir"};
 }
@@ -153,7 +153,7 @@ result<replication::peer_standing> prepare_member(persistence::store& store, con
   if (!address) return address.failure();
   if (address->port == 0)
     return error{errc::invalid_argument,
-                 "the other nodes need a port that stays: set cluster.endpoint, or another port than 0 in node.listen",
+                 "a cluster member needs a fixed port: set cluster.endpoint, or use a port other than 0 in node.listen",
                  "cluster.endpoint"};
   const auto founders = founders_of(settings);
   if (!founders) return founders.failure();
@@ -168,12 +168,13 @@ result<replication::peer_standing> prepare_member(persistence::store& store, con
       return wrong_state(settings.cluster.node_id, core::read_u64(*row, 0));
     const bool is_new = !is_founded(tables) && !founders->members.empty();
     if (is_new && !is_fresh(tables))
-      return error{errc::failed_precondition,
-                   "the data folder has the work of a node that stood alone, and the other founders do not: leave "
-                   "cluster.peers empty here, run hivectl cluster init, then add the other nodes, with empty folders; "
-                   "but if they are a cluster that works, empty this folder: hivectl cluster replace " +
-                       std::to_string(settings.cluster.node_id),
-                   "cluster.peers"};
+      return error{
+          errc::failed_precondition,
+          "the data folder holds a standalone node's data, which the other nodes in cluster.peers do not have. To keep "
+          "it, leave cluster.peers empty here, run hivectl cluster init, then add the other nodes with empty folders. "
+          "If they already form a working cluster, empty this folder and run: hivectl cluster replace " +
+              std::to_string(settings.cluster.node_id),
+          "cluster.peers"};
     tables.put(table::log_meta, member_row, identity);
     note_conversion(tables);
     standing = count_start(tables, process);

@@ -91,8 +91,8 @@ caf::result<v1::ChangeClusterResponse> replicator_state::on_change(const v1::Cha
       if (const std::string why = rival_of_init(); !why.empty())
         return refuse(*context, name,
                       {errc::failed_precondition,
-                       "this node is a member of a cluster that is there: " + why +
-                           "; to begin another cluster with it, give it another cluster.name",
+                       "this node is a member of an existing cluster: " + why +
+                           "; to create a new cluster with it, give it a different cluster.name",
                        {}});
       if (auto founded = found_alone(*context->store, context->config); !founded)
         return refuse(*context, name, founded.failure());
@@ -109,9 +109,9 @@ caf::result<v1::ChangeClusterResponse> replicator_state::on_change(const v1::Cha
       if (context->config.cluster.peers.size() == 1)
         return refuse(*context, name,
                       {errc::failed_precondition,
-                       "names node " + std::to_string(context->config.cluster.node_id) +
-                           " alone, which would found a second cluster if it lost its data: take that setting out and "
-                           "start the node anew, then repeat this",
+                       "lists only node " + std::to_string(context->config.cluster.node_id) +
+                           ", which would create a second cluster if it lost its data: remove the setting, restart the "
+                           "node and try again",
                        "cluster.peers"});
       what = {change_kind::add_stand_by, {request.add().node_id()}, request.add().endpoint(), false};
       break;
@@ -138,7 +138,7 @@ caf::result<v1::ChangeClusterResponse> replicator_state::on_change(const v1::Cha
       transfer_to = request.transfer().node_id();
       break;
     case v1::ChangeClusterRequest::CHANGE_NOT_SET:
-      return refuse(*context, name, {errc::invalid_argument, "no change is named", "change"});
+      return refuse(*context, name, {errc::invalid_argument, "the request specifies no change", "change"});
   }
   auto promise = self->make_response_promise<v1::ChangeClusterResponse>();
   const std::uint64_t ticket = ++last_ticket;
@@ -305,7 +305,7 @@ void replicator_state::await_founders() {
   for (auto& one : founders.members) {
     if (one.id.value == context->config.cluster.node_id) one.folder = folder.folder;
   }
-  waits_for = "the other founders of cluster.peers";
+  waits_for = "the other nodes in cluster.peers";
 }
 
 result<void> replicator_state::look_at_store() {

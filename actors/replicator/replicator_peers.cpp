@@ -33,36 +33,35 @@ std::optional<error> replicator_state::complaint_about(const v1::PeerHelloReques
   const auto& cluster = context->config.cluster;
   const std::string version = request.version().substr(0, version_bytes_max);
   if (request.cluster() != cluster.name)
-    return error{errc::failed_precondition, "this node is of the cluster \"" + cluster.name + "\"", "cluster"};
+    return error{errc::failed_precondition, "this node belongs to the cluster \"" + cluster.name + "\"", "cluster"};
   if (request.receiver_id() != cluster.node_id)
     return error{errc::failed_precondition, "this is node " + std::to_string(cluster.node_id), "receiver_id"};
   if (request.node_id() == 0 || request.node_id() == cluster.node_id)
-    return error{errc::invalid_argument, "that number is this node's own, or none", "node_id"};
+    return error{errc::invalid_argument, "the peer's node id is 0 or the same as this node's", "node_id"};
   if (std::max(request.rules_level(), request.rules_level_max()) < requests->machine().state().rules_level)
     return error{errc::failed_precondition,
-                 "its version " + version + " does not know the rules of level " +
-                     std::to_string(requests->machine().state().rules_level) + ", which apply here: upgrade it",
+                 "its version " + version + " does not support rules level " +
+                     std::to_string(requests->machine().state().rules_level) + ", which this cluster uses: upgrade it",
                  "rules_level"};
   if (request.rules_level() > core::rules_level_max)
     return error{errc::failed_precondition,
-                 "the rules of its log have level " + std::to_string(request.rules_level()) +
-                     ", and this node's version " + context->version + " does not know them: upgrade this node",
+                 "its log uses rules level " + std::to_string(request.rules_level()) + ", which this node's version " +
+                     context->version + " does not support: upgrade this node",
                  "rules_level"};
   if (request.standing().folder() == 0)
     return error{errc::failed_precondition,
-                 "its version " + version + " does not say which data folder it has: upgrade all nodes together",
+                 "its version " + version + " does not identify its data folder: upgrade all nodes together",
                  "standing.folder"};
   if (standing.has_own_work)
-    return error{
-        errc::failed_precondition,
-        "this node has tasks of its own, which a copy of the other nodes' state would replace: start it with an "
-        "empty data folder, or give it another cluster.name and run hivectl cluster init",
-        "lineage"};
+    return error{errc::failed_precondition,
+                 "this node has its own tasks, which joining the cluster would overwrite: start it with an empty data "
+                 "folder, or give it a different cluster.name and run hivectl cluster init",
+                 "lineage"};
   if (standing.lineage != 0 && request.lineage() != 0 && request.lineage() != standing.lineage)
     return error{errc::failed_precondition,
                  "its cluster \"" + cluster.name +
-                     "\" is not this one: they were founded apart, or one was recovered without the other; of the two, "
-                     "empty the data folder of the node that shall join and add it anew",
+                     "\" is a different cluster with the same name: they were created or recovered separately. Empty "
+                     "the data folder of the node that should join, then add it again",
                  "lineage"};
   if (!config::parse_endpoint(request.endpoint(), "endpoint"))
     return error{errc::invalid_argument, "its endpoint cannot be read", "endpoint"};
@@ -106,7 +105,7 @@ std::string replicator_state::rival_of_init() const {
   if (std::string why = driver ? driver->status().exclusion : ""; !why.empty()) return why;
   const std::uint64_t own = context->config.cluster.node_id;
   if (standing.is_founded || told_members.find({own}) == nullptr) return {};
-  return "start it with an empty data folder and replace it: hivectl cluster replace " + std::to_string(own);
+  return "start it with an empty data folder, then run: hivectl cluster replace " + std::to_string(own);
 }
 
 std::optional<bool> replicator_state::is_at_address(std::uint64_t peer, const replication::peer_standing& told) const {
@@ -120,11 +119,10 @@ void replicator_state::admit(waiting_hello& hello) {
   const auto is_there = is_at_address(peer, hello.told);
   // Of one that has just started anew the connection to the process before ends in a moment; it asks again.
   if (is_there == false) {
-    const error why{
-        errc::unavailable,
-        "another process with its number is connected; if this goes on, two nodes run on copies of one data "
-        "folder: stop the one that is not at the member's address",
-        {}};
+    const error why{errc::unavailable,
+                    "another process with the same node id is connected. If this persists, two nodes are running on "
+                    "copies of one data folder: stop the one that is not at the member's address",
+                    {}};
     hello.answer.deliver(refuse(*context, name, refuse_hello(request, why)));
     return;
   }
@@ -161,9 +159,10 @@ result<void> replicator_state::meet_founder(std::uint64_t peer, const replicatio
       return join_log();
     if (as_known == nullptr || as_known->folder != folder.folder) {
       waits_for = who +
-                  " has the log of a cluster, in which this node has another data folder or no place; this folder "
-                  "is empty, and joins nobody by itself: hivectl cluster replace " +
-                  std::to_string(own.value) + ", or cluster add; if that cluster is gone, start this node anew";
+                  " belongs to a cluster in which this node is not a member or had a different data folder. An empty "
+                  "node does not join automatically: run hivectl cluster replace " +
+                  std::to_string(own.value) +
+                  ", or hivectl cluster add. If that cluster no longer exists, restart this node";
       return error{errc::failed_precondition, "this node's data folder is empty: " + waits_for, "standing.folder"};
     }
     // As it was founded, or it is this node's to catch up with.
@@ -171,11 +170,11 @@ result<void> replicator_state::meet_founder(std::uint64_t peer, const replicatio
   }
   // Its clients would be told of an empty cluster at the addresses of their own.
   if (!told_members.members.empty())
-    return error{errc::failed_precondition, "this node founds nothing: " + waits_for, "standing.folder"};
+    return error{errc::failed_precondition, "this node will not create a new cluster: " + waits_for, "standing.folder"};
   const auto found = std::find_if(founders.members.begin(), founders.members.end(),
                                   [&](const replication::member& one) { return one.id.value == peer; });
   if (found == founders.members.end())
-    return error{errc::failed_precondition, who + " is none of the founders in cluster.peers", "cluster.peers"};
+    return error{errc::failed_precondition, who + " is not listed in cluster.peers", "cluster.peers"};
   found->folder = told.folder;
   foundings[peer] = told.founding;
   const std::uint64_t own_founding = founding();
@@ -187,11 +186,11 @@ result<void> replicator_state::meet_founder(std::uint64_t peer, const replicatio
     list += (list.empty() ? "node " : ", node ") + std::to_string(one.id.value);
   }
   if (missing.empty() && others.empty()) return found_cluster(founders);
-  waits_for = missing.empty() ? "the other founders of cluster.peers; " + others +
-                                    " must reach all of them, and have the same cluster.peers"
-                              : "the other founders of cluster.peers; missing: " + missing;
+  waits_for = missing.empty() ? "the other nodes in cluster.peers; " + others +
+                                    " must be able to reach all of them and have the same cluster.peers"
+                              : "the other nodes in cluster.peers; missing: " + missing;
   return error{errc::unavailable,
-               "this node's cluster is not founded yet: it waits for " + (missing.empty() ? others : missing),
+               "this node's cluster has not formed yet: it is waiting for " + (missing.empty() ? others : missing),
                {}};
 }
 

@@ -37,7 +37,7 @@ error replicator_state::not_leader() const {
   const std::string endpoint =
       seen.leader.value == context->config.cluster.node_id ? "" : endpoint_of(seen, seen.leader);
   if (endpoint.empty()) return {errc::not_leader, "no leader is known at the moment; try again", {}};
-  return {errc::not_leader, "this node does not lead the cluster, " + endpoint + " does", endpoint};
+  return {errc::not_leader, "this node does not lead the cluster; the leader is " + endpoint, endpoint};
 }
 
 void replicator_state::refresh_view() {
@@ -79,8 +79,8 @@ void replicator_state::compare_states() {
   }
   difference = states.find_difference(own, seen.members, away);
   if (!difference) return;
-  const char* const result = difference->is_undecided ? "none can have a majority, so that writes stop"
-                                                      : "who is contradicted by most voters ends";
+  const char* const result = difference->is_undecided ? "no state has a majority, so writes stop"
+                                                      : "any node that differs from the majority will stop";
   if (difference_line.allows(result, std::chrono::steady_clock::now()))
     config::logger(name)->error("the states of the members differ entry={} digests=\"{}\": {}", difference->index,
                                 difference->digests, result);
@@ -93,8 +93,8 @@ void replicator_state::compare_states() {
 std::optional<error> replicator_state::undecided() const {
   if (!difference || !difference->is_undecided) return std::nullopt;
   return error{errc::unavailable,
-               "the states of the members differ and none has a majority: nothing is changed until somebody decides "
-               "which one to keep (docs/operate/cluster.md)",
+               "the states of the members differ and none has a majority: writes are stopped until an operator chooses "
+               "which state to keep (see docs/operate/cluster.md)",
                {}};
 }
 
@@ -105,7 +105,8 @@ void replicator_state::set_serving(bool is_leader) {
     requests->lead(entry_maker::commitment::by_majority);
     requests->request_cycle();
   } else {
-    requests->step_down({errc::unavailable, "leadership was lost on the way: it may or may not have happened", {}});
+    requests->step_down(
+        {errc::unavailable, "leadership was lost during the request: it may or may not have taken effect", {}});
   }
   tell_leadership();
 }

@@ -24,11 +24,11 @@ result<std::uint64_t> snapshot_stage::write(const replication::snapshot_write& p
     discard();
     std::error_code problem;
     std::filesystem::create_directories(folder_, problem);
-    if (problem) return failed("cannot make", folder_, problem.value());
+    if (problem) return failed("cannot create", folder_, problem.value());
     file_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (file_ < 0) return failed("cannot make", path, errno);
+    if (file_ < 0) return failed("cannot create", path, errno);
   }
-  if (file_ < 0) return error{errc::internal, "a piece of a copy that was not begun", {}};
+  if (file_ < 0) return error{errc::internal, "received a snapshot chunk before the snapshot began", {}};
   std::size_t done = 0;
   while (done < piece.data.size()) {
     const auto written =

@@ -58,8 +58,9 @@ void writer::take(ledger_request_ptr request, caf::response_promise promise) {
   for (const auto& command : request->commands) bytes += command.ByteSizeLong();
   if (bytes > order_.request_bytes_max()) {
     promise.deliver(make_error(error{errc::invalid_argument,
-                                     "the request has " + std::to_string(bytes) + " bytes; a cluster takes at most " +
-                                         std::to_string(order_.request_bytes_max()) + " at once: send it in parts",
+                                     "the request has " + std::to_string(bytes) + " bytes; a cluster accepts at most " +
+                                         std::to_string(order_.request_bytes_max()) +
+                                         " per request: split it into smaller requests",
                                      {}}));
     return;
   }

@@ -138,7 +138,7 @@ result<meta> file_walker::read_meta(std::uint64_t number) const {
   const char* body = bytes.data() + page_header_bytes;
   const auto flags = read_at<std::uint16_t>(bytes.data() + 10);
   if ((flags & meta_flag) == 0 || read_at<std::uint32_t>(body) != file_magic) {
-    return damage(name + " is not one (wrong mark)");
+    return damage(name + " has a wrong magic number");
   }
   const auto version = read_at<std::uint32_t>(body + 4);
   if (version != file_version) {
@@ -206,7 +206,8 @@ result<void> file_walker::check_page(const std::string& name, std::uint64_t numb
   const auto lower = read_at<std::uint16_t>(page.data() + 12);
   const auto upper = read_at<std::uint16_t>(page.data() + 14);
   if (read_at<std::uint64_t>(page.data()) != number) return damage(what + " has another page's number");
-  if ((flags & kind_flags) != (levels_below > 0 ? branch_flag : leaf_flag)) return damage(what + " is of a wrong kind");
+  if ((flags & kind_flags) != (levels_below > 0 ? branch_flag : leaf_flag))
+    return damage(what + " has the wrong page type");
   if (lower < page_header_bytes || lower % 2 != 0 || lower > upper || upper > page_bytes_) {
     return damage(what + " has impossible bounds");
   }
@@ -232,7 +233,7 @@ result<void> file_walker::check_nodes(const std::string& name, std::uint64_t num
       if (entry->overflow_page != 0) good = check_overflow(name, *entry);
       if (good && is_free_list_) good = count_free(*entry);
       if (good && found_trees_ != nullptr) {
-        if (!entry->is_tree) return damage(what + " has an entry that is no table");
+        if (!entry->is_tree) return damage(what + " has an entry that is not a table");
         found_trees_->emplace_back(std::string{entry->key}, read_tree(entry->value.data()));
       }
     } else if (!is_page(entry->child)) {
@@ -287,7 +288,7 @@ result<void> file_walker::check_overflow(const std::string& name, const node& en
   const auto flags = read_at<std::uint16_t>(header.data() + 10);
   // A shorter value may have taken over the pages of a longer one.
   const std::uint64_t count = read_at<std::uint32_t>(header.data() + 12);
-  if ((flags & kind_flags) != overflow_flag || count < needed) return damage(what + " is of a wrong kind");
+  if ((flags & kind_flags) != overflow_flag || count < needed) return damage(what + " has the wrong page type");
   if (!is_page(number) || !is_page(number + count - 1)) return damage(what + " reaches beyond the file");
   return {};
 }
@@ -321,7 +322,7 @@ result<void> file_walker::check(std::uint64_t leaf_pages_max) {
   // then every page that it lacks is free.
   const std::uint64_t allocated = newest_.last_page + 1;
   if (file_pages_ < allocated && free_beyond_end_ != allocated - file_pages_) {
-    return damage("it was cut off: " + std::to_string(file_bytes_) + " bytes of " +
+    return damage("it is truncated: " + std::to_string(file_bytes_) + " bytes of " +
                   std::to_string(allocated * page_bytes_));
   }
   tree_list trees;

@@ -51,7 +51,7 @@ error to_failure(int code, const std::string& doing, const std::filesystem::path
     return {errc::resource_exhausted, where + "the transaction changes too many pages", {}};
   }
   if (is_full_disk_code(code) || (code == EIO && is_out_of_room(file))) {
-    return {errc::resource_exhausted, where + "the disk is full; make room on it", {}};
+    return {errc::resource_exhausted, where + "the disk is full; free some space", {}};
   }
   if (is_damage_code(code)) {
     return {errc::data_loss, where + "the file is damaged (" + ::mdb_strerror(code) + "); restore a backup", {}};

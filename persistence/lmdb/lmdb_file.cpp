@@ -158,7 +158,7 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
   try {
     lmdb::dbi_open(transaction, version_table_name, 0, &handle);
   } catch (const lmdb::not_found_error&) {
-    return error{errc::failed_precondition, file.string() + " is not a hive storage: it has no table \"hive\"", {}};
+    return error{errc::failed_precondition, file.string() + " is not a hive database: it has no table \"hive\"", {}};
   }
   const std::string row = get_row(transaction, handle, format_row);
   if (row.size() != 4) return error{errc::data_loss, file.string() + " has no format version; restore a backup", {}};
@@ -168,13 +168,13 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
                file.string() + " has storage format " + std::to_string(found) + " (created by hive " +
                    get_row(transaction, handle, creator_row) + "); hive " HIVE_VERSION " reads formats " +
                    std::to_string(former_format_version) + " and " + std::to_string(format_version) +
-                   (found > format_version ? ": use a newer hive" : ": use the hive that wrote it"),
+                   (found > format_version ? ": use a newer hive" : ": use the hive version that wrote it"),
                {}};
 }
 
 result<void> check_conversion_room(const std::filesystem::path& file) {
   if (disk_bytes_available(file) >= conversion_bytes_min) return {};
-  return to_failure(ENOSPC, "cannot convert the storage without 4 MiB of room", file);
+  return to_failure(ENOSPC, "cannot convert the storage without 4 MiB of free space", file);
 }
 
 std::filesystem::path part_in(const std::filesystem::path& target) {
@@ -222,8 +222,8 @@ result<std::unique_ptr<lmdb_file>> lmdb_file::open(const store_options& options)
   if (is_new && std::filesystem::exists(options.folder / lmdb_lock_file_name, failure))
     return error{errc::data_loss,
                  "the folder " + options.folder.string() +
-                     " was used, but its data.mdb is missing: put it back, restore a backup, or empty the whole folder "
-                     "to begin anew",
+                     " has been used before, but its data.mdb is missing: put it back, restore a backup, or empty the "
+                     "whole folder to start over",
                  "storage.folder"};
   if (is_new) {
     if (auto made = create_file(options); !made) return made.failure();
@@ -275,7 +275,7 @@ result<void> lmdb_file::keep_former_format(const std::filesystem::path& target) 
   std::filesystem::remove(part_in(target), ignored);
   std::filesystem::remove(target, ignored);  // if it is empty
   error why = copied.failure();
-  why.message += "; nothing was converted: make room for this copy, or start hived with --upgrade-in-place";
+  why.message += "; nothing was converted: free disk space for this copy, or start hived with --upgrade-in-place";
   return why;
 }
 
@@ -300,7 +300,7 @@ result<void> lmdb_file::start(const store_options& options) {
       lmdb::dbi_open(transaction.get(), std::string{core::table_names[i]}.c_str(), 0, &context_.tables[i]);
     } catch (const lmdb::not_found_error&) {
       const std::string name{core::table_names[i]};
-      return error{errc::data_loss, context_.file.string() + " has lost its table " + name, {}};
+      return error{errc::data_loss, context_.file.string() + " is missing the table " + name, {}};
     }
   }
   redo_ = read_redo(transaction.get(), context_.version_table);
@@ -354,7 +354,7 @@ result<void> lmdb_file::copy_to(const std::filesystem::path& target) {
   }
   if (!is_whole) {
     std::filesystem::remove(part, failure);
-    return error{errc::unavailable, "the storage is nearly full and no moment was found to copy it; try again", {}};
+    return error{errc::unavailable, "the storage is nearly full and too busy to copy; try again", {}};
   }
   return publish_copy(target);
 }
@@ -386,7 +386,7 @@ result<void> lmdb_file::write_copy(const std::filesystem::path& part) {
   const int written = write_steadily(source.get(), target.get(), is_stopped);
   source = {};
   copier.join();
-  if (is_stopped()) return error{errc::unavailable, "the copy was given up, because the node stops", {}};
+  if (is_stopped()) return error{errc::unavailable, "the copy was canceled because the node is stopping", {}};
   const int code = written != 0 ? written : copied;
   return code == MDB_SUCCESS ? result<void>{} : to_failure(code, "cannot copy the storage", part);
 }

@@ -195,9 +195,9 @@ MDB_txn* lmdb_write_transaction::open_transaction() const {
 
 void check_key(core::table where, std::string_view key) {
   if (!key.empty() && key.size() <= key_bytes_max) return;
-  throw core::table_error{errc::internal, "a key of the table " +
-                                              std::string{core::table_names[static_cast<std::size_t>(where)]} +
-                                              " has " + std::to_string(key.size()) + " bytes; 1 to 511 are possible"};
+  throw core::table_error{errc::internal,
+                          "a key of the table " + std::string{core::table_names[static_cast<std::size_t>(where)]} +
+                              " has " + std::to_string(key.size()) + " bytes; the length must be 1 to 511"};
 }
 
 void lmdb_write_transaction::fail(int code, const char* doing) {

@@ -202,8 +202,8 @@ result<void> redo_log::open(std::size_t place, int flags) {
   if (errno != ENOENT) return to_failure(errno, "cannot open", path);
   return error{errc::data_loss,
                path.string() +
-                   " is missing, and data.mdb does not hold all without it: put it back or restore a backup (hivectl "
-                   "backup copies a node that runs; the files of one that was killed belong together)",
+                   " is missing, and data.mdb is incomplete without it: put it back or restore a backup (use hivectl "
+                   "backup to copy a running node; after a crash, keep all files of the data folder together)",
                "storage.folder"};
 }
 
@@ -243,14 +243,15 @@ result<std::uint64_t> redo_log::read(std::uint64_t checkpointed, const change_vi
     heads[place] = read_head(texts[place], id_);
   }
   if (!heads[0] && !heads[1])
-    return error{errc::data_loss,
-                 path_of(0).string() +
-                     " and redo.1 do not belong to the data.mdb beside them: put its own back, or restore a backup",
-                 "storage.folder"};
+    return error{
+        errc::data_loss,
+        path_of(0).string() +
+            " and redo.1 do not belong to the data.mdb beside them: put the matching files back, or restore a backup",
+        "storage.folder"};
   const auto damage = [&](std::size_t place, std::size_t offset) {
     return error{errc::data_loss,
                  path_of(place).string() + " is damaged at byte " + std::to_string(offset) +
-                     ": what was committed after it is there, but not what stood here; restore a backup",
+                     ": a committed record is unreadable, although later ones are intact; restore a backup",
                  "storage.folder"};
   };
   const auto is_begun = [&](std::uint64_t generation) {

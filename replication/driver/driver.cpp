@@ -137,7 +137,7 @@ result<void> driver::load() {
   origin_term_ = found.origin_term;
   cache_.clear();
   if (found.first > found.snapshot.index + 1 || found.snapshot.index > found.last) {
-    return error{errc::data_loss, "the log does not fit its snapshot point", {}};
+    return error{errc::data_loss, "the log does not match its snapshot index", {}};
   }
 
   // From the point where the log was last compacted or replaced, as the library left it; the state machine may be
@@ -229,7 +229,7 @@ result<void> driver::submit(ticket request, std::vector<std::string> commands) {
   }
   if (open + commands.size() > options_.uncommitted_entries_max ||
       (!submits_.empty() && uncommitted_bytes_ + bytes > options_.uncommitted_bytes_max)) {
-    return error{errc::resource_exhausted, "too many commands wait for a majority", {}};
+    return error{errc::resource_exhausted, "too many writes are waiting for a quorum", {}};
   }
   const term_number term = raft_current_term(raft_.get());
   std::vector<entry_ptr> entries;
@@ -384,7 +384,7 @@ error driver::not_leader() const {
   const member* found = members_.find(leader);
   return error{errc::not_leader,
                found == nullptr ? "this node does not lead, and no leader is known"
-                                : "node " + std::to_string(leader.value) + " leads, at " + found->address,
+                                : "node " + std::to_string(leader.value) + " is the leader, at " + found->address,
                {}};
 }
 

@@ -20,17 +20,17 @@ result<configuration> driver::changed(const membership_change& what) const {
                                   [&](const member& one) { return one.id == what.member; });
   const bool is_there = found != wanted.members.end();
   if (what.kind == change_kind::add_stand_by) {
-    if (is_there) return bad_change(errc::already_exists, name + " is a member");
+    if (is_there) return bad_change(errc::already_exists, name + " is already a member");
     wanted.members.push_back({what.member, what.address, member_role::stand_by, what.folder});
   } else if (!is_there) {
     return bad_change(errc::not_found, name + " is not a member");
   } else if (what.kind == change_kind::promote) {
-    if (found->role == member_role::voter) return bad_change(errc::failed_precondition, name + " is a voter");
+    if (found->role == member_role::voter) return bad_change(errc::failed_precondition, name + " is already a voter");
     found->role = member_role::voter;
   } else if (what.member == options_.self) {
-    return bad_change(errc::failed_precondition, name + " leads; transfer leadership first");
+    return bad_change(errc::failed_precondition, name + " is the leader; transfer leadership first");
   } else if (what.kind == change_kind::demote) {
-    if (found->role != member_role::voter) return bad_change(errc::failed_precondition, name + " is no voter");
+    if (found->role != member_role::voter) return bad_change(errc::failed_precondition, name + " is not a voter");
     found->role = member_role::stand_by;
   } else {
     wanted.members.erase(found);
@@ -38,10 +38,10 @@ result<configuration> driver::changed(const membership_change& what) const {
   if (what.kind == change_kind::replace) return wanted;
   const bool is_fewer = wanted.voter_count() < members_.voter_count();
   if (is_fewer && options_.quirks.guards_changes && !what.is_forced && wanted.voter_count() < options_.voters_min) {
-    return bad_change(errc::failed_precondition,
-                      "fewer than " + std::to_string(options_.voters_min) +
-                          " voters would be left; add one first, or force it (--force) if the new one needs the "
-                          "address of this one");
+    return bad_change(
+        errc::failed_precondition,
+        "fewer than " + std::to_string(options_.voters_min) +
+            " voters would be left; add one first, or use --force if the new node needs this node's address");
   }
   if (auto good = check_configuration(wanted); !good) return good.failure();
   return wanted;
@@ -52,8 +52,8 @@ result<void> driver::change(ticket request, const membership_change& what) {
   const bool is_given_up = change_ && change_->at != change_operation::phase::committing &&
                            change_->what.kind == change_kind::promote && change_->what.member == what.member &&
                            what.kind == change_kind::remove;
-  if (is_given_up) end_change(error{errc::failed_precondition, "the node was removed instead", {}});
-  if (change_) return error{errc::failed_precondition, "another change is under way", {}};
+  if (is_given_up) end_change(error{errc::failed_precondition, "the node was removed before the change finished", {}});
+  if (change_) return error{errc::failed_precondition, "another membership change is in progress", {}};
   if (transfer_) return error{errc::unavailable, "leadership is being handed over; try again", {}};
   if (auto wanted = changed(what); !wanted) return wanted.failure();
   change_ = change_operation{request, what, change_operation::phase::waiting, false, 0, now_ + options_.change_ms_max};
@@ -153,7 +153,7 @@ void driver::end_change(const std::optional<error>& failure, bool is_unknown) {
 result<void> driver::transfer(ticket request, node_id to) {
   if (!is_leader()) return not_leader();
   if (transfer_ || change_)
-    return error{errc::failed_precondition, "a transfer or a membership change is under way", {}};
+    return error{errc::failed_precondition, "a leadership transfer or a membership change is in progress", {}};
   if (!to.is_set()) {
     log_index best = 0;
     for (const member& one : members_.members) {
@@ -165,7 +165,7 @@ result<void> driver::transfer(ticket request, node_id to) {
     }
   }
   if (to == options_.self || !members_.is_voter(to)) {
-    return error{errc::invalid_argument, "there is no such other voter", "node_id"};
+    return error{errc::invalid_argument, "must be a voter other than the current leader", "node_id"};
   }
   transfer_ = transfer_operation{request, to, false, now_ + options_.election_ms};
   return {};

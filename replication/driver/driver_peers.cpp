@@ -16,14 +16,14 @@ std::string replaced_by(node_id who) { return "hivectl cluster replace " + std::
 
 std::string other_folder(node_id who, const std::string& whose) {
   return whose +
-         " data folder is not the one that the cluster knows: it was emptied, or another one was put in its "
-         "place; let it start with an empty folder and replace it: " +
+         " data folder is not the one that the cluster knows: it was emptied or swapped. Start the node with an empty "
+         "folder, then run: " +
          replaced_by(who);
 }
 
 std::string old_folder(node_id who) {
-  return "its data folder is older than what it acknowledged: it was put back from a copy; stop it, empty the folder, "
-         "start it and replace it: " +
+  return "its data folder is older than what it acknowledged: it was restored from a copy. Stop the node, empty the "
+         "folder, start the node, then run: " +
          replaced_by(who);
 }
 
@@ -279,8 +279,8 @@ result<void> driver::check_replacement(const membership_change& what) const {
   const std::string name = "node " + std::to_string(what.member.value);
   const auto refuse = [](const std::string& why) { return error{errc::failed_precondition, why, "node_id"}; };
   const auto heard = heard_.find(what.member);
-  const std::string start_it = "stop it, empty its data folder and start it, then repeat this";
-  if (heard == heard_.end()) return refuse(name + " has not been heard of since this node started: " + start_it);
+  const std::string start_it = "stop it, empty its data folder and start it, then try again";
+  if (heard == heard_.end()) return refuse(name + " has not connected since this node started: " + start_it);
   if (heard->second.has_log()) return refuse(name + " still has its old data: " + start_it);
   if (heard->second.folder == 0 || heard->second.folder == members_.find(what.member)->folder)
     return refuse(name + " does not have a new data folder: " + start_it);
@@ -288,8 +288,9 @@ result<void> driver::check_replacement(const membership_change& what) const {
   for (const member& one : members_.members) {
     if (one.role != member_role::voter || one.id == options_.self || one.id == what.member) continue;
     if (!links_.is_open(one.id))
-      return refuse("node " + std::to_string(one.id.value) +
-                    " is away, and without both of them there may be no majority; wait for it, or force it (--force)");
+      return refuse(
+          "node " + std::to_string(one.id.value) +
+          " is unreachable, and the cluster could lose its quorum without both nodes; wait for it, or use --force");
   }
   return {};
 }

@@ -8,7 +8,7 @@ namespace hive::replication {
 
 result<void> driver::read(ticket request) {
   if (reads_.size() + queries_waiting_.size() >= options_.reads_max) {
-    return error{errc::resource_exhausted, "too many reads wait", {}};
+    return error{errc::resource_exhausted, "too many reads are waiting", {}};
   }
   if (is_leader()) {
     reads_.add({node_id{}, request.value});
@@ -101,7 +101,8 @@ result<void> driver::on(node_id, read_answer& message) {
   const auto found = queries_.find(message.query);
   if (found == queries_.end()) return {};
   if (message.index == 0) {
-    for (const ticket one : found->second.requests) fail(one, errc::unavailable, "the asked node leads no more");
+    for (const ticket one : found->second.requests)
+      fail(one, errc::unavailable, "the node that was asked is no longer the leader");
   } else {
     read_tracker::confirmed_reads group{message.index, {}};
     for (const ticket one : found->second.requests) group.waiters.push_back({node_id{}, one.value});

@@ -20,7 +20,7 @@ error refuse(node_id from, const std::string& what) {
 }  // namespace
 
 result<void> driver::receive(node_id from, peer_message message) {
-  if (!is_open_ || failure_) return error{errc::unavailable, "this node does not take part", {}};
+  if (!is_open_ || failure_) return error{errc::unavailable, "this node is not taking part in replication", {}};
   if (!from.is_set() || from == options_.self) return refuse(from, "it is not a peer");
   if (options_.quirks.discards_old_links && !links_.accept(from, message)) {
     ++counters_.messages_discarded;
@@ -42,8 +42,7 @@ log_index driver::settled() const {
 
 /// One of the two logs is not what it was. The leader has a majority, so that this node takes no part any more.
 result<void> driver::contradict(node_id from, const std::string& what) {
-  contradiction_ =
-      "node " + std::to_string(from.value) + ", which leads, and this node do not have the same log: " + what;
+  contradiction_ = "node " + std::to_string(from.value) + " (the leader) and this node have different logs: " + what;
   return refuse(from, what);
 }
 
@@ -78,7 +77,7 @@ void driver::lift(append_entries& message) {
 
 result<void> driver::on(node_id from, append_entries& message) {
   const term_number current = raft_current_term(raft_.get());
-  if (message.term == current && is_leader()) return refuse(from, "it claims to lead in this node's own term");
+  if (message.term == current && is_leader()) return refuse(from, "it claims to be the leader in this node's own term");
   if (message.term >= current) {
     leader_heard_ms_ = now_;
     restore_election_timer();
@@ -228,7 +227,7 @@ result<void> driver::on(node_id from, vote_result& message) {
 
 result<void> driver::on(node_id from, install_snapshot& message) {
   const term_number current = raft_current_term(raft_.get());
-  if (message.term == current && is_leader()) return refuse(from, "it claims to lead in this node's own term");
+  if (message.term == current && is_leader()) return refuse(from, "it claims to be the leader in this node's own term");
   if (message.term >= current) leader_heard_ms_ = now_;
   if (install_ && options_.quirks.drops_second_install) return {};
   if (needs_state_of(message.term)) {

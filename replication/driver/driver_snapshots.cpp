@@ -98,7 +98,7 @@ result<void> driver::snapshot_installed() {
   const stored_state found = log_->load();
   if (found.snapshot.index != install_->point.index || found.applied.index < found.snapshot.index ||
       found.last + 1 != found.first) {
-    failure_ = error{errc::data_loss, "the installed state is not that of the snapshot", {}};
+    failure_ = error{errc::data_loss, "the installed state does not match the snapshot", {}};
     return *failure_;
   }
   first_ = found.first;
@@ -150,7 +150,7 @@ result<void> prepare_installed(log_store& copy, const snapshot_swap& swap) {
   const stored_state found = copy.load();
   if (found.applied.index < swap.point.index) {
     return error{errc::data_loss,
-                 "the copied state has reached " + std::to_string(found.applied.index) + ", the snapshot is of " +
+                 "the copied state has reached " + std::to_string(found.applied.index) + ", but the snapshot is at " +
                      std::to_string(swap.point.index),
                  {}};
   }

@@ -8,7 +8,7 @@ result<void> found_cluster(log_store& log, const configuration& members) {
   if (auto good = check_configuration(members); !good) return good;
   const stored_state found = log.load();
   if (found.term != 0 || found.last != 0 || found.snapshot.index != 0) {
-    return error{errc::failed_precondition, "this node is a member of a cluster already", {}};
+    return error{errc::failed_precondition, "this node is already a member of a cluster", {}};
   }
   // Not 1: a leader of libraft that looks for the entry before its first one would take the term of a snapshot point 1
   // for that of an entry, and would never send a snapshot to an empty follower.

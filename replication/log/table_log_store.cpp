@@ -23,7 +23,7 @@ constexpr std::size_t entry_head_bytes = 9;  // term, type
 }
 
 entry_ptr read_entry(std::string_view value, log_index index) {
-  if (value.size() < entry_head_bytes) raise_damage("entry " + std::to_string(index) + " is cut");
+  if (value.size() < entry_head_bytes) raise_damage("entry " + std::to_string(index) + " is truncated");
   const auto type = static_cast<entry_type>(value[8]);
   const term_number term = core::read_u64(value, 0);
   if (term == 0 || type < entry_type::command || type > entry_type::change) {

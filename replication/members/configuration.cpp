@@ -63,15 +63,15 @@ result<void> check_configuration(const configuration& members) {
     const std::string name = "member " + std::to_string(one->id.value);
     if (!one->id.is_set()) return malformed("a member without an id");
     if (one->address.empty() || one->address.size() > address_bytes_max) {
-      return malformed(name + " has an address of " + std::to_string(one->address.size()) + " bytes; 1 to " +
-                       std::to_string(address_bytes_max) + " are possible");
+      return malformed(name + " has an address of " + std::to_string(one->address.size()) +
+                       " bytes; the length must be 1 to " + std::to_string(address_bytes_max));
     }
     if (one->address.find('\0') != std::string::npos) return malformed("a zero byte in the address of " + name);
     if (one->role != member_role::voter && one->role != member_role::stand_by) {
       return malformed(name + " has an unknown role");
     }
     for (auto other = members.members.begin(); other != one; ++other) {
-      if (other->id == one->id) return malformed(name + " stands there twice");
+      if (other->id == one->id) return malformed(name + " is listed twice");
       if (other->address == one->address)
         return malformed(name + " has the address of node " + std::to_string(other->id.value) +
                          ": remove that one first, or give this one another address");
@@ -124,15 +124,15 @@ result<configuration> decode_configuration(std::string_view bytes) {
   for (std::uint64_t i = 0; i < *count; ++i) {
     const auto id = take_u64(bytes);
     const std::size_t end = bytes.find('\0');
-    if (!id || end == std::string_view::npos) return malformed("it ends within a member");
+    if (!id || end == std::string_view::npos) return malformed("it is truncated");
     const std::string_view text = bytes.substr(0, end);
     bytes.remove_prefix(end + 1);
     const auto role = take_u8(bytes);
-    if (!role) return malformed("it ends within a member");
+    if (!role) return malformed("it is truncated");
     decoded.members.push_back(member_from_text(node_id{*id}, text, static_cast<member_role>(*role)));
   }
   if (bytes.size() >= encoding_alignment || bytes.find_first_not_of('\0') != std::string_view::npos) {
-    return malformed("bytes after its end");
+    return malformed("trailing bytes");
   }
   if (auto good = check_configuration(decoded); !good) return good.failure();
   return decoded;

@@ -269,7 +269,8 @@ result<void> body_check::operator()(const append_entries& body) const {
     const log_entry* one = body.entries[i].get();
     const auto place = [&] { return path + ".entries[" + std::to_string(i) + "]"; };
     if (one == nullptr) return refuse("no entry", place());
-    if (one->term == 0 || one->term < term || one->term > body.term) return refuse("falling terms", place() + ".term");
+    if (one->term == 0 || one->term < term || one->term > body.term)
+      return refuse("terms out of order", place() + ".term");
     term = one->term;
     if (one->type < entry_type::command || one->type > entry_type::change) return refuse("type", place() + ".type");
     if (one->type != entry_type::change) continue;

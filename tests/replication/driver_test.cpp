@@ -74,7 +74,7 @@ TEST_CASE("a follower refuses commands and names the leader") {
   CHECK(refused.failure().code == errc::not_leader);
   node.hear(1, append_entries{2, 2, 1, 2, {}});
   node.cycle([&](driver& one) { refused = one.submit(ticket{1}, {"x"}); });
-  CHECK(refused.failure().message.find("node 1 leads, at n1") != std::string::npos);
+  CHECK(refused.failure().message.find("node 1 is the leader, at n1") != std::string::npos);
 }
 
 TEST_CASE("commands whose leader is deposed are answered as unknown, and reads as refused") {
@@ -207,7 +207,7 @@ TEST_CASE("a node that contradicts a committed entry of the leader takes no part
   node.hear(1, lone_node::commands(2, 2, 1, 5, 7));
   CHECK(node.engine->status().exclusion.empty());
   node.hear(3, lone_node::commands(3, 4, 2, 1, 7));
-  CHECK(node.engine->status().exclusion.find("node 3, which leads, and this node do not have the same log") == 0);
+  CHECK(node.engine->status().exclusion.find("node 3 (the leader) and this node have different logs") == 0);
   // It neither votes, nor acknowledges, nor stands.
   CHECK(node.hear(1, vote_request{9, 100, 8, false, false}).messages.empty());
   CHECK(node.hear(3, lone_node::commands(3, 7, 2, 1, 7)).messages.empty());

@@ -196,7 +196,7 @@ TEST_CASE("a replacement waits for nobody, and is refused while another voter is
   cluster.crash(6 - leader - lost);
   cluster.run_until(cluster.now() + 100);
   const auto away = outcome(cluster, {change_kind::replace, node_id{lost}, {}});
-  CHECK((away.find("is away") != std::string::npos || away.find("not_leader") == 0));
+  CHECK((away.find("is unreachable") != std::string::npos || away.find("not_leader") == 0));
 }
 
 TEST_CASE("data of a version that knew no folders learns them, and then finds who lost its own") {

@@ -217,7 +217,7 @@ TEST_CASE_METHOD(entry_fixture,
   *batch.add_commands() = create_command("poison");
   SECTION("it has") {
     batch.mutable_verdict();
-    CHECK_THROWS_WITH(follow(payload_of(batch)), Catch::Contains("entry 1 of the log was executed by the leader"));
+    CHECK_THROWS_WITH(follow(payload_of(batch)), Catch::Contains("entry 1 of the log succeeded on the leader"));
   }
   SECTION("it was of a version that gave none") {
     *batch.add_commands() = create_command();

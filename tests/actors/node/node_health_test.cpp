@@ -113,8 +113,8 @@ TEST_CASE_METHOD(health_fixture, "a node that stands alone is not ready while it
   context->writing_since = now - write_age_max;
   for (const auto question : core::health_questions) CHECK_FALSE(health.problem(question));
   context->writing_since = now - write_age_max - 1s;
-  CHECK(health.problem(health_question::ready) == "a batch has been on its way to disk for 6 s");
-  CHECK(health.problem(health_question::leader) == "a batch has been on its way to disk for 6 s");
+  CHECK(health.problem(health_question::ready) == "a disk write has been pending for 6 s");
+  CHECK(health.problem(health_question::leader) == "a disk write has been pending for 6 s");
   CHECK_FALSE(health.problem(health_question::live));
   context->writing_since = std::chrono::steady_clock::time_point{};
   CHECK_FALSE(health.problem(health_question::ready));

@@ -67,8 +67,8 @@ TEST_CASE_METHOD(lineage_fixture,
   CHECK(lineage(4) != common);
   CHECK(lineage(4) != lineage(5));
   CHECK(hello(1, 2).empty());
-  CHECK(hello(4, 5).find("founded apart") != std::string::npos);
-  CHECK(hello(5, 1).find("founded apart") != std::string::npos);
+  CHECK(hello(4, 5).find("created or recovered separately") != std::string::npos);
+  CHECK(hello(5, 1).find("created or recovered separately") != std::string::npos);
 }
 
 TEST_CASE_METHOD(lineage_fixture, "a stranger that said hello once and is not reached is forgotten after a minute") {
@@ -177,7 +177,7 @@ TEST_CASE_METHOD(lineage_fixture, "a member that was added is of the lineage of 
   CHECK(lineage(2) == lineage(1));
   // A node of another lineage is refused at once, and not only after a restart.
   init(3);
-  CHECK(hello(3, 2).find("founded apart") != std::string::npos);
+  CHECK(hello(3, 2).find("created or recovered separately") != std::string::npos);
   stop(2);
   start(2);
   CHECK(lineage(2) == lineage(1));
@@ -230,7 +230,7 @@ TEST_CASE_METHOD(lineage_fixture, "a node with tasks of its own is not made a co
   work_alone(2, 5);
   start(2);
   CHECK(status(2).role() == "waiting");
-  CHECK(hello(1, 2).find("tasks of its own") != std::string::npos);
+  CHECK(hello(1, 2).find("has its own tasks") != std::string::npos);
   REQUIRE(add(1, 2));
   advance(milliseconds(5000));
   CHECK(get(2, 281474976710661));

@@ -81,7 +81,7 @@ TEST_CASE("a member refuses a request that is too large for an entry, and goes o
   const auto refused = member.ask<ledger_reply_ptr>(member.runtime->writer(), request);
   REQUIRE_FALSE(refused);
   CHECK(refused.failure().code == errc::invalid_argument);
-  CHECK_THAT(refused.failure().message, Catch::Contains("send it in parts"));
+  CHECK_THAT(refused.failure().message, Catch::Contains("split it into smaller requests"));
   CHECK(is_ok(member.create_together({"small"})[0]));
 }
 

@@ -223,7 +223,7 @@ TEST_CASE("a leader that tells of a new member a little late does not confuse ad
   fake_member leader;
   auto& script = leader.script();
   join(leader, 1, leader.endpoint());
-  const error already_voter{errc::failed_precondition, "node 4 is a voter", "change"};
+  const error already_voter{errc::failed_precondition, "node 4 is already a voter", "change"};
   int looks = 0;
   bool is_added = false;
   script.on_change = [&](const v1::ChangeClusterRequest& request) {

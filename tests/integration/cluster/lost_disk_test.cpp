@@ -201,7 +201,7 @@ TEST_CASE("a lost member is replaced while another voter is away only if that is
   members.start(lost);
   expect_refused(members, lost, "is not the one that the cluster knows");
   members.kill(away);
-  const auto is_away = "node " + std::to_string(members.node_id(away)) + " is away";
+  const auto is_away = "node " + std::to_string(members.node_id(away)) + " is unreachable";
   CHECK(eventually(
       [&] {
         const auto refused = members.ctl({"cluster", "replace", id});
@@ -229,7 +229,7 @@ TEST_CASE("founders with empty folders that meet a log found nothing and join no
   }
   for (const std::size_t i : {first, second}) members.start(i);
   for (const std::size_t i : {first, second}) {
-    const std::string why = "node " + std::to_string(members.node_id(kept)) + " has the log of a cluster";
+    const std::string why = "node " + std::to_string(members.node_id(kept)) + " belongs to a cluster";
     const bool says_so = eventually(
         [&] {
           const auto told = members.status(i);

@@ -76,7 +76,7 @@ TEST_CASE("emptied founders that have met a log found nothing, though all of the
     const auto told = members.status(i);
     REQUIRE(told);
     CHECK(told->role() == "waiting");
-    CHECK_THAT(told->waits_for(), Contains("node 4 has the log of a cluster"));
+    CHECK_THAT(told->waits_for(), Contains("node 4 belongs to a cluster"));
   }
   await_readiness(members, stand_by, "no leader is known");
   CHECK_THAT(members.ctl_at(stand_by, {"--timeout", "1s", "task", "list"}).output, Contains("HIVE_CLIENT_PREFER=any"));
@@ -123,7 +123,7 @@ TEST_CASE("a sole founder takes no further member while its settings would found
   const std::vector<std::string> add{"cluster", "add", "2", members.endpoint(added)};
   const auto early = members.ctl(add);
   CHECK(early.status == exit_status(errc::failed_precondition));
-  CHECK_THAT(early.output, Contains("cluster.peers") && Contains("take that setting out"));
+  CHECK_THAT(early.output, Contains("cluster.peers") && Contains("remove the setting"));
   REQUIRE(members.stop(0) == 0);
   members.make_waiting(0);
   members.start(0);

@@ -99,7 +99,7 @@ TEST_CASE("two members whose states differ take no writes, say so, and go on wit
     }));
   }
   CHECK(on.members.logs().find("the states of the members differ entry=256") != std::string::npos);
-  CHECK(on.members.logs().find("none can have a majority, so that writes stop") != std::string::npos);
+  CHECK(on.members.logs().find("no state has a majority, so writes stop") != std::string::npos);
   CHECK_THAT(on.members.ctl({"cluster", "status"}).output, Catch::Contains("none has a majority"));
   const auto health = on.members.ctl({"health", "ready"});
   CHECK(health.status != 0);

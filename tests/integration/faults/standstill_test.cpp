@@ -458,7 +458,7 @@ TEST_CASE("a full storage is told by the pages, once by the log, and by metrics,
   const auto [ids, refused] = fill(*connection);
   CHECK(refused.code == errc::resource_exhausted);
   INFO(refused.message);
-  CHECK(refused.message.find("storage.map_bytes_max is raised") != std::string::npos);
+  CHECK(refused.message.find("raise storage.map_bytes_max") != std::string::npos);
   const auto told = server.ctl({"task", "create", "--type", "noop"});
   CHECK(told.status == exit_status(errc::resource_exhausted));
   CHECK(told.output.find("hivectl task purge --finished-before") != std::string::npos);
