@@ -23,7 +23,7 @@ result<std::int64_t> parse_duration_ms(std::string_view text) {
   constexpr std::size_t shown_bytes_max = 64;
   const std::string shown = "'" + as_utf8(std::string{cut_utf8(text, shown_bytes_max)}) + "'";
   const error malformed{
-      errc::invalid_argument, "must be a duration such as 500ms, 2s, 1.5s, 5m, 2h or 7d, is " + shown, {}};
+      errc::invalid_argument, "must be a duration such as 500ms, 2s, 1.5s, 5m, 2h or 7d, not " + shown, {}};
   if (text == "0") return std::int64_t{0};
   double amount = 0;
   const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), amount, std::chars_format::fixed);
@@ -33,10 +33,10 @@ result<std::int64_t> parse_duration_ms(std::string_view text) {
     if (unit.suffix != suffix) continue;
     const double duration_ms = amount * static_cast<double>(unit.ms);
     if (duration_ms > static_cast<double>(duration_ms_max)) {
-      return error{errc::invalid_argument, "must be at most 36500d, is " + shown, {}};
+      return error{errc::invalid_argument, "must be at most 36500d, not " + shown, {}};
     }
     if (amount > 0 && duration_ms < 1) {
-      return error{errc::invalid_argument, "must be 0 or at least 1ms, is " + shown, {}};
+      return error{errc::invalid_argument, "must be 0 or at least 1ms, not " + shown, {}};
     }
     return static_cast<std::int64_t>(std::llround(duration_ms));
   }

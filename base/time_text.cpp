@@ -86,7 +86,7 @@ result<std::int64_t> parse_time(std::string_view text) {
   if (time && *time >= 0) return *time;
   constexpr std::size_t shown_max = 64;
   return error{errc::invalid_argument,
-               "must be a time such as 2026-11-22T16:39:07Z, is '" + std::string(text.substr(0, shown_max)) + "'",
+               "must be a time such as 2026-11-22T16:39:07Z, not '" + std::string(text.substr(0, shown_max)) + "'",
                {}};
 }
 
