@@ -177,7 +177,7 @@ result<client_config> load_client_config(const std::string& path, const std::vec
 std::string print_node_config(const node_config& config);
 /// The commented sample, from the same table.
 std::string sample_node_config();
-/// docs/configuration.md, from the same table.
+/// docs/reference/configuration.md, from the same table.
 std::string configuration_reference();
 
 }  // namespace hive::config

@@ -10,7 +10,7 @@
 #include "config/config.hpp"
 
 // The one table of settings. Reading of files, environment and command line, --print-config, the sample
-// file and docs/configuration.md are all driven by it.
+// file and docs/reference/configuration.md are all driven by it.
 namespace hive::config {
 
 /// Where a setting's value lives; the alternative is the setting's kind.

@@ -57,9 +57,9 @@ class write_transaction : public core::table_transaction {
   virtual result<void> commit_later() { return commit(); }
 };
 
-/// The tables of one shard on disk (docs/storage_format.md): LMDB, and a redo log for what is newer. Locked against a
-/// second process by flock on `<folder>/LOCK`. read() may be called from any thread; write() from one thread at a time,
-/// which must also commit.
+/// The tables of one shard on disk (docs/internals/storage.md): LMDB, and a redo log for what is newer. Locked against
+/// a second process by flock on `<folder>/LOCK`. read() may be called from any thread; write() from one thread at a
+/// time, which must also commit.
 class store {
  public:
   /// unavailable: another process holds the lock (named by its pid). failed_precondition: format version

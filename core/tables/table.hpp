@@ -62,7 +62,7 @@ enum class table : std::uint8_t {
 
 constexpr std::size_t table_count = 43;
 
-/// Names as they stand in LMDB and in docs/storage_format.md, in the order of `table`.
+/// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{
     "meta",          "task_spec",    "task_status",  "task_result",    "task_log",     "task_by_state", "ready",
     "lease",         "signature",    "timer",        "idempotency",    "counter",      "worker",        "worker_name",

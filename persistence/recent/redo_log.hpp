@@ -54,7 +54,8 @@ struct logged_batch {
 result<void> visit_batches(const std::filesystem::path& folder, const std::function<void(const logged_batch&)>& visit);
 
 /// What was committed since the last checkpoint, on disk: two files, each with the batches of one memtable, which are
-/// written from the start again once the data file holds them (docs/storage_format.md). Used by one thread at a time.
+/// written from the start again once the data file holds them (docs/internals/storage.md). Used by one thread at a
+/// time.
 class redo_log {
  public:
   /// `id` belongs to one opening of a store: what the files hold of others is nothing.

@@ -5,7 +5,7 @@
 
 namespace hive::replication {
 
-/// The log in the tables `log` and `log_meta` (docs/storage_format.md), inside the write transaction of a cycle, so
+/// The log in the tables `log` and `log_meta` (docs/internals/storage.md), inside the write transaction of a cycle, so
 /// that log and state are one fsync. Over LMDB in production (persistence::write_transaction), over core::memory_tables
 /// in tests. Besides core::table_error of the tables it throws core::table_error{data_loss} for a row that cannot be
 /// read.

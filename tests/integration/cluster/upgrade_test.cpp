@@ -52,7 +52,7 @@ TEST_CASE("nodes are replaced by another version with other rules and limits, on
   };
   const auto level_before = first_level(members);
 
-  // The leader last, as cluster.md says.
+  // The leader last, as docs/operate/upgrade.md says.
   const std::size_t leader = members.wait_leader();
   for (const std::size_t i : {(leader + 1) % 3, (leader + 2) % 3, leader}) {
     CAPTURE(i, leader);
