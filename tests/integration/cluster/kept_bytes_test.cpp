@@ -88,7 +88,9 @@ TEST_CASE("all members of a cluster purge the same to stay below storage.keep_by
   const shifted_clock clock{folder.path()};
   std::vector<std::string> with_clock = clock.environment();
   with_clock.insert(with_clock.begin(), "env");
-  cluster members(3, keep_settings, {}, {.prefixes = {3, with_clock}});
+  cluster_network network;
+  network.prefixes = {3, with_clock};
+  cluster members(3, keep_settings, {}, network);
   const auto connection = members.connect();
   const auto worker = members.start_worker("w1", 8);
   const auto done = create(*connection, "noop", task_count);

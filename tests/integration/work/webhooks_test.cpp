@@ -152,7 +152,7 @@ TEST_CASE("a plan of shell steps is a trace, with each attempt and what the proc
   const auto steps = ask(server, {"plan", "status", "--steps", plan.at("id")}).at("steps");
   const auto known = server.ctl({"task", "result", "--stdout", steps.at(0).at("task_id")}).output;
   REQUIRE(known.size() >= 55);
-  CHECK(known.substr(3, 32) == root.at("traceId"));
+  CHECK(known.substr(3, 32) == root.at("traceId").get<std::string>());
   CHECK(spans.at(known.substr(36, 16)).at("name") == "run");
 }
 
