@@ -39,6 +39,8 @@ bool is_ipv4(const std::string& host) {
 }  // namespace
 
 result<endpoint> parse_endpoint(const std::string& text, const std::string& field) {
+  if (text.find("://") != std::string::npos)
+    return refuse_endpoint(text, field, "leave out the scheme; this is not a URL");
   const std::size_t colon = text.rfind(':');
   if (colon == std::string::npos) return refuse_endpoint(text, field, "the port is missing");
   const std::string port_text = text.substr(colon + 1);

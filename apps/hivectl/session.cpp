@@ -18,7 +18,7 @@ std::string next_step(errc code, const std::string& endpoint) {
       return (endpoint.find(',') == std::string::npos ? "is hived running at " : "is hived running on a majority of ") +
              endpoint +
              "? Point to it with --endpoint HOST:PORT or HIVE_ENDPOINT "
-             "(hived writes its port to DATA_DIR/ports.json)";
+             "(hived writes its port to DATA_DIR/ports.json). With TLS, use a host that the node's certificate names";
     case errc::not_leader:
       return "only the leader accepts writes: list it or all nodes in --endpoint, and set client.prefer to leader";
     case errc::permission_denied:
@@ -29,8 +29,6 @@ std::string next_step(errc code, const std::string& endpoint) {
       return "try again with a longer --timeout, or check the node: hivectl status";
     case errc::resource_exhausted:
       return "the node has reached a limit; check hivectl status, and try again";
-    case errc::failed_precondition:
-      return "check its state: hivectl task get ID, hivectl plan status ID";
     case errc::data_loss:
     case errc::internal:
       return "run hivectl debug check, and read hived's log";

@@ -25,6 +25,7 @@ std::string next_step(const error& failure) {
     case errc::invalid_argument:
       return "correct the request; /api/v1/openapi.json describes the valid fields";
     case errc::not_found:
+      if (failure.field == "session_id") return "open a new session";
       return failure.field.empty() ? "see /api/v1/ for the available routes"
                                    : "check the id or name; finished tasks are purged after their retention period";
     case errc::already_exists:

@@ -21,6 +21,7 @@ TEST_CASE("a malformed endpoint is refused with its field and the reason") {
   const std::vector<row> rows{
       {"", "the port is missing"},
       {"localhost", "the port is missing"},
+      {"http://127.0.0.1:80", "leave out the scheme; this is not a URL"},
       {":80", "the host is missing"},
       {"::1:80", "an IPv6 address needs brackets, as in [::1]:7117"},
       {"[::g]:80", "the brackets must contain an IPv6 address"},

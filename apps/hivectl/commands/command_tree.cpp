@@ -48,7 +48,7 @@ void add_command_tree(CLI::App& app, session& context, const std::string& versio
                  "127.0.0.1:7117)");
   app.add_flag("--linearizable", context.is_linearizable,
                "Read every write acknowledged so far; costs one more round trip");
-  app.add_option("--timeout", context.timeout, "Timeout for each request including retries, such as 10s (default 60s)");
+  app.add_option("--timeout", context.timeout, "Timeout for each request to the node, not for a task (default 60s)");
   app.add_option("-o,--output", context.format, "Output format")
       ->check(CLI::IsMember({"table", "json", "yaml"}))
       ->capture_default_str();

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <iostream>
 #include <utility>
 
 #include "apps/hivectl/limits/limit_settings.hpp"
@@ -16,6 +17,10 @@ v1::KeyLimit& key_of(v1::Limit& limit, const std::string& key) {
 }
 
 int set_limit(session& context, const limit_settings& told) {
+  if (told.name.find(':') != std::string::npos) {
+    std::cerr << "warning: a task's --limit NAME:KEY uses the limit NAME; to set one key, use: hivectl limit set NAME "
+                 "--key KEY\n";
+  }
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   v1::GetLimitRequest wanted;

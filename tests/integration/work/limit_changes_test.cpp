@@ -50,6 +50,14 @@ TEST_CASE("after a pause as many start at once as the burst of a rate says") {
   CHECK(becomes(server, tasks[4], "completed"));
 }
 
+TEST_CASE("hivectl warns of a limit whose name looks like NAME:KEY") {
+  const node server;
+  const auto with_colon = server.ctl({"limit", "set", "exports:acme", "--max-running", "2"});
+  CHECK(with_colon.status == 0);
+  CHECK_THAT(with_colon.output, Catch::Contains("hivectl limit set NAME --key KEY"));
+  CHECK_THAT(server.ctl({"limit", "set", "exports", "--max-running", "2"}).output, !Catch::Contains("warning"));
+}
+
 TEST_CASE("of several holds the one counts that ends last, and a failed task frees what it held") {
   node server;
   const auto worker = server.start_process_worker("w", 4);
