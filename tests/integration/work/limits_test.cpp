@@ -227,7 +227,7 @@ TEST_CASE("what nobody can have meant is refused by its name") {
   };
   const std::string long_name(129, 'x');
   const std::vector<bad> all{
-      {"task create --limit gpu=3 -- true", invalid, "is 3, and limit \"gpu\" has 2"},
+      {"task create --limit gpu=3 -- true", invalid, "the task asks for 3 units, but limit \"gpu\" allows only 2"},
       {"task create --limit gpu=0 -- true", invalid, "--limit"},
       {"task create --limit gpu= -- true", invalid, "--limit"},
       {"task create --limit gpu=x -- true", invalid, "--limit"},
