@@ -39,10 +39,10 @@ std::string to_trace_parent(const trace_context& context) {
   return "00-" + context.trace_id + "-" + context.span_id + "-01";
 }
 
-std::string span_id_of(std::string_view trace_id, std::uint64_t task, std::uint32_t attempt, span_part part) {
+std::string span_id_of(std::string_view trace_id, std::uint64_t task, std::uint32_t attempt_number, span_part part) {
   std::uint64_t hash = 14695981039346656037ULL;
   for (const char digit : trace_id) hash = (hash ^ static_cast<unsigned char>(digit)) * 1099511628211ULL;
-  hash = mix(mix(hash ^ task) + ((std::uint64_t{attempt} << 8U) | static_cast<std::uint64_t>(part)));
+  hash = mix(mix(hash ^ task) + ((std::uint64_t{attempt_number} << 8U) | static_cast<std::uint64_t>(part)));
   return to_hex(std::max<std::uint64_t>(hash, 1), span_digits);
 }
 

@@ -34,11 +34,11 @@ std::optional<error> check_event(const core_limits& limits, const std::string& n
 }
 
 template <class Body>
-void cut_message(const context& on, Body& body) {
+void cut_message(const context& on, Body& event) {
   const core_limits& limits = on.state.limits;
-  if (on.has_level_20()) body.clear_message_wording();  // a client's message is a user's text
-  if (body.message().size() <= limits.reason_text_bytes_max) return;
-  body.mutable_message()->resize(cut_text(body.message(), limits.reason_text_bytes_max).size());
+  if (on.has_level_20()) event.clear_message_wording();  // a client's message is a user's text
+  if (event.message().size() <= limits.reason_text_bytes_max) return;
+  event.mutable_message()->resize(cut_text(event.message(), limits.reason_text_bytes_max).size());
 }
 
 }  // namespace

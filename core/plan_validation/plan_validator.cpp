@@ -57,8 +57,8 @@ result<void> check_count(std::size_t steps, const core_limits& limits) {
 }
 
 bool is_no_work(const v1::PlanStepSpec& step) {
-  const std::string& type = step.task().type();
-  return type == no_work_type || type == wait_type || type == end_type;
+  const std::string& name = step.task().type();
+  return name == no_work_type || name == wait_type || name == end_type;
 }
 
 /// A step without a type is no work. It gets one all the same, for lists and counts.

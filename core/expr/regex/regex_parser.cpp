@@ -200,10 +200,10 @@ class regex_parser {
     if (take("\\z")) return regex_code{{operation::text_end}};
     if (sees("*") || sees("+") || sees("?")) return refuse("nothing to repeat");
     if (!sees("\\")) return point_code(next_code_point(text_, offset_));
-    auto escaped = parse_escape(text_, offset_);
-    if (!escaped) return refuse(escaped.failure().message);
-    if (const auto* point = std::get_if<char32_t>(&*escaped)) return point_code(*point);
-    return set_code(std::get<point_set>(std::move(*escaped)));
+    auto escape = parse_escape(text_, offset_);
+    if (!escape) return refuse(escape.failure().message);
+    if (const auto* point = std::get_if<char32_t>(&*escape)) return point_code(*point);
+    return set_code(std::get<point_set>(std::move(*escape)));
   }
 
   /// One character of \Q...\E; nothing at its end.
