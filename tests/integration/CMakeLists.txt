@@ -51,6 +51,6 @@ target_compile_definitions(faults_integration PRIVATE HIVE_TEST_FAULT_POINTS="$<
 add_dependencies(faults_integration hive_test_fault_points)
 add_dependencies(programs_integration hive-bench greeter)
 
-# Chaos takes the longest, so it begins first and the others run beside it.
+# These take the longest, so they begin first and the others run beside them.
 hive_discover_tests(cluster_integration "[slow]" TIMEOUT 900 LABELS slow COST 1000)
-hive_discover_tests(http_integration "[slow]" TIMEOUT 300 LABELS slow)
+hive_discover_tests(http_integration "[slow]" TIMEOUT 300 LABELS slow COST 500)

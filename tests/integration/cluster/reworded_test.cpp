@@ -34,9 +34,12 @@ v1::Task failed_step_at(cluster& members, std::size_t node, std::string& group) 
   request.add_states(v1::TASK_STATE_FAILED);
   request.set_type("broken");
   request.set_with_error_groups(true);
-  const auto listed = members.connect_to(node)->list_tasks(request);
-  REQUIRE(listed);
-  REQUIRE(listed->tasks_size() == 1);
+  const auto connection = members.connect_to(node);
+  auto listed = connection->list_tasks(request);
+  REQUIRE(eventually([&] {
+    listed = connection->list_tasks(request);
+    return listed && listed->tasks_size() == 1;
+  }));
   REQUIRE(listed->error_groups_size() == 1);
   group = listed->error_groups(0).id();
   return listed->tasks(0);

@@ -57,6 +57,12 @@ std::vector<std::string> differing_tables(cluster& members, std::size_t left, st
   return differing;
 }
 
+replication::log_index applied_index(cluster& members, std::size_t i) {
+  const auto store = open_recorded_store(members.data_folder(i));
+  const auto tables = store->write();
+  return replication::table_log_store{*tables}.load().applied.index;
+}
+
 void wait_for_newest_rules(cluster& members) {
   REQUIRE(eventually([&] {
     const auto told = members.status(members.wait_leader());
@@ -82,13 +88,20 @@ TEST_CASE("members that are converted from format 1 at different points of the l
   // No worker runs, so the state comes to rest once the recorded worker is declared lost.
   v1::ListWorkersRequest active;
   active.set_active_only(true);
-  REQUIRE(eventually([&] { return members.connect()->list_workers(active)->workers().empty(); }));
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const auto connection = members.connect_to(i);
+    const auto is_worker_lost = [&] {
+      const auto listed = connection->list_workers(active);
+      return listed && listed->workers().empty();
+    };
+    REQUIRE(eventually(is_worker_lost, std::chrono::seconds{120}));  // it can take the default grace period of 30 s
+  }
   v1::ListTasksRequest recorded;
   recorded.set_title_contains("echo most-");
   CHECK(members.connect()->list_tasks(recorded)->tasks_size() == 50);
-  members.wait_caught_up({0, 1, 2});
   const std::size_t leader = members.wait_leader();
   for (const std::size_t after : {1U, 2U, 0U}) REQUIRE(members.stop((leader + after) % 3) == 0);
+  CAPTURE(leader, applied_index(members, 0), applied_index(members, 1), applied_index(members, 2));
   CHECK(differing_tables(members, 0, 1) == std::vector<std::string>{});
   CHECK(differing_tables(members, 0, 2) == std::vector<std::string>{});
 }
