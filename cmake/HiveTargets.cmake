@@ -83,5 +83,9 @@ endfunction()
 
 # hive_discover_tests(PROGRAM SPEC PROPERTY VALUE...): a ctest for each test case that the Catch2 test spec selects.
 function(hive_discover_tests name spec)
-  catch_discover_tests(${name} TEST_SPEC ${spec} TEST_PREFIX "${name}: " PROPERTIES SKIP_RETURN_CODE 4 ${ARGN})
+  # Catch2 2 succeeds when a name matches no test, as happens to a name that CMake has split at a semicolon.
+  if(Catch2_VERSION_MAJOR EQUAL 2)
+    set(options EXTRA_ARGS --warn NoTests)
+  endif()
+  catch_discover_tests(${name} TEST_SPEC ${spec} TEST_PREFIX "${name}: " ${options} PROPERTIES SKIP_RETURN_CODE 4 ${ARGN})
 endfunction()

@@ -304,7 +304,7 @@ TEST_CASE("too many large frames at once end the connection that began the last"
   CHECK(gate.observer.wait_refused(refusal::overloaded));
 }
 
-TEST_CASE("a renewed certificate is used by new connections; open ones go on") {
+TEST_CASE("a renewed certificate is used by new connections, and open ones go on") {
   test_gate gate;
   const auto carol = gate.own_authority.issue("carol", role::client);
   honest_link before(gate, carol, 2);
@@ -319,7 +319,7 @@ TEST_CASE("a renewed certificate is used by new connections; open ones go on") {
   CHECK(before.is_alive());
 }
 
-TEST_CASE("an authority can be replaced without a restart; a broken file changes nothing") {
+TEST_CASE("an authority can be replaced without a restart, and a broken file changes nothing") {
   test_gate gate;
   const test_authority next("demo");
   const auto by_next = next.issue("dave", role::client);

@@ -214,7 +214,7 @@ TEST_CASE("actors outside of the rules cannot be reached by number or by name") 
   CHECK(asked.accepted == heartbeat());
 }
 
-TEST_CASE("a client's certificate cannot send what nodes send; the rest of its stream goes on") {
+TEST_CASE("a client's certificate cannot send what nodes send, and the rest of its stream goes on") {
   const checked_node node;
   frame_check check(node.settings(role::client));
   bytes accepted;
@@ -237,7 +237,7 @@ TEST_CASE("a client's certificate cannot send what nodes send; the rest of its s
   CHECK(after_hello(request("hive.v1.ReportTasksRequest", "r"), role::worker).accepted.size() > 0);
 }
 
-TEST_CASE("a peer may write as a bounded number of actors; ended ones make room") {
+TEST_CASE("a peer may write as a bounded number of actors, and ended ones make room") {
   const checked_node node;
   auto settings = node.settings();
   settings.senders_max = 3;

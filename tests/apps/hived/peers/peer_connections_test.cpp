@@ -178,7 +178,7 @@ TEST_CASE("a lost peer is told of, and comes back with another session") {
   CHECK(script.wait_for([&] { return script.messages.size() == 1; }));
 }
 
-TEST_CASE("a peer whose program has ended is told of as gone; one that was cut off, or never there, is not") {
+TEST_CASE("a peer whose program has ended is told of as gone, but not one that was cut off or never there") {
   auto peer = std::make_unique<fake_peer>();
   told_events told;
   peer_connections links(own_options());
