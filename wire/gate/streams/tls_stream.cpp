@@ -183,7 +183,8 @@ void tls_stream::note_failure(int code) {
     return;
   }
   const int reason = ERR_GET_REASON(queued);
-  const char* const text = ERR_reason_error_string(queued);
+  // Newer versions of OpenSSL queue a failed system call too, with errno as the reason.
+  const char* const text = ERR_SYSTEM_ERROR(queued) ? std::strerror(reason) : ERR_reason_error_string(queued);
   failure_.detail = text == nullptr ? "error " + std::to_string(queued) : text;
   if (ERR_GET_LIB(queued) != ERR_LIB_SSL) return;
   if (reason == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
