@@ -89,6 +89,7 @@ class async_client {
   future<v1::Webhook> pause_webhook(std::string name, std::string message = {});
   future<v1::Webhook> resume_webhook(std::string name, std::optional<event_seq> after = {});
   future<v1::Webhook> delete_webhook(std::string name);
+  future<v1::WebhookPost> test_webhook(std::string name);
   future<v1::ListWebhooksResponse> list_webhooks(std::string name = {});
   future<void> read_barrier();
   future<v1::StatusResponse> status(std::uint32_t activity_periods = 0);
@@ -298,12 +299,14 @@ class client {
                                  subscription_end_callback on_end = {});
   result<v1::ReadEventsResponse> read_events(v1::ReadEventsRequest request);
   /// Events that the cluster posts to an address (docs/use/events-and-webhooks.md). Makes it, or replaces url, filter
-  /// and secret; the answer has its secret. permission_denied without the role operator, as for the next three.
+  /// and secret; the answer has a new secret only. permission_denied without the role operator, as for the next four.
   result<v1::Webhook> set_webhook(v1::Webhook webhook);
   result<v1::Webhook> pause_webhook(std::string name, std::string message = {});
   /// `after`: begins again behind this event of the past.
   result<v1::Webhook> resume_webhook(std::string name, std::optional<event_seq> after = {});
   result<v1::Webhook> delete_webhook(std::string name);
+  /// Posts one test event. Returns the receiver's status, or the reason why there was no response.
+  result<v1::WebhookPost> test_webhook(std::string name);
   /// By name, without secrets; not_found for a name that none has.
   result<v1::ListWebhooksResponse> list_webhooks(std::string name = {});
   /// Reads that follow show everything that was acknowledged, to anyone, before this call; for as long as the

@@ -61,6 +61,8 @@ struct node_config {
     std::uint32_t connections_max = 10'000;
     std::uint64_t body_bytes_max = 64ULL << 20;
     std::uint32_t requests_per_second_max = 10'000;  // of each token and certificate
+    std::uint64_t stream_bytes_max = 64ULL << 20;    // unread bytes of all event streams and followed logs
+    std::string public_url;                          // where a reverse proxy publishes the API; empty: nowhere
   } http;
   /// Whom node.listen serves without TLS, besides the node's own user and root.
   struct {
@@ -95,6 +97,7 @@ struct node_config {
     std::uint64_t map_bytes_max = 64ULL << 30;
     std::uint64_t keep_bytes_max = 0;  // 0: history goes by its age only
     std::uint32_t readers_max = 512;
+    std::uint32_t keep_percent_max = 85;  // of the room in the map and on the disk; 0: off
   } storage;
   struct {
     std::uint32_t batch_commands_max = 4096;
@@ -132,9 +135,13 @@ struct node_config {
   } events;
   struct {
     bool allow_private_addresses = false;
+    std::string ca_file;  // empty: the system's CA bundle
+    std::string proxy;    // empty: connect directly
   } webhooks;
   struct {
     std::string endpoint;  // empty: nothing is traced
+    std::string ca_file;   // empty: the system's CA bundle
+    std::string proxy;     // empty: connect directly
   } tracing;
 };
 

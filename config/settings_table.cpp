@@ -31,6 +31,19 @@ result<void> check_url(const std::string& text, const std::string& name) {
   return error{errc::invalid_argument, name + " must begin with http:// or https://", name};
 }
 
+result<void> check_public_url(const std::string& text, const std::string& name) {
+  if (auto checked = check_url(text, name); !checked || text.empty()) return checked;
+  const std::string rest = text.substr(text.find("://") + 3);
+  const auto is_allowed = [](unsigned char letter) {
+    return std::isalnum(letter) != 0 ||
+           std::string_view{"-._~:/[]"}.find(static_cast<char>(letter)) != std::string::npos;
+  };
+  const bool has_host = !rest.empty() && rest.front() != '/' && rest.front() != ':';
+  if (has_host && rest.find("//") == std::string::npos && std::all_of(rest.begin(), rest.end(), is_allowed)) return {};
+  return error{errc::invalid_argument,
+               name + " must be a URL without a user, query or escapes, such as https://example.org/hive", name};
+}
+
 result<void> check_listen(const std::string& text, const std::string& name) {
   const result<endpoint> address = parse_endpoint(text, name);
   if (!address) return address.failure();
@@ -155,6 +168,15 @@ std::vector<setting> http_section(node_config& config) {
        "Rate limit per token or certificate on this node, with bursts of one second's worth. Excess requests get "
        "status 429. Local users are exempt. 0 disables it.",
        0, 1'000'000},
+      {"http", "stream_bytes_max", &http.stream_bytes_max,
+       "Memory for the unread data of all event streams and logs together. At the limit, the clients that are furthest "
+       "behind are disconnected.",
+       mib, 64 * gib},
+      {"http", "public_url", &http.public_url,
+       "URL under which a reverse proxy publishes the dashboard and the API, such as https://example.org/hive. The "
+       "node "
+       "then accepts that host, origin and path.",
+       0, 0, check_public_url, "empty or http(s)://HOST[:PORT][/PATH]"},
   };
 }
 
@@ -163,10 +185,22 @@ std::vector<setting> outgoing_sections(node_config& config) {
       {"webhooks", "allow_private_addresses", &config.webhooks.allow_private_addresses,
        "Allow webhooks to loopback and private networks. Anyone who can create a webhook can then send requests to "
        "internal services."},
+      {"webhooks", "ca_file", &config.webhooks.ca_file,
+       "PEM file with the CA certificates to trust for https webhooks. Empty means SSL_CERT_FILE or the system's "
+       "bundle.",
+       0, 0, nullptr, "a path or empty"},
+      {"webhooks", "proxy", &config.webhooks.proxy,
+       "HTTP proxy for webhooks, such as http://proxy.example.org:3128. Proxy environment variables are ignored.", 0, 0,
+       check_url, "a URL or empty"},
       {"tracing", "endpoint", &config.tracing.endpoint,
        "URL of an OTLP/HTTP collector that accepts JSON, such as http://127.0.0.1:4318/v1/traces. Empty disables "
        "tracing.",
        0, 0, check_url, "a URL or empty"},
+      {"tracing", "ca_file", &config.tracing.ca_file,
+       "PEM file with the CA certificates to trust for the collector. Empty means SSL_CERT_FILE or the system's "
+       "bundle.",
+       0, 0, nullptr, "a path or empty"},
+      {"tracing", "proxy", &config.tracing.proxy, "HTTP proxy for the collector.", 0, 0, check_url, "a URL or empty"},
   };
 }
 
@@ -235,8 +269,13 @@ std::vector<setting> storage_sections(node_config& config) {
        64 * mib, 16'384 * gib},
       or_zero({"storage", "keep_bytes_max", &storage.keep_bytes_max,
                "Above this database size, purge the oldest finished tasks, plans and events before their retention "
-               "ends. 0 disables it. In a cluster, the leader's value applies.",
+               "ends. Setting it, even to 0 for no limit, replaces the default of keep_percent_max. In a cluster, the "
+               "leader's value applies.",
                16 * mib, 16'384 * gib}),
+      or_zero({"storage", "keep_percent_max", &storage.keep_percent_max,
+               "Purge history early once the database takes this share of its room: map_bytes_max, or the disk space "
+               "that it can use if that is less. 0 disables it.",
+               10, 90}),
       {"storage", "readers_max", &storage.readers_max, "Maximum number of concurrent read transactions.", 16, 8'192},
       {"ledger", "batch_commands_max", &ledger.batch_commands_max, "Maximum number of commands in one commit.", 1,
        100'000},

@@ -28,6 +28,7 @@ inline constexpr const char* role = "role";        // of the node in its cluster
 inline constexpr const char* queue = "queue";      // 100 at most, and `other`
 inline constexpr const char* limit = "limit";      // the same
 inline constexpr const char* peer = "peer";        // node_id of another member; 64 at most
+inline constexpr const char* webhook = "webhook";  // its name; a node has at most 100
 }  // namespace label
 
 // Counters, by type.
@@ -53,7 +54,8 @@ inline constexpr metric rules_broken{"hive_ledger_rules_broken_total",
 inline constexpr metric work_refused_for_room{"hive_storage_refusals_total",
                                               "Tasks, plans and events refused because the database or disk was full."};
 inline constexpr metric purged_for_room{"hive_storage_purged_total",
-                                        "Tasks and plans purged early because of storage.keep_bytes_max."};
+                                        "Tasks and plans purged before their retention ended, to make room."};
+inline constexpr metric spans_dropped{"hive_tracing_spans_dropped_total", "Spans that never reached the collector."};
 inline constexpr metric events_committed{"hive_events_committed_total", "Events written to the log."};
 inline constexpr metric workers_lost{"hive_workers_lost_total", "Workers declared lost."};
 inline constexpr metric schedules_fired{"hive_schedule_fired_total", "Scheduled runs that created a task or plan."};
@@ -94,6 +96,11 @@ inline constexpr metric plans{"hive_plans", "Current plans."};
 inline constexpr metric event_first{"hive_event_log_first_seq", "Sequence number of the oldest retained event."};
 inline constexpr metric event_last{"hive_event_log_last_seq", "Sequence number of the newest event."};
 inline constexpr metric event_length{"hive_event_log_events", "Retained events."};
+inline constexpr metric webhook_state{"hive_webhook_state",
+                                      "1 for the webhook's current state (active, failing or paused), else 0."};
+inline constexpr metric webhook_delivered{"hive_webhook_events_delivered_total", "Events that the receiver accepted."};
+inline constexpr metric webhook_given_up{"hive_webhook_events_given_up_total",
+                                         "Events that the receiver kept refusing, or that were purged first."};
 inline constexpr metric storage_map{"hive_storage_map_bytes", "Maximum size of the database."};
 inline constexpr metric storage_used{"hive_storage_used_bytes", "Size of the database, without free pages."};
 inline constexpr metric storage_recent{"hive_storage_recent_bytes",
@@ -101,6 +108,8 @@ inline constexpr metric storage_recent{"hive_storage_recent_bytes",
 inline constexpr metric storage_file{"hive_storage_file_bytes", "Disk space that the database file takes."};
 inline constexpr metric storage_free{"hive_storage_free_pages", "Reusable pages in the database file."};
 inline constexpr metric storage_limit{"hive_storage_limit_bytes", "Database size above which new work is refused."};
+inline constexpr metric storage_purge{"hive_storage_purge_bytes",
+                                      "Size above which history is purged early, or 0 if it never is."};
 inline constexpr metric storage_disk_free{"hive_storage_disk_free_bytes",
                                           "Free space on the disk of the data directory."};
 inline constexpr metric storage_full{"hive_storage_full",

@@ -132,6 +132,7 @@ struct node_probe::state {
   Counter& rules_broken = counter(*registry, names::rules_broken);
   Counter& work_refused_for_room = counter(*registry, names::work_refused_for_room);
   Counter& purged_for_room = counter(*registry, names::purged_for_room);
+  Counter& spans_dropped = counter(*registry, names::spans_dropped);
   Counter& events = counter(*registry, names::events_committed);
   Counter& workers_lost = counter(*registry, names::workers_lost);
   Counter& schedules_fired = counter(*registry, names::schedules_fired);
@@ -223,6 +224,7 @@ void node_probe::batch_committed(std::size_t commands, std::chrono::nanoseconds 
 void node_probe::rule_broken() { state_->rules_broken.Increment(); }
 
 void node_probe::purged_for_room(std::uint32_t count) { state_->purged_for_room.Increment(count); }
+void node_probe::spans_dropped(std::size_t count) { state_->spans_dropped.Increment(static_cast<double>(count)); }
 void node_probe::work_refused_for_room() { state_->work_refused_for_room.Increment(); }
 
 void node_probe::batch_failed(errc code) {

@@ -74,8 +74,10 @@ class node_probe {
   void rule_broken();
   /// One command for new work was refused, because the storage or its disk is full.
   void work_refused_for_room();
-  /// So many tasks and plans were purged before their time, to stay below storage.keep_bytes_max.
+  /// So many tasks and plans were purged before their time, to make room.
   void purged_for_room(std::uint32_t count);
+  /// Counts spans that were discarded instead of reaching the collector.
+  void spans_dropped(std::size_t count);
   /// From the arrival of the command that made a task ready to the push of its assignment.
   void assignment_pushed(std::chrono::nanoseconds latency);
   void request_refused(std::string_view actor, errc code);

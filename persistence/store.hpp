@@ -37,6 +37,7 @@ struct storage_figures {
   std::uint64_t limit_bytes = 0;
   /// Of the file system that holds the file, for this process.
   std::uint64_t disk_free_bytes = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t log_bytes = 0;  // the part of used_bytes that the replicated log takes
 };
 
 /// What there is too little of, so that new work is to be refused.

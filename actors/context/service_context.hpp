@@ -81,12 +81,16 @@ struct service_context {
   std::atomic<std::chrono::steady_clock::time_point> writing_since{};
   /// Why new work is refused for want of room; empty: it is not. Kept by storage_watch.
   shared_text storage_trouble;
+  /// The size of the tables above which history is purged early; 0: never. Kept by storage_watch.
+  std::atomic<std::uint64_t> purge_above_bytes{0};
   /// The log keeps no more events than this, for room; the writer puts it into the limits of the rules. Kept by purger.
   std::atomic<std::uint64_t> events_kept_max{std::numeric_limits<std::uint64_t>::max()};
   /// Events that are on their way to their readers: the writer adds, event_bus takes off.
   std::atomic<std::size_t> unread_events{0};
   /// Some queue says what its tasks do not say (core::take_queue_defaults): who creates tasks has to look.
   std::atomic<bool> has_queue_defaults{false};
+  /// The level of the rules that this node has applied. It never falls, so a stale value is safe. Kept by the writer.
+  std::atomic<std::uint32_t> rules_level{0};
   /// Kept by event_bus, for status.
   std::atomic<std::uint64_t> subscribers{0};
 };

@@ -124,6 +124,7 @@ state_summary entry_machine::summarize(const core::table_reader& tables) const {
 void entry_machine::tell(const state_summary& state) {
   context_->time->observe(state.applied_unix_ms, read_clocks(*context_));
   context_->has_queue_defaults = state.has_queue_defaults;
+  context_->rules_level = state.rules_level;
   if (std::exchange(told_rules_, state.rules_level) != state.rules_level)
     config::logger("ledger")->info("the rules have level {} from here on", state.rules_level);
 }

@@ -69,4 +69,12 @@ caf::result<v1::DeleteWebhookResponse> delete_webhook(event_bus_state& state, co
       state, request, false, [&](v1::Command& command) { command.mutable_delete_webhook()->set_name(request.name()); });
 }
 
+caf::result<v1::TestWebhookResponse> test_webhook(event_bus_state& state, const v1::TestWebhookRequest&) {
+  return refuse(*state.context, state.name, {errc::failed_precondition, "this node cannot send webhooks", {}});
+}
+
+caf::result<v1::ListWebhooksResponse> show_webhooks(event_bus_state& state, const v1::ListWebhooksRequest& request) {
+  return state.reads.answer(state, request, &core::list_webhooks);
+}
+
 }  // namespace hive

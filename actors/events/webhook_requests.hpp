@@ -11,5 +11,7 @@ caf::result<v1::SetWebhookResponse> set_webhook(event_bus_state& state, v1::SetW
 caf::result<v1::PauseWebhookResponse> pause_webhook(event_bus_state& state, const v1::PauseWebhookRequest& request);
 caf::result<v1::ResumeWebhookResponse> resume_webhook(event_bus_state& state, const v1::ResumeWebhookRequest& request);
 caf::result<v1::DeleteWebhookResponse> delete_webhook(event_bus_state& state, const v1::DeleteWebhookRequest& request);
+caf::result<v1::TestWebhookResponse> test_webhook(event_bus_state& state, const v1::TestWebhookRequest& request);
+caf::result<v1::ListWebhooksResponse> show_webhooks(event_bus_state& state, const v1::ListWebhooksRequest& request);
 
 }  // namespace hive

@@ -33,6 +33,13 @@ async_client::future<v1::Webhook> async_client::delete_webhook(std::string name)
   return ask_for<v1::DeleteWebhookResponse, v1::Webhook>(*channel_, front::event_bus, std::move(request), its_webhook,
                                                          repeat::never);
 }
+async_client::future<v1::WebhookPost> async_client::test_webhook(std::string name) {
+  v1::TestWebhookRequest request;
+  request.set_name(std::move(name));
+  return ask_for<v1::TestWebhookResponse, v1::WebhookPost>(
+      *channel_, front::event_bus, std::move(request),
+      [](auto& response) { return std::move(*response.mutable_post()); }, repeat::never);
+}
 async_client::future<v1::ListWebhooksResponse> async_client::list_webhooks(std::string name) {
   v1::ListWebhooksRequest request;
   request.set_name(std::move(name));
@@ -47,6 +54,7 @@ result<v1::Webhook> client::resume_webhook(std::string name, std::optional<event
   return async().resume_webhook(std::move(name), after).get();
 }
 result<v1::Webhook> client::delete_webhook(std::string name) { return async().delete_webhook(std::move(name)).get(); }
+result<v1::WebhookPost> client::test_webhook(std::string name) { return async().test_webhook(std::move(name)).get(); }
 result<v1::ListWebhooksResponse> client::list_webhooks(std::string name) {
   return async().list_webhooks(std::move(name)).get();
 }

@@ -95,6 +95,9 @@ class machine {
   /// Does what apply() has left on a machine where the rule has thrown, without running it. `timer`: its failed_at().
   void skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out);
 
+  /// Rows that the last apply() has written or erased.
+  [[nodiscard]] std::uint64_t rows_written() const;
+
   /// Writes the changed counters and ids. Call once before each commit.
   void flush(table_transaction& tables);
 

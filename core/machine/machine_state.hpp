@@ -86,6 +86,7 @@ struct context {
   std::string_view by;
   std::uint64_t work_done = 0;                  // of expressions, in units of expr::budget
   const v1::ScheduledTime* made_for = nullptr;  // while a schedule makes a task or a plan
+  bool has_small_budget = false;                // see core/machine/row_budget.hpp
 
   /// Of the rules that apply (core/machine/rules_level.hpp).
   [[nodiscard]] std::uint64_t level() const { return state.meta.rules_level; }

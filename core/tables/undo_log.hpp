@@ -37,6 +37,11 @@ class undo_log {
   void keep(table where, std::string_view key) {
     if (!erased_.empty()) erased_.erase(name_of(where, key));
   }
+  /// Counts a row that was written or erased.
+  void count_row() { ++rows_; }
+  /// Rows counted since the last call of reset_rows().
+  [[nodiscard]] std::uint64_t rows() const { return rows_; }
+  void reset_rows() { rows_ = 0; }
   /// The command has succeeded.
   void finish(table_transaction& tables);
 
@@ -56,6 +61,7 @@ class undo_log {
   std::set<std::string> erased_;  // table and key
   std::vector<change> changes_;
   std::string bytes_;
+  std::uint64_t rows_ = 0;
   struct row {
     std::string key;  // empty: none is remembered
     std::string value;

@@ -132,6 +132,7 @@ using event_bus_actor =
                      caf::replies_to<v1::PauseWebhookRequest>::with<v1::PauseWebhookResponse>,
                      caf::replies_to<v1::ResumeWebhookRequest>::with<v1::ResumeWebhookResponse>,
                      caf::replies_to<v1::DeleteWebhookRequest>::with<v1::DeleteWebhookResponse>,
+                     caf::replies_to<v1::TestWebhookRequest>::with<v1::TestWebhookResponse>,
                      caf::replies_to<v1::ListWebhooksRequest>::with<v1::ListWebhooksResponse>,
                      // One page of the log, for pulling.
                      caf::replies_to<v1::ReadEventsRequest>::with<v1::ReadEventsResponse>>;
