@@ -31,6 +31,7 @@ result<v1::Task> get_task(const table_reader& tables, task_id id, bool with_payl
   if (status->plan_id() != 0) {
     if (auto step = read_step(tables, status->plan_id(), status->step_index())) {
       task.set_step_name(std::move(*step->mutable_name()));
+      *task.mutable_approvers() = step->wait().approvers();
     }
   }
   describe_array(tables, id.value, *status, task);
