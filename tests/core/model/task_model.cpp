@@ -380,8 +380,9 @@ expectation task_model::apply(const v1::Command& command) {
     case body::kDeleteWebhook:
     case body::kPauseWebhook:
     case body::kNotePost:
-    case body::kRaiseRules:  // rules_level_test
-    case body::kSetLimits:   // the model's are fixed: core_limit_rules_test
+    case body::kPurgeEvents:  // history_test
+    case body::kRaiseRules:   // rules_level_test
+    case body::kSetLimits:    // the model's are fixed: core_limit_rules_test
     case body::BODY_NOT_SET:
       answer = refuse(errc::invalid_argument);
       break;
