@@ -381,7 +381,9 @@ void chaos::kill_workers(const fault& what) {
   const std::size_t one = what.variant % (workers_.size() + 1);
   const auto is_hit = [&](std::size_t i) { return i == one || one == workers_.size(); };
   for (std::size_t i = 0; i < workers_.size(); ++i) {
-    if (is_hit(i)) workers_[i].kill();
+    if (!is_hit(i)) continue;
+    limits_->note_killed(workers_[i].pid());
+    workers_[i].kill();
   }
   endure(what);
   for (std::size_t i = 0; i < workers_.size(); ++i) {

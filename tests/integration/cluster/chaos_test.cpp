@@ -86,9 +86,12 @@ void live_through(unsigned long seed, clock_type::time_point end, counts& done) 
     CAPTURE(to_string(kind));
     CHECK(done[kind] > 0);
   }
-  WARN(world.tasks() << " tasks acknowledged, " << world.limits().acknowledged() << " with limits or unique keys, "
-                     << world.limits().fired() << " by a schedule, " << world.plans()
-                     << " plans; so far: " << describe(done));
+  const auto& judged = world.limits().counted();
+  CHECK(judged.stopped > 0);
+  CHECK(judged.given_up < judged.attempts / 10);  // or the judge would have excused too much
+  WARN(world.tasks() << " tasks acknowledged, " << world.plans() << " plans; judged " << judged.attempts
+                     << " attempts (" << judged.stopped << " asked to stop, " << judged.given_up << " given up) and "
+                     << judged.fired << " firings; so far: " << describe(done));
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 //   flaky  every twentieth item of an array fails its first two attempts
 //   hang   runs until it is canceled; payload: a file that it makes then
 //   busy   fails, since what it calls wants it to come back in an hour
-//   guard  naps 20 ms with a lock of its own among so many that its payload names ("FILE 2"), or tells that it got none
+//   recorded  payload "FILE GROUP RUN_MS STOP_MS": naps, takes STOP_MS to stop, and appends its start and end to FILE
 //   stubborn  naps, and does not stop when it is canceled
 //   give_back  gives the task back
 //   crash  ends this process at once
@@ -14,8 +14,6 @@
 //   fail_large  fails for good, with a result of so many bytes
 //   sum    answers how many inputs it has and how many bytes of results
 // Usage: hive_test_worker NAME SLOTS [CAPABILITY...]
-#include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -25,7 +23,9 @@
 #include <iostream>
 #include <mutex>
 #include <set>
+#include <sstream>
 #include <string>
+#include <thread>
 
 #include "client/worker.hpp"
 
@@ -38,6 +38,26 @@ bool nap(hive::task_context& task, std::chrono::milliseconds duration) {
   std::unique_lock lock{mutex};
   canceled.wait_for(lock, task.cancel_token(), duration, [&] { return task.is_canceled(); });
   return task.is_canceled();
+}
+
+// The lines are those that tests/integration/cluster/judge.hpp reads.
+hive::task_outcome run_recorded(hive::task_context& task) {
+  std::string file;
+  std::string group;
+  int run_ms = 0;
+  int stop_ms = 0;
+  std::istringstream{task.payload()} >> file >> group >> run_ms >> stop_ms;
+  const auto record = [&](const char* what) {
+    const auto now = std::chrono::steady_clock::now().time_since_epoch();
+    std::ofstream{file, std::ios::app} << what << ' ' << task.id().value << ' ' << task.attempt().value << ' ' << group
+                                       << ' ' << ::getpid() << ' ' << now / std::chrono::microseconds{1} << '\n';
+  };
+  record("start");
+  const bool is_canceled = nap(task, std::chrono::milliseconds{run_ms});
+  if (is_canceled) std::this_thread::sleep_for(std::chrono::milliseconds{stop_ms});
+  record("end");
+  if (is_canceled) return hive::task_canceled{};
+  return "null";
 }
 
 }  // namespace
@@ -74,22 +94,7 @@ int main(int argument_count, char** arguments) {
   worker.on("busy", [](hive::task_context&) -> hive::task_outcome {
     return hive::task_failure{"429 Too Many Requests", false, {}, {}, std::chrono::hours{1}};
   });
-  worker.on("guard", [](hive::task_context& task) -> hive::task_outcome {
-    const std::string payload = task.payload();
-    const std::string file = payload.substr(0, payload.find(' '));
-    const int locks = std::stoi(payload.substr(payload.find(' ') + 1));
-    for (int i = 0; i < locks; ++i) {
-      const int lock = ::open((file + std::to_string(i)).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-      if (::flock(lock, LOCK_EX | LOCK_NB) == 0) {
-        nap(task, std::chrono::milliseconds{20});
-        ::close(lock);
-        return "\"alone\"";
-      }
-      ::close(lock);
-    }
-    std::ofstream{file + "exceeded", std::ios::app} << to_string(task.id()) << "\n";
-    return "\"too many\"";
-  });
+  worker.on("recorded", run_recorded);
   worker.on("hang", [](hive::task_context& task) -> hive::task_outcome {
     while (!nap(task, std::chrono::hours{1})) {
     }
