@@ -1,3 +1,9 @@
+find_path(CAF_INCLUDE_DIR caf/config.hpp)
+if(NOT CAF_INCLUDE_DIR)
+  message(FATAL_ERROR "The libraries that hive is built with are missing. Run scripts/bootstrap in a checkout first, "
+                      "or install a built wheel or package.")
+endif()
+
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(Protobuf REQUIRED)

@@ -1,6 +1,7 @@
 # What `cmake --install` puts where.
 #   component sdk:      libraries and headers of the client side, and the package for find_package(hive)
 #   component programs: hived, hivectl, hive-worker, the sample configuration
+#   component wheel:    the programs inside the Python package hive_orchestration_server; only when named
 # Headers lie under include/hive, and only those that users are to include (cmake/HivePublicHeaders.cmake). Inside of them
 # "client/types.hpp" becomes <hive/client/types.hpp>, so that a consumer's own headers cannot shadow them.
 include(GNUInstallDirs)
@@ -40,6 +41,7 @@ foreach(program IN ITEMS hived hivectl hive-worker hive-bench)
     install(TARGETS ${program} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
   endif()
 endforeach()
+install(TARGETS hived hivectl hive-worker RUNTIME DESTINATION hive_orchestration_server/bin COMPONENT wheel EXCLUDE_FROM_ALL)
 install(FILES deploy/hive.toml deploy/hived.service deploy/hive-worker@.service DESTINATION ${CMAKE_INSTALL_DATADIR}/hive COMPONENT programs)
 install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION ${CMAKE_INSTALL_DATADIR}/hive COMPONENT programs)
 install(FILES LICENSE README.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)
