@@ -7,6 +7,7 @@
 #include <set>
 #include <stdexcept>
 
+#include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
 #include "apps/hive-bench/nodes/free_ports.hpp"
@@ -147,7 +148,9 @@ void cluster::start(std::size_t i) {
 
 int cluster::stop(std::size_t i, std::chrono::milliseconds patience) {
   hived(i).signal(SIGTERM);
-  return hived(i).wait(patience);
+  const int status = hived(i).wait(patience);
+  if (status != 0) UNSCOPED_INFO(logs());  // a shutdown that timed out says what it was waiting for
+  return status;
 }
 
 void cluster::wipe(std::size_t i) {
