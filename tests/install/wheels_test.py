@@ -1,0 +1,111 @@
+"""Installs the Python distributions outside the checkout, as a user would, and runs a task with them.
+
+HIVE_BUILD names the folder of the programs to package. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled
+from its sdist and from a git URL; scripts/dev/test-wheels does that.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import tarfile
+import zipfile
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+FIRST_TASK = Path(__file__).with_name("first_task.py")
+# Nothing of this checkout or its build may be found by accident.
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("HIVE", "PYTHON"))}
+SOURCES = ["sdist", "git"]
+
+
+def run(*command, folder=None):
+    done = subprocess.run(command, cwd=folder, env=ENVIRONMENT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def install(folder, *requirements):
+    run(sys.executable, "-m", "venv", "--without-pip", folder / "venv")
+    pip = [ROOT / "scripts/dev/tool", "pip", "--python", folder / "venv/bin/python"]
+    run(*pip, "install", "--quiet", "--no-compile", *requirements, folder=folder)
+    return folder / "venv/bin"
+
+
+def source_of(kind, project, folder):
+    if kind == "sdist":
+        run(ROOT / "scripts/dev/tool", "pyproject-build", "--sdist", "--no-isolation", "-o", folder, ROOT / project)
+        (sdist,) = folder.glob("*.tar.gz")
+        return sdist
+    run("git", "init", "--quiet", folder)
+    files = run("git", "ls-files", "--cached", "--others", "--exclude-standard", project or ".", folder=ROOT)
+    run("cp", "--parents", "-t", folder, *(name for name in files.splitlines() if (ROOT / name).exists()), folder=ROOT)
+    run("git", "add", "--all", folder=folder)
+    run("git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-qm", "Test", folder=folder)
+    return f"git+{folder.as_uri()}" + (f"#subdirectory={project}" if project else "")
+
+
+def first_result(programs):
+    return run(programs / "python", "-I", FIRST_TASK, folder=programs.parent)
+
+
+@pytest.fixture(scope="module")
+def packages(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("packages")
+    run(ROOT / "scripts/dev/build-wheels", os.environ["HIVE_BUILD"], folder)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def server_wheel(packages):
+    (wheel,) = packages.glob("hive_orchestration_server-*-py3-none-manylinux_*.whl")
+    return wheel
+
+
+def test_the_two_wheels_run_a_task_and_the_pytest_fixture(packages, server_wheel, tmp_path):
+    programs = install(tmp_path, server_wheel, *packages.glob("hive_orchestration-*-py3-none-any.whl"), "pytest")
+    assert first_result(programs) == "hello Ada\n"
+    version = server_wheel.name.split("-")[1]
+    for name in ("hived", "hivectl", "hive-worker"):
+        assert version in run(programs / name, "version" if name == "hivectl" else "--version")
+    (tmp_path / "test_app.py").write_text("def test_node(hive_server):\n    assert hive_server.url\n")
+    assert "1 passed" in run(programs / "pytest", "-q", folder=tmp_path)
+
+
+def test_the_server_wheel_has_a_licence_for_each_bundled_library(server_wheel):
+    with zipfile.ZipFile(server_wheel) as wheel:
+        names = wheel.namelist()
+        (listing,) = (wheel.read(name).decode() for name in names if name.endswith("bundled/README.txt"))
+        (bill,) = (json.loads(wheel.read(name)) for name in names if name.endswith("auditwheel.cdx.json"))
+    bundled = {one["name"] for one in bill["components"] if one["purl"].startswith("pkg:deb/")}
+    assert any(name.startswith("libssl") for name in bundled)
+    for package in bundled:
+        assert f"\n{package}: " in listing
+        assert any(name.endswith(f"/licenses/bundled/{package}.txt") for name in names)
+
+
+def test_the_tarball_runs_from_any_folder_with_its_own_libraries(packages, tmp_path):
+    (tarball,) = packages.glob("hive-*.tar.gz")
+    with tarfile.open(tarball) as archive:
+        assert f"{tarball.name.removesuffix('.tar.gz')}/licenses/LICENSE" in archive.getnames()
+    run("tar", "--strip-components=1", "-xf", tarball, folder=tmp_path)
+    assert "hived " in run(tmp_path / "bin/hived", "--version")
+    libraries = [line.split() for line in run("ldd", tmp_path / "bin/hived").splitlines() if " => " in line]
+    from_system = {name.split(".")[0] for name, _, path, *_ in libraries if not path.startswith(str(tmp_path))}
+    assert from_system <= {"libc", "libm", "libpthread", "libresolv", "libstdc++", "libgcc_s", "libz"}
+
+
+@pytest.mark.parametrize("kind", SOURCES)
+def test_the_client_installs_from_source(kind, server_wheel, tmp_path):
+    programs = install(tmp_path, server_wheel, source_of(kind, "python", tmp_path / "source"))
+    assert first_result(programs) == "hello Ada\n"
+
+
+if os.environ.get("HIVE_TEST_SOURCE_INSTALLS"):
+
+    @pytest.mark.parametrize("kind", SOURCES)
+    def test_the_server_compiles_from_source(kind, packages, tmp_path):
+        client = packages.glob("hive_orchestration-*.whl")
+        assert first_result(install(tmp_path, source_of(kind, "", tmp_path / "source"), *client)) == "hello Ada\n"
