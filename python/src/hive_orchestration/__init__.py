@@ -53,7 +53,7 @@ from .functions import (
     update_worker_heartbeat,
 )
 from .handles import Handle, wait_all, wait_first, wait_first_async
-from .models import (
+from .answers import (
     Dependencies,
     Explanation,
     Plan,

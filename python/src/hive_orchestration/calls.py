@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Callable, TypeVar
 
 from .exchange import Request, Steps
-from .models import TaskChange
+from .answers import TaskChange
 from .specs import Spec
 
 T = TypeVar("T")

@@ -14,7 +14,7 @@ from .exchange import Request, Steps, once
 from .forks import lock_of_module, renew_in_children
 from .limit_calls import LimitCalls
 from .loop_part import LoopPart
-from .models import TaskChange
+from .answers import TaskChange
 from .plan_calls import PlanCalls
 from .retries import Nodes
 from .schedule_calls import ScheduleCalls

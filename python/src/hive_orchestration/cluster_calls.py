@@ -7,7 +7,7 @@ from typing import Any, Dict
 from .calls import Calls
 from .errors import InvalidArgumentError
 from .exchange import API, Request, change, encode, get, in_path, milliseconds, query_text, seconds_text, text_of
-from .models import Token
+from .answers import Token
 from .records import Items, Record
 
 _CHANGES = ("add", "promote", "demote", "remove", "replace", "transfer")

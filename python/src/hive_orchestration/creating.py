@@ -11,7 +11,7 @@ from typing import Any, Awaitable, Callable, Deque, Iterator, List, Mapping, Opt
 
 from .errors import HiveError, InvalidArgumentError, UnavailableError, error_of
 from .exchange import API, Reply, Request, Steps, encode
-from .models import TaskChange
+from .answers import TaskChange
 from .specs import Spec
 
 _BATCH_MAX = 1000

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Dict, Mapping, Union
 
 from .errors import InvalidArgumentError
-from .models import JSON_TYPE, decoded
+from .answers import JSON_TYPE, decoded
 from .records import Id, Record
 from .states import status_of
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optio
 from .creating import create_all
 from .errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
 from .exchange import Steps, get, in_path, once
-from .models import Task, TaskChange
+from .answers import Task, TaskChange
 from .records import Id
 from .specs import Spec
 from .waiting import Deadline, any_end_of, end_of

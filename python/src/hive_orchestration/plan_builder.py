@@ -7,7 +7,7 @@ from typing import Any, Dict, Iterable, List, Optional, Union
 from .client import Client, get_client
 from .errors import InvalidArgumentError
 from .exchange import milliseconds
-from .models import PlanCreated
+from .answers import PlanCreated
 from .plan_document import Document, plan_document
 from .signatures import RESULT_OF
 from .tasks import TaskFunction

@@ -7,7 +7,7 @@ from typing import Any, Dict, Iterable, Mapping, Optional, Union
 from .calls import Calls
 from .exchange import QueryValue, Steps, change, get, in_path, once, seconds_text, texts_of
 from .list_filters import Time, life_query
-from .models import Dependencies, Explanation, Plan, PlanCreated, Step
+from .answers import Dependencies, Explanation, Plan, PlanCreated, Step
 from .plan_document import Document, PlanLike, plan_document
 from .records import Id, Items, Record
 from .specs import Limits, limit_uses, unique_key

@@ -7,7 +7,7 @@ from typing import Any, Dict, Optional, Sequence, Union
 from .calls import Calls
 from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from .list_filters import Time, life_query
-from .models import Schedule
+from .answers import Schedule
 from .plan_document import PlanLike, plan_document
 from .records import Id, Items
 from .specs import task_spec

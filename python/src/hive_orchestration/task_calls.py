@@ -9,7 +9,7 @@ from .creating import create_all
 from .errors import FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
 from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, seconds_text, texts_of
 from .list_filters import Time, life_query
-from .models import Explanation, Task, TaskChange, TaskCounts
+from .answers import Explanation, Task, TaskChange, TaskCounts
 from .records import Id, Items
 from .specs import ArrayItems, Limits, Spec, task_spec
 from .states import state_to_set, states_of

@@ -10,7 +10,7 @@ from typing import Awaitable, Callable, Collection, Deque, Dict, List, Optional,
 
 from .errors import DeadlineExceededError, HiveError, InvalidArgumentError, error_of
 from .exchange import API, Request, Steps, encode, get, in_path, once, seconds_text
-from .models import Task
+from .answers import Task
 
 _WAIT_SECONDS = 30.0
 _TASKS_MAX = 1000

@@ -9,7 +9,7 @@ from typing import Any, Dict, Mapping, Optional, Sequence
 from .calls import Calls
 from .errors import InvalidArgumentError
 from .exchange import Steps, change, get, in_path, once, texts_of
-from .models import WorkerChange, WorkerInfo
+from .answers import WorkerChange, WorkerInfo
 from .records import Id, Items, Record
 
 _PAGE = 1000

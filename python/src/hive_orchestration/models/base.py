@@ -1,0 +1,58 @@
+"""The fields that the platform's models share."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+from typing import Any, Optional
+from uuid import UUID, uuid4
+
+try:
+    from pydantic import BaseModel, ConfigDict, Field
+except ImportError as failure:
+    raise ImportError("the models of hive_orchestration need pydantic 2: pip install 'pydantic>=2'") from failure
+
+__all__ = ["Entity", "Field", "Model", "TrackedEntity", "now"]
+
+
+def now() -> datetime:
+    """The time in UTC without a zone, because the platform's programs compare it with ``datetime.utcnow()``."""
+    return datetime.now(timezone.utc).replace(tzinfo=None)
+
+
+class Model(BaseModel):
+    """Validates assignments, and stores enum members as their strings."""
+
+    model_config = ConfigDict(validate_assignment=True, use_enum_values=True)
+
+
+class Entity(Model):
+    """A model with an identity: two entities are equal if their ids are."""
+
+    id: UUID = Field(default_factory=uuid4)
+    created_at: datetime = Field(default_factory=now)
+    updated_at: Optional[datetime] = None
+
+    def update_timestamp(self) -> None:
+        """Sets ``updated_at`` to now."""
+        self.updated_at = now()
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Entity) and other.id == self.id
+
+    def __hash__(self) -> int:
+        return hash(self.id)
+
+
+class TrackedEntity(Entity):
+    """An entity with a status, tags and free metadata."""
+
+    status: str
+    status_message: Optional[str] = None
+    status_updated_at: Optional[datetime] = None
+    metadata: dict[str, Any] = Field(default_factory=dict)
+    tags: list[str] = Field(default_factory=list)
+
+    def update_status(self, status: str, message: Optional[str] = None) -> None:
+        """Sets the status and the reason for it. Raises a ValidationError for a word outside the model's enum."""
+        self.status, self.status_message = status, message
+        self.updated_at = self.status_updated_at = now()

@@ -1,0 +1,93 @@
+"""The platform's in-memory models of a plan and its sub-tasks."""
+
+from __future__ import annotations
+
+from typing import Any, Optional
+
+from ..statuses import PlanStatus
+from .base import Field, Model, TrackedEntity
+
+__all__ = ["ExecutionPlan", "PlanStatus", "SubTask"]
+
+
+class SubTask(Model):
+    """A planned task in memory. ``submit_plan`` accepts a list of these."""
+
+    id: str
+    title: str
+    task_type: str
+    description: str = ""
+    priority: int = 1
+    payload: Optional[dict[str, Any]] = None
+    dependencies: list[str] = Field(default_factory=list)
+    estimated_duration: Optional[int] = None
+
+    def has_dependencies(self) -> bool:
+        """Whether the sub-task waits for others."""
+        return bool(self.dependencies)
+
+
+class ExecutionPlan(TrackedEntity):
+    """A plan's progress in memory. Changing it changes nothing on a node."""
+
+    title: str
+    description: str = ""
+    parent_task_id: Optional[str] = None
+    status: PlanStatus = PlanStatus.PENDING
+    total_subtasks: int = 0
+    completed_subtasks: int = 0
+    failed_subtasks: int = 0
+    subtask_ids: list[str] = Field(default_factory=list)
+    dependency_graph: dict[str, list[str]] = Field(default_factory=dict)
+
+    def get_progress_percentage(self) -> float:
+        """The completed sub-tasks, from 0 to 100; 0 for an empty plan."""
+        return 100 * self.completed_subtasks / self.total_subtasks if self.total_subtasks else 0.0
+
+    def increment_completed(self) -> None:
+        """Counts one more completed sub-task."""
+        self.update_timestamp()
+        self.completed_subtasks += 1
+
+    def increment_failed(self) -> None:
+        """Counts one more failed sub-task."""
+        self.update_timestamp()
+        self.failed_subtasks += 1
+
+    def add_dependency(self, subtask_id: str, depends_on: str) -> None:
+        """Records that a sub-task needs another one. Adding it again changes nothing."""
+        needs = self.dependency_graph.setdefault(subtask_id, [])
+        if depends_on not in needs:
+            needs.append(depends_on)
+
+    def get_dependencies(self, subtask_id: str) -> list[str]:
+        """The ids that a sub-task needs."""
+        return list(self.dependency_graph.get(subtask_id, ()))
+
+    def start_execution(self) -> None:
+        """Sets the status to ``in_progress``."""
+        self.update_status("in_progress")
+
+    def complete(self) -> None:
+        """Sets the status to ``completed``."""
+        self.update_status("completed")
+
+    def fail(self, reason: Optional[str] = None) -> None:
+        """Sets the status to ``failed``."""
+        self.update_status("failed", reason)
+
+    def cancel(self, reason: Optional[str] = None) -> None:
+        """Sets the status to ``cancelled``."""
+        self.update_status("cancelled", reason)
+
+    def is_in_progress(self) -> bool:
+        """Whether the status is ``in_progress``."""
+        return self.status == "in_progress"
+
+    def is_complete(self) -> bool:
+        """Whether the status is ``completed``."""
+        return self.status == "completed"
+
+    def is_failed(self) -> bool:
+        """Whether the status is ``failed``."""
+        return self.status == "failed"

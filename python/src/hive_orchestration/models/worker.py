@@ -1,0 +1,58 @@
+"""The platform's in-memory model of a worker."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Optional
+
+from ..statuses import WorkerStatus
+from .base import Field, TrackedEntity, now
+
+__all__ = ["Worker", "WorkerStatus"]
+
+
+class Worker(TrackedEntity):
+    """A worker in memory. To execute tasks, use :class:`hive_orchestration.Worker`."""
+
+    role: str
+    status: WorkerStatus = WorkerStatus.ACTIVE
+    capabilities: list[str] = Field(default_factory=list)
+    current_task_id: Optional[str] = None
+    last_heartbeat: datetime = Field(default_factory=now)
+    registered_at: datetime = Field(default_factory=now)
+
+    def is_active(self) -> bool:
+        """Whether the status is ``active``."""
+        return self.status == "active"
+
+    def is_available(self) -> bool:
+        """Whether the worker is active or idle, and has no task."""
+        return self.current_task_id is None and self.status in {"active", "idle"}
+
+    def has_capability(self, capability: str) -> bool:
+        """Whether ``capabilities`` contains it."""
+        return capability in self.capabilities
+
+    def update_heartbeat(self) -> None:
+        """Sets ``last_heartbeat`` to now."""
+        self.last_heartbeat = now()
+
+    def assign_task(self, task_id: str) -> None:
+        """Gives the worker a task, which makes it active and counts as a heartbeat."""
+        self._work_on(task_id, "active")
+
+    def complete_task(self) -> None:
+        """Takes the task away, which makes the worker idle and counts as a heartbeat."""
+        self._work_on(None, "idle")
+
+    def mark_offline(self, reason: Optional[str] = None) -> None:
+        """Sets the status to ``offline``."""
+        self.update_status("offline", reason)
+
+    def mark_error(self, error_message: Optional[str] = None) -> None:
+        """Sets the status to ``error``."""
+        self.update_status("error", error_message)
+
+    def _work_on(self, task_id: Optional[str], status: str) -> None:
+        self.update_status(status)
+        self.current_task_id, self.last_heartbeat = task_id, now()
