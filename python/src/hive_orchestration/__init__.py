@@ -9,6 +9,22 @@ Every function here blocks and returns its value where no event loop runs, and r
 The nodes are those of ``HIVE_URL`` (default ``http://127.0.0.1:7119``), the token that of ``HIVE_TOKEN``.
 """
 
+from typing import TYPE_CHECKING, Any
+
+from .answers import (
+    Dependencies,
+    Explanation,
+    Plan,
+    Schedule,
+    ScheduleFiring,
+    Step,
+    Task,
+    TaskChange,
+    TaskCounts,
+    Token,
+    WorkerChange,
+    WorkerInfo,
+)
 from .client import Client, get_client, set_client
 from .context import Context, TaskError, TaskStoppedError, current_context
 from .errors import (
@@ -53,26 +69,29 @@ from .functions import (
     update_worker_heartbeat,
 )
 from .handles import Handle, wait_all, wait_first, wait_first_async
-from .answers import (
-    Dependencies,
-    Explanation,
-    Plan,
-    PlanCreated,
-    Schedule,
-    ScheduleFiring,
-    Step,
-    Task,
-    TaskChange,
-    TaskCounts,
-    Token,
-    WorkerChange,
-    WorkerInfo,
-)
-from .plan_builder import PlanBuilder, StepRef
+from .plan_builder import PlanBuilder
+from .plan_results import PlanCreated
 from .records import Id, Items, Record
+from .statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
+from .step_refs import StepRef, StepResult
 from .tasks import TaskFunction, task
 from .version import __version__ as __version__  # noqa: PLC0414
 from .worker import Worker
+
+# The models need pydantic, so they are imported at their first use, and not by a star import.
+if TYPE_CHECKING:
+    from .models import ExecutionPlan as ExecutionPlan  # noqa: PLC0414
+    from .models import Run as Run  # noqa: PLC0414
+    from .models import SubTask as SubTask  # noqa: PLC0414
+else:
+
+    def __getattr__(name: str) -> Any:
+        if name not in ("ExecutionPlan", "Run", "SubTask"):
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from . import models
+
+        return getattr(models, name)
+
 
 __all__ = [
     "AlreadyExistsError",
@@ -98,12 +117,15 @@ __all__ = [
     "Plan",
     "PlanBuilder",
     "PlanCreated",
+    "PlanStatus",
     "Record",
     "ResourceExhaustedError",
+    "RunStatus",
     "Schedule",
     "ScheduleFiring",
     "Step",
     "StepRef",
+    "StepResult",
     "Subscription",
     "Task",
     "TaskCanceledError",
@@ -113,12 +135,14 @@ __all__ = [
     "TaskEvent",
     "TaskFailedError",
     "TaskFunction",
+    "TaskStatus",
     "TaskStoppedError",
     "Token",
     "UnavailableError",
     "Worker",
     "WorkerChange",
     "WorkerInfo",
+    "WorkerStatus",
     "WorkflowEvent",
     "cancel_task",
     "check_subtask_dependencies",

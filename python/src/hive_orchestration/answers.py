@@ -56,6 +56,8 @@ class Task(Record):
     """Of an item: its value."""
     array_id: str
     """Of an item: its array."""
+    error: Dict[str, Any]
+    """The exception of the last failed attempt, with its ``type``, ``traceback`` and ``attempt``; else empty."""
 
     @property
     def is_final(self) -> bool:
@@ -92,6 +94,7 @@ class Task(Record):
             item_counts=answer.get("items", {}),
             item=answer.get("item"),
             array_id=answer.get("array_task_id", ""),
+            error=status.get("error") or {},
         )
 
 
@@ -291,15 +294,6 @@ class Schedule(Record):
             spec=spec,
             revision=schedule.get("revision", ""),
         )
-
-
-class PlanCreated(Record):
-    """A plan that the node has taken. Its steps are tasks of their own."""
-
-    plan_id: Id
-    step_count: int
-    first_step_task_id: Id
-    is_replay: bool
 
 
 class Plan(Record):

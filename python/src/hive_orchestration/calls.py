@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Callable, TypeVar
 
-from .exchange import Request, Steps
 from .answers import TaskChange
+from .exchange import Request, Steps
 from .specs import Spec
 
 T = TypeVar("T")

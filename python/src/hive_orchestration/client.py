@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import atexit
+import functools
 from typing import Any, Callable, Dict, Optional, Sequence, TypeVar, Union, cast
 
+from .answers import TaskChange
 from .blocking import BlockingConnections
 from .bulk_calls import BulkCalls
 from .cluster_calls import ClusterCalls
-from .creating import BlockingCreator
+from .creating import BlockingCreator, create_alone
+from .errors import HiveError
 from .exchange import Request, Steps, once
 from .forks import lock_of_module, renew_in_children
+from .lazy_call import LazyCall
 from .limit_calls import LimitCalls
 from .loop_part import LoopPart
-from .answers import TaskChange
 from .plan_calls import PlanCalls
 from .retries import Nodes
 from .schedule_calls import ScheduleCalls
@@ -74,7 +77,8 @@ class Client(TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleC
     def run(self, steps: Steps[T]) -> T:
         if self._blocks():
             return self.blocking.run(steps)
-        return cast(T, self.here().run(steps))  # records.py says why this is no lie
+        call = LazyCall(self.here().run(steps), lambda: self._change_of(steps))
+        return cast(T, call)  # records.py says why this is no lie
 
     def ask(self, request: Request, parse: Callable[[Any], T]) -> T:
         return self.run(_parsed(request, parse))
@@ -82,10 +86,17 @@ class Client(TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleC
     def _create(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
         if self._blocks():
             return parse(self.blocking_creator.create(spec))
-        return cast(T, self._create_here(spec, parse))
+        return cast(T, LazyCall(self._create_here(spec, parse), lambda: self._change_of(create_alone(spec))))
 
     async def _create_here(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
         return parse(await self.here().creator.create(spec))
+
+    def _change_of(self, steps: Steps[Any]) -> Optional[Callable[[], object]]:
+        """The blocking form of an operation, or None for a read. Takes no lock, so a finalizer can run it."""
+        first = next(steps, None)
+        if first is None or first.method == "GET":
+            return None
+        return functools.partial(self.blocking.run, _resumed(first, steps))
 
     def _begin(self) -> None:
         self.blocking = BlockingConnections(self.settings, self._nodes)
@@ -106,6 +117,21 @@ def is_loop_running() -> bool:
 
 def _parsed(request: Request, parse: Callable[[Any], T]) -> Steps[T]:
     return parse((yield from once(request)))
+
+
+def _resumed(request: Request, steps: Steps[T]) -> Steps[T]:
+    """The rest of an operation that has already yielded ``request``."""
+    try:
+        while True:
+            try:
+                reply = yield request
+            except HiveError as failure:
+                request = steps.throw(failure)
+            else:
+                request = steps.send(reply)
+    except StopIteration as end:
+        value: T = end.value
+        return value
 
 
 _default: Optional[Client] = None
@@ -131,6 +157,12 @@ def set_client(client: Optional[Client]) -> None:
         made, _made, _default = _made, None, client
     if made is not None:
         made.close()
+
+
+def client_at(urls: Sequence[str]) -> Client:
+    """The client of an unpickled object: the default one if it knows one of these nodes. Tokens are never pickled."""
+    default = get_client()
+    return default if set(urls) & set(default.settings.urls) else Client(urls)
 
 
 atexit.register(set_client, None)

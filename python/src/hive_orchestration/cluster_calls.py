@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any, Dict
 
+from .answers import Token
 from .calls import Calls
 from .errors import InvalidArgumentError
 from .exchange import API, Request, change, encode, get, in_path, milliseconds, query_text, seconds_text, text_of
-from .answers import Token
 from .records import Items, Record
 
 _CHANGES = ("add", "promote", "demote", "remove", "replace", "transfer")

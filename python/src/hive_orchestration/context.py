@@ -148,7 +148,7 @@ class Context:
 
 def _input_of(answer: Mapping[str, Any]) -> Any:
     value = result_of(answer.get("result"))
-    return [json.loads(line) for line in value.splitlines()] if answer.get("is_array") else value
+    return [json.loads(line) for line in (value or "").split("\n") if line] if answer.get("is_array") else value
 
 
 current: contextvars.ContextVar[Context] = contextvars.ContextVar("hive_context")

@@ -9,9 +9,9 @@ import threading
 from collections import deque
 from typing import Any, Awaitable, Callable, Deque, Iterator, List, Mapping, Optional, Sequence, Union
 
+from .answers import TaskChange
 from .errors import HiveError, InvalidArgumentError, UnavailableError, error_of
 from .exchange import API, Reply, Request, Steps, encode
-from .answers import TaskChange
 from .specs import Spec
 
 _BATCH_MAX = 1000
@@ -27,10 +27,25 @@ class Creation:
     __slots__ = ("outcome", "spec", "told")
 
     def __init__(self, spec: Spec) -> None:
-        self.spec = encode(spec)
+        try:
+            self.spec = encode(spec)
+        except InvalidArgumentError as failure:
+            _locate(failure, spec.get("payload"))
+            raise
         self.outcome: Union[Outcome, None] = None
         self.told: Any = None
         """What wakes the caller: a semaphore or a future."""
+
+
+def _locate(failure: InvalidArgumentError, payload: Any) -> None:
+    """Adds to the message which field of the payload JSON cannot hold."""
+    for name, value in payload.items() if isinstance(payload, dict) else ():
+        try:
+            encode(value)
+        except InvalidArgumentError:
+            failure.message = f"payload.{name} {failure.message}"
+            failure.next_step += ", or annotate the task function's parameter with a type that is imported at run time"
+            return
 
 
 def create_all(specs: Sequence[Spec]) -> Steps[List[Outcome]]:
@@ -40,6 +55,13 @@ def create_all(specs: Sequence[Spec]) -> Steps[List[Outcome]]:
     while line:
         yield from send_batch(take_batch(line))
     return [creation.outcome for creation in creations if creation.outcome is not None]
+
+
+def create_alone(spec: Spec) -> Steps[TaskChange]:
+    """Creates one task in a request of its own. Raises what the node refuses it for."""
+    creation = Creation(spec)
+    yield from send_batch([creation])
+    return _value_of(creation)
 
 
 def take_batch(line: Deque[Creation]) -> List[Creation]:

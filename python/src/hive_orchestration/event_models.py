@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Dict, Mapping, Union
 
-from .errors import InvalidArgumentError
 from .answers import JSON_TYPE, decoded
+from .errors import InvalidArgumentError
 from .records import Id, Record
 from .states import status_of
 

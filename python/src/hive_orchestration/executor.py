@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Callable, Optional, Set, TypeVar, overloa
 from .client import Client, get_client
 from .errors import HiveError
 from .forks import renew_in_children
-from .handles import Handle
 from .loop_thread import LoopThread
 from .specs import Spec
 from .tasks import TaskFunction
@@ -62,7 +61,7 @@ class HiveExecutor(concurrent.futures.Executor):
             if self._thread is None:
                 self._thread = LoopThread("hive-executor")
                 _working.add(self)
-            future = asyncio.run_coroutine_threadsafe(self._call(spec), self._thread.loop)
+            future = asyncio.run_coroutine_threadsafe(self._call(function, spec), self._thread.loop)
             self._futures.add(future)
         future.add_done_callback(self._futures.discard)
         return future
@@ -82,14 +81,14 @@ class HiveExecutor(concurrent.futures.Executor):
         if wait:
             self._thread.join()
 
-    async def _call(self, spec: Spec) -> Any:
+    async def _call(self, function: TaskFunction[..., Any, Any], spec: Spec) -> Any:
         call = asyncio.current_task()
         assert call is not None
         self._calls.add(call)
         creating = asyncio.ensure_future(self._client.here().creator.create(spec))
         try:
             created = await asyncio.shield(creating)
-            return await Handle(created.task_id, self._client)
+            return await function.handle(created.task_id, self._client)
         except asyncio.CancelledError:
             with contextlib.suppress(HiveError):  # there is none, or it has ended
                 await self._client.cancel_task((await creating).task_id)

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, TypeVar
+from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
 
+from .answers import Task, TaskChange
 from .creating import create_all
 from .errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
 from .exchange import Steps, get, in_path, once
-from .answers import Task, TaskChange
 from .records import Id
 from .specs import Spec
-from .waiting import Deadline, any_end_of, end_of
+from .waiting import Deadline, any_end_of, end_of, item_results
 
 if TYPE_CHECKING:
     from .client import Client
+    from .codec import Codec
 
 T = TypeVar("T")
 
@@ -22,20 +23,25 @@ T = TypeVar("T")
 class Handle(Generic[T]):
     """A task, and its result when there is one: ``handle.result()``, or ``await handle`` in ``async def``."""
 
-    def __init__(self, task_id: str, client: Client) -> None:
+    def __init__(self, task_id: str, client: Client, codec: Optional[Codec] = None) -> None:
+        """``codec`` rebuilds a typed result; :meth:`TaskFunction.handle` passes it."""
         self.task_id = Id(task_id)
         self.client = client
+        self._codec = codec
         self.ended: Optional[Task] = None
         """The task as it ended, once this process has seen that."""
 
     def result(self, timeout: Optional[float] = None) -> T:
-        """Blocks until the task has ended and returns what its function returned.
+        """Blocks until the task has ended and returns what its function returned. The result of an array is a list
+        with the result of each item, or None for an item that did not complete.
 
         Raises :class:`TaskFailedError` or :class:`TaskCanceledError` if there is no result, and
         :class:`DeadlineExceededError` after ``timeout`` seconds; the task goes on then.
         """
         if self.ended is None:
             self.ended = self.client.blocking.run(end_of(self.task_id, timeout))
+        if _lacks_item_results(self.ended):
+            self.ended["result"] = self.client.blocking.run(item_results(self.ended))
         return self._value(self.ended)
 
     async def result_async(self, timeout: Optional[float] = None) -> T:
@@ -45,6 +51,8 @@ class Handle(Generic[T]):
                 self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
+        if _lacks_item_results(self.ended):
+            self.ended["result"] = await self.client.here().run(item_results(self.ended))
         return self._value(self.ended)
 
     def __await__(self) -> Generator[Any, None, T]:
@@ -65,22 +73,43 @@ class Handle(Generic[T]):
     def __repr__(self) -> str:
         return f"Handle({self.task_id})"
 
-    @staticmethod
-    def _value(task: Task) -> T:
+    def __reduce__(self) -> Tuple[Any, ...]:
+        """Pickles the id and the nodes' URLs, but no token."""
+        return _unpickled, (str(self.task_id), self.client.settings.urls, self._codec), {"ended": self.ended}
+
+    def _value(self, task: Task) -> T:
         if task.state == "completed":
             value: T = task.result
+            if self._codec is not None:
+                decode = self._codec.decode_result
+                value = cast(
+                    T,
+                    [None if one is None else decode(one) for one in task.result]
+                    if task.item_counts
+                    else decode(value),
+                )
             return value
         told = f"{task.title or task.task_type} ({task.id}): {task.message or task.reason}"
         raise (TaskFailedError if task.state == "failed" else TaskCanceledError)(told, task)
 
 
-def handles_of(specs: Sequence[Spec], client: Client) -> Steps[List[Handle[Any]]]:
+def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Handle[Any]:
+    from .client import client_at
+
+    return Handle(task_id, client_at(urls), codec)
+
+
+def _lacks_item_results(task: Task) -> bool:
+    return bool(task.item_counts) and task.state == "completed" and task.result is None
+
+
+def handles_of(specs: Sequence[Spec], client: Client, codec: Optional[Codec] = None) -> Steps[List[Handle[Any]]]:
     """Creates tasks together. Raises the first refusal."""
     handles: List[Handle[Any]] = []
     for outcome in (yield from create_all(specs)):
         if isinstance(outcome, HiveError):
             raise outcome
-        handles.append(Handle(outcome.task_id, client))
+        handles.append(Handle(outcome.task_id, client, codec))
     return handles
 
 

@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, List, Optional, Union
+from typing import Any, Dict, Iterable, List, Mapping, Optional, Union
 
 from .client import Client, get_client
+from .codec import Codec
 from .errors import InvalidArgumentError
-from .exchange import milliseconds
-from .answers import PlanCreated
+from .exchange import milliseconds, text_of
 from .plan_document import Document, plan_document
-from .signatures import RESULT_OF
+from .plan_results import PlanCreated
+from .step_refs import ArrayRef, StepRef, StepResult, expression_of, steps_in, with_markers
 from .tasks import TaskFunction
 
-
-class StepRef(str):
-    """A step of a plan, by its name: for ``needs``, or as an argument in place of its result."""
-
-    __slots__ = ()
+__all__ = ["PlanBuilder", "StepRef"]
 
 
 class PlanBuilder:
@@ -25,7 +22,7 @@ class PlanBuilder:
         plan = PlanBuilder("report")
         pages = [plan.call(fetch, url) for url in urls]
         plan.call(summarize, first=pages[0], second=pages[1])
-        created = plan.submit()
+        summary = plan.submit().result()
 
     The node checks it as a whole, runs each step as soon as all that it needs has completed, and keeps it over crashes.
     """
@@ -45,6 +42,7 @@ class PlanBuilder:
         }
         self._steps: List[Dict[str, Any]] = []
         self._names: Dict[str, int] = {}
+        self._codecs: Dict[str, Codec] = {}
 
     def step(
         self,
@@ -55,23 +53,33 @@ class PlanBuilder:
         needs: Union[str, Iterable[str]] = (),
         **options: Any,
     ) -> StepRef:
-        """Adds a step. ``needs``: what must complete before it. ``options``: as for ``create_task``."""
+        """Adds a step. ``needs``: what must complete before it. ``options``: as for ``create_task``; ``items`` can also
+        be a step, or a part of its result, which is then needed."""
         if name in self._names:
             raise InvalidArgumentError(f"duplicate step name {name!r}", field="name")
+        needed = _names_of(needs)
+        if options.get("items") is not None:
+            options["items"] = _with_expressions(options["items"], needed)
         self._names[name] = 1
-        needed = [needs] if isinstance(needs, str) else list(needs)
         self._steps.append({"name": name, "task_type": task_type, "payload": payload, "needs": needed, **options})
-        return StepRef(name)
+        return StepRef(name) if options.get("items") is None else ArrayRef(name)
 
     def call(self, function: TaskFunction[Any, Any, Any], /, *args: Any, **kwargs: Any) -> StepRef:
         """Adds a call as a step, named by the function. A step among the arguments, also within dicts and lists, stands
-        for its result, and is needed."""
-        needs: List[StepRef] = []
-        payload = _with_results_of(function.signature.payload_of(args, kwargs), needs)
+        for its result, and is needed. ``step[0]`` and ``step["key"]`` stand for parts of it.
+
+        ``needs=`` names more steps to wait for. If the function itself takes ``needs``, pass them to ``with_options``.
+        """
+        needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
+        payload, options = function.parts_of(args, kwargs, is_step=True)
+        payload, options = with_markers(payload), dict(options)
+        needs = [*steps_in(payload), *needs, *_names_of(options.pop("needs", ()))]
         count = self._names.get(function.task_type, 0) + 1
         name = function.task_type if count == 1 else f"{function.task_type}-{count}"
-        step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **function.options)
+        step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **options)
         self._names[function.task_type] = count
+        if function.signature.result_codec is not None:
+            self._codecs[name] = function.signature.result_codec
         return step
 
     def document(self) -> Document:
@@ -81,19 +89,24 @@ class PlanBuilder:
     def submit(self, parent_task_id: str = "", client: Optional[Client] = None) -> PlanCreated:
         """Hands the plan to the node, under a task that exists or one of its own. Blocks, or is awaited in ``async
         def``."""
-        client = client or get_client()
-        if parent_task_id:
-            return client.create_planned_subtasks_from_plan(parent_task_id, self.document())
-        return client.submit_plan(self.document())
+        parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
+        return (client or get_client())._submit(parent, self.document(), "", dict(self._codecs))
 
 
-def _with_results_of(value: Any, needs: List[StepRef]) -> Any:
-    """``value`` with what stands for results in place of steps, which are added to ``needs``."""
-    if isinstance(value, StepRef):
-        needs.append(value)
-        return {RESULT_OF: str(value)}
-    if isinstance(value, dict):
-        return {name: _with_results_of(one, needs) for name, one in value.items()}
-    if isinstance(value, (list, tuple)):
-        return [_with_results_of(one, needs) for one in value]
-    return value
+def _names_of(needs: Any) -> List[str]:
+    steps = [needs] if isinstance(needs, (str, StepResult)) else needs
+    return [step.name if isinstance(step, (StepRef, StepResult)) else step for step in steps]
+
+
+def _with_expressions(items: Any, needs: List[str]) -> Any:
+    """The items of an array, with templates in place of steps, which are added to ``needs``."""
+    if isinstance(items, Mapping):
+        return {name: _with_expressions(values, needs) for name, values in items.items()}
+    if isinstance(items, (StepRef, StepResult)):
+        needs += [] if items.name in needs else [items.name]
+        return expression_of(items)
+    if isinstance(items, (list, tuple)) and any(steps_in(with_markers(items))):
+        raise InvalidArgumentError(
+            "cannot contain steps", field="items", next_step="pass one step that returns the whole list"
+        )
+    return items

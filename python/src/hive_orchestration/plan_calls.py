@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, Mapping, Optional, Union
+from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union, cast
 
+from .answers import Dependencies, Explanation, Plan, Step
 from .calls import Calls
 from .exchange import QueryValue, Steps, change, get, in_path, once, seconds_text, texts_of
 from .list_filters import Time, life_query
-from .answers import Dependencies, Explanation, Plan, PlanCreated, Step
 from .plan_document import Document, PlanLike, plan_document
+from .plan_results import PlanCreated, steps_of
 from .records import Id, Items, Record
 from .specs import Limits, limit_uses, unique_key
 from .states import status_of
+
+if TYPE_CHECKING:
+    from .client import Client
+    from .codec import Codec
 
 _PAGE = 1000
 
@@ -94,7 +99,7 @@ class PlanCalls(Calls):
 
     def get_plan_steps(self, parent_task_id: str) -> Items[Step]:
         """All steps of a plan with their states, in the order in which the node keeps them."""
-        return self.run(_get_steps(f"/plans/{in_path(parent_task_id, 'parent_task_id')}"))
+        return self.run(steps_of(in_path(parent_task_id, "parent_task_id")))
 
     def check_subtask_dependencies(self, subtask_id: str) -> Dependencies:
         """Whether all that a step needs has completed: true or false, and in ``unmet`` what has not."""
@@ -168,18 +173,18 @@ class PlanCalls(Calls):
             lambda answer: Record(status=answer.get("state", "")),
         )
 
-    def _submit(self, parent: Dict[str, Any], document: Document, idempotency_key: str) -> PlanCreated:
+    def _submit(
+        self,
+        parent: Dict[str, Any],
+        document: Document,
+        idempotency_key: str,
+        codecs: Optional[Mapping[str, Codec]] = None,
+    ) -> PlanCreated:
         body = {**parent, "document": document, "idempotency_key": idempotency_key or unique_key()}
-        return self.ask(change("POST", "/plans", body, is_repeatable=True), _created)
-
-
-def _created(answer: Mapping[str, Any]) -> PlanCreated:
-    return PlanCreated(
-        plan_id=Id(answer["plan_id"]),
-        step_count=answer.get("step_count", 0),
-        first_step_task_id=Id(answer.get("first_step_task_id", "")),
-        is_replay=answer.get("is_replay", False),
-    )
+        return self.ask(
+            change("POST", "/plans", body, is_repeatable=True),
+            lambda answer: PlanCreated.of(answer, cast("Client", self), document, codecs or {}),
+        )
 
 
 def _step_or_none(answer: Mapping[str, Any]) -> Optional[Step]:
@@ -197,17 +202,6 @@ def _list_plans(query: Mapping[str, QueryValue], limit: int) -> Steps[Items[Plan
         if not before:
             break
     return plans
-
-
-def _get_steps(path: str) -> Steps[Items[Step]]:
-    steps: Items[Step] = Items()
-    offset = 0
-    while True:
-        answer = yield from once(get(path, {"with_steps": True, "steps_offset": offset, "steps_limit": _PAGE}))
-        steps.extend(Step.of(step) for step in answer.get("steps", []))
-        offset = answer.get("next_steps_offset", 0)
-        if not offset:
-            return steps
 
 
 def _check_all(subtask_ids: Iterable[str]) -> Steps[Record]:

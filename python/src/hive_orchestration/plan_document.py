@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Any, Dict, List, Mapping, Sequence, Union
 
 from .errors import InvalidArgumentError
-from .specs import task_spec
+from .specs import TASK_OPTIONS, task_spec
 
 PlanLike = Union[Mapping[str, Any], Sequence[Any]]
 """A document, or a list of steps."""
@@ -23,26 +23,8 @@ _STEP_LISTS = ("steps", "subtasks", "sub_tasks", "tasks")
 _NAMES = ("name", "id")
 _NEEDS = ("needs", "depends_on", "dependencies")
 _TYPES = ("task_type", "type")
-_SPEC_KEYS = (
-    "payload",
-    "title",
-    "priority",
-    "required_capabilities",
-    "worker_selector",
-    "labels",
-    "max_attempts",
-    "delay",
-    "run_timeout",
-    "total_timeout",
-    "queue",
-    "limits",
-    "fair_key",
-    "fair_weight",
-    "items",
-    "max_parallel",
-    "max_failures",
-)
-_RULE_KEYS = (
+_SPEC_KEYS = ("payload", *sorted(TASK_OPTIONS - {"idempotency_key", "unique"}))
+RULE_KEYS = (
     "condition",
     "trigger",
     "allow_failure",
@@ -62,9 +44,7 @@ _RULE_KEYS = (
 
 _NO_WORK_KEYS = ("wait", "ends_plan")
 
-_MATRIX_KEYS = ("exclude", "include")
-
-_STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *_RULE_KEYS, *_MATRIX_KEYS, "task"))
+STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *RULE_KEYS, "task"))
 
 
 def plan_document(plan: PlanLike) -> Document:
@@ -85,15 +65,15 @@ def plan_document(plan: PlanLike) -> Document:
 def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:
     if not isinstance(step, Mapping):
         raise InvalidArgumentError(f"must be a dict, got {step!r}", field=path)
-    unknown = [key for key in step if key not in _STEP_KEYS]
+    unknown = [key for key in step if key not in STEP_KEYS]
     if unknown:
         raise InvalidArgumentError(
-            "unknown key", field=f"{path}.{unknown[0]}", next_step=f"valid keys are {', '.join(sorted(_STEP_KEYS))}"
+            "unknown key", field=f"{path}.{unknown[0]}", next_step=f"valid keys are {', '.join(sorted(STEP_KEYS))}"
         )
     name = _first(step, _NAMES)
     if name in (None, ""):
         raise InvalidArgumentError("is missing", field=f"{path}.name", next_step="give each step a unique name")
-    rules = {key: step[key] for key in _RULE_KEYS if key in step}
+    rules = {key: step[key] for key in RULE_KEYS if key in step}
     task = _task(step, path)
     if any(key in step for key in _NO_WORK_KEYS):
         task = {key: task[key] for key in ("title", "fan_out") if key in task}
@@ -111,12 +91,6 @@ def _task(step: Mapping[str, Any], path: str) -> Mapping[str, Any]:
         failure.field = f"{path}.{failure.field}"
         raise
     del spec["idempotency_key"]  # the plan has one
-    for key in _MATRIX_KEYS:
-        if key not in step:
-            continue
-        if "fan_out" not in spec:
-            raise InvalidArgumentError("only applies to arrays", field=f"{path}.{key}", next_step="also pass items")
-        spec["fan_out"][key] = [step[key]] if isinstance(step[key], Mapping) else step[key]
     return spec
 
 

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Optional, Sequence, Union
+from typing import TYPE_CHECKING, Any, Dict, Mapping, Sequence, Tuple, Union
 
+from .answers import Schedule
 from .calls import Calls
+from .errors import InvalidArgumentError
 from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from .list_filters import Time, life_query
-from .answers import Schedule
 from .plan_document import PlanLike, plan_document
 from .records import Id, Items
 from .specs import task_spec
+
+if TYPE_CHECKING:
+    from .plan_builder import PlanBuilder
+    from .tasks import TaskFunction
 
 _PAGE = 1000
 
@@ -21,14 +26,14 @@ class ScheduleCalls(Calls):
     def set_schedule(
         self,
         name: str,
-        task_type: str = "",
+        task_type: Union[str, TaskFunction[Any, Any, Any]] = "",
         payload: Any = None,
         *,
         cron: Union[str, Sequence[str]] = (),
         time_zone: str = "",
         every: float = 0.0,
         offset: float = 0.0,
-        plan: Optional[PlanLike] = None,
+        plan: Union[PlanLike, PlanBuilder, None] = None,
         overlap: str = "",
         catch_up: str = "",
         catch_up_window: float = 0.0,
@@ -46,6 +51,7 @@ class ScheduleCalls(Calls):
         UTC), or ``every`` so many seconds, counted from 1970 and with an ``offset``.
 
         What: a task of ``task_type`` with ``payload`` and whatever else :meth:`create_task` takes, or a ``plan``.
+        ``task_type`` can be a task function: its options then apply, and ``payload`` is a dict of its arguments.
         ``${{ schedule.fire_time }}`` in title and payload, and in the arguments of a plan, gets its value.
 
         ``overlap``: skip (default), queue_one, queue_all, cancel_other or allow, while what it made before still runs.
@@ -69,7 +75,9 @@ class ScheduleCalls(Calls):
         if end:
             spec["end_at"] = life_query(end=end)["end"]
         if plan is not None:
-            spec["plan"] = plan_document(plan)
+            spec["plan"] = plan.document() if hasattr(plan, "document") else plan_document(plan)
+        if hasattr(task_type, "parts_of"):
+            task_type, payload, task_options = _call_of(task_type.with_options(**task_options), payload)  # type: ignore[union-attr]
         if task_type or plan is None:
             spec["task"] = task_spec(task_type, payload, **task_options)
             del spec["task"]["idempotency_key"]  # each time makes a task of its own
@@ -104,6 +112,15 @@ class ScheduleCalls(Calls):
         times = life_query(**{key: time for key, time in (("from_at", after), ("to_at", before)) if time})
         path = f"/schedules/{in_path(name, 'name')}/trigger"
         return self.ask(change("POST", path, times), lambda answer: Items(map(Id, answer["task_ids"])))
+
+
+def _call_of(function: TaskFunction[Any, Any, Any], payload: Any) -> Tuple[str, Any, Dict[str, Any]]:
+    """The type, payload and options of a scheduled call. Raises now if the arguments do not fit the function."""
+    if function.signature.is_whole:
+        payload = {} if payload is None else {"payload": payload}
+    elif payload is not None and not isinstance(payload, Mapping):
+        raise InvalidArgumentError("must be a dict of the task function's arguments", field="payload")
+    return (function.task_type, *function.parts_of((), payload or {}, is_step=True))
 
 
 def _list_schedules(limit: int) -> Steps[Items[Schedule]]:

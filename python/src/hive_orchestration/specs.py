@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import base64
+import inspect
 import itertools
 import secrets
+from datetime import datetime
 from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Union
 
 from .errors import InvalidArgumentError
 from .exchange import milliseconds
 from .forks import renew_in_children
+from .step_refs import StepRef, StepResult
 
 Spec = Dict[str, Any]
 
@@ -42,6 +45,16 @@ def task_spec(
     items: ArrayItems = None,
     max_parallel: int = 0,
     max_failures: Union[int, str, None] = None,
+    backoff: float = 0.0,
+    backoff_multiplier: float = 0.0,
+    backoff_max: float = 0.0,
+    backoff_jitter: float = 0.0,
+    start_at: Union[datetime, str, None] = None,
+    queue_timeout: float = 0.0,
+    content_type: str = "",
+    trace_parent: str = "",
+    exclude: Any = None,
+    include: Any = None,
 ) -> Spec:
     """A TaskSpec. Times are seconds; what is 0 or empty takes the node's default."""
     if not isinstance(task_type, str) or not task_type:
@@ -53,6 +66,8 @@ def task_spec(
     spec: Spec = {"type": task_type, "idempotency_key": idempotency_key or unique_key()}
     if payload is not None:
         _put_payload(spec, payload)
+    if content_type:
+        spec["content_type"] = content_type
     if title:
         spec["title"] = title
     if priority:
@@ -63,8 +78,12 @@ def task_spec(
         spec["worker_selector"] = dict(worker_selector)
     if labels:
         spec["labels"] = dict(labels)
-    if max_attempts:
-        spec["retry"] = {"max_attempts": max_attempts}
+    if max_attempts or backoff or backoff_multiplier or backoff_max or backoff_jitter:
+        spec["retry"] = _retry(max_attempts, backoff, backoff_multiplier, backoff_max, backoff_jitter)
+    if start_at:
+        spec["not_before_at"] = _time_text(start_at, "start_at")
+    if trace_parent:
+        spec["trace_parent"] = trace_parent
     if delay:
         spec["delay_ms"] = milliseconds(delay, "delay")
     if run_timeout or total_timeout:
@@ -72,6 +91,8 @@ def task_spec(
             "run_ms": milliseconds(run_timeout, "run_timeout"),
             "total_ms": milliseconds(total_timeout, "total_timeout"),
         }
+    if queue_timeout:
+        spec.setdefault("timeouts", {})["queue_ms"] = milliseconds(queue_timeout, "queue_timeout")
     if queue:
         spec["queue"] = queue
     if limits:
@@ -82,9 +103,44 @@ def task_spec(
         spec["unique"] = {"key": unique} if isinstance(unique, str) else dict(unique)
     if items is not None:
         spec["fan_out"] = _fan_out(items, max_parallel, max_failures)
-    elif max_parallel or max_failures is not None:
-        raise InvalidArgumentError("only applies to arrays", field="max_parallel", next_step="also pass items")
+        for name, listed in (("exclude", exclude), ("include", include)):
+            if listed is not None:
+                spec["fan_out"][name] = [listed] if isinstance(listed, Mapping) else listed
+    elif max_parallel or max_failures is not None or exclude is not None or include is not None:
+        name = "exclude" if exclude is not None else "include" if include is not None else "max_parallel"
+        raise InvalidArgumentError("only applies to arrays", field=name, next_step="also pass items")
     return spec
+
+
+TASK_OPTIONS = frozenset(list(inspect.signature(task_spec).parameters)[2:])
+"""The keywords of :func:`task_spec`."""
+
+
+def _retry(max_attempts: int, backoff: float, multiplier: float, backoff_max: float, jitter: float) -> Dict[str, int]:
+    retry = {
+        "max_attempts": max_attempts,
+        "backoff_initial_ms": milliseconds(backoff, "backoff"),
+        "backoff_multiplier_permille": multiplier and _permille(multiplier, "backoff_multiplier", 1, 100),
+        "backoff_max_ms": milliseconds(backoff_max, "backoff_max"),
+        "jitter_permille": _permille(jitter, "backoff_jitter", 0, 1),
+    }
+    return {name: value for name, value in retry.items() if value}  # type: ignore[misc]
+
+
+def _permille(value: float, field: str, least: int, most: int) -> int:
+    if not isinstance(value, (int, float)) or not least <= value <= most:
+        raise InvalidArgumentError(f"must be a number from {least} to {most}, got {value!r}", field=field)
+    return round(value * 1000)
+
+
+def _time_text(time: Union[datetime, str], field: str) -> str:
+    if isinstance(time, datetime):
+        return time.astimezone().isoformat(timespec="milliseconds")
+    if not isinstance(time, str):
+        raise InvalidArgumentError(
+            f"must be a datetime or an ISO 8601 string, got {time!r}", field=field, next_step="for seconds, use delay"
+        )
+    return time
 
 
 def limit_uses(limits: Limits) -> List[Mapping[str, Any]]:
@@ -126,6 +182,8 @@ def _fan_out(items: ArrayItems, max_parallel: int, max_failures: Union[int, str,
 
 def _values(values: Any) -> Any:
     """A text is an expression that gives the list."""
+    if isinstance(values, (StepRef, StepResult)):
+        raise InvalidArgumentError("can be a step only in a plan", field="items", next_step="use PlanBuilder.call")
     return values if isinstance(values, str) else list(values)
 
 

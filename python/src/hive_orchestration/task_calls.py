@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Any, Dict, Iterable, Mapping, Optional, Sequence, Union
 
+from .answers import Explanation, Task, TaskChange, TaskCounts
 from .calls import Calls
 from .creating import create_all
 from .errors import FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
 from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, seconds_text, texts_of
 from .list_filters import Time, life_query
-from .answers import Explanation, Task, TaskChange, TaskCounts
 from .records import Id, Items
 from .specs import ArrayItems, Limits, Spec, task_spec
 from .states import state_to_set, states_of
@@ -44,6 +45,16 @@ class TaskCalls(Calls):
         items: ArrayItems = None,
         max_parallel: int = 0,
         max_failures: Union[int, str, None] = None,
+        backoff: float = 0.0,
+        backoff_multiplier: float = 0.0,
+        backoff_max: float = 0.0,
+        backoff_jitter: float = 0.0,
+        start_at: Union[datetime, str, None] = None,
+        queue_timeout: float = 0.0,
+        content_type: str = "",
+        trace_parent: str = "",
+        exclude: Any = None,
+        include: Any = None,
     ) -> Id:
         """Creates a task and returns its id once it is on disk.
 
@@ -51,7 +62,12 @@ class TaskCalls(Calls):
         ``priority`` goes first. Only a worker with all of ``required_capabilities``, and with the labels of
         ``worker_selector``, gets it. Times are seconds: ``delay`` before it may start, ``run_timeout`` for one attempt,
         ``total_timeout`` for all. ``max_attempts``: 1 to 1000, default 3. The same ``idempotency_key`` creates once; by
-        default each call has its own.
+        default each call has its own. The options of ``@task`` do not apply here, only to ``submit``.
+
+        ``start_at`` is the earliest start; a ``datetime`` without a zone is local time. ``queue_timeout`` bounds each
+        wait in the queue. The first retry waits ``backoff`` seconds, and each later one ``backoff_multiplier`` times
+        as long, up to ``backoff_max``; ``backoff_jitter`` (0 to 1) takes up to that share off. ``content_type`` is the
+        media type of a payload that is not JSON. ``trace_parent`` is a W3C trace context; default: the current one.
 
         It waits in ``queue``, and for each of ``limits``: names, ``"name:key"``, or dicts of name, key and units. It
         starts when all of them have room. Tasks of a ``fair_key`` take turns with those of others in the queue; a key of
@@ -60,31 +76,12 @@ class TaskCalls(Calls):
 
         With ``items`` it is an array, which runs once for each: a list, a ``range``, or a dict of lists, whose
         combinations are the items; ``ctx.item`` is the one at hand. At most ``max_parallel`` run at a time. Once more
-        than ``max_failures`` have failed, a number or a text such as ``"5%"``, nothing more is started.
+        than ``max_failures`` have failed, a number or a text such as ``"5%"``, nothing more is started. ``exclude``
+        removes combinations, and ``include`` adds items.
         """
-        spec = task_spec(
-            task_type,
-            payload,
-            title=title,
-            priority=priority,
-            required_capabilities=required_capabilities,
-            worker_selector=worker_selector,
-            labels=labels,
-            max_attempts=max_attempts,
-            delay=delay,
-            run_timeout=run_timeout,
-            total_timeout=total_timeout,
-            idempotency_key=idempotency_key,
-            queue=queue,
-            limits=limits,
-            fair_key=fair_key,
-            fair_weight=fair_weight,
-            unique=unique,
-            items=items,
-            max_parallel=max_parallel,
-            max_failures=max_failures,
-        )
-        return self._create(spec, _id_of)
+        options = dict(locals())
+        del options["self"]
+        return self._create(task_spec(**options), _id_of)
 
     def create_tasks(self, tasks: Iterable[Mapping[str, Any]]) -> Items[Id]:
         """Creates many tasks, each given as the arguments of :meth:`create_task`, and returns their ids in order.

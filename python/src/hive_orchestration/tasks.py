@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import functools
 import inspect
+import sys
 from typing import (
     TYPE_CHECKING,
     Any,
+    Awaitable,
     Callable,
     Coroutine,
     Dict,
@@ -14,16 +16,19 @@ from typing import (
     Iterable,
     List,
     Optional,
+    Sequence,
+    Tuple,
     TypeVar,
     Union,
     overload,
 )
 
-from .client import Client, get_client
+from .client import Client, client_at, get_client
 from .context import Context, current_context
 from .handles import Handle, handles_of
-from .signatures import Signature
+from .signatures import ITEM_MARKER, Signature
 from .specs import Spec, task_spec
+from .task_options import UnknownOptionError, split_options
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -35,65 +40,132 @@ Returned = TypeVar("Returned")
 Result = TypeVar("Result")
 
 
+submit_hook: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Handle[Any]]] = None
+submit_hook_async: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Awaitable[Handle[Any]]]] = None
+"""The eager mode sets these two, to run submitted calls in this process."""
+
+
 class TaskFunction(Generic[P, Returned, Result]):
     """A function that is also a type of task. Made by :func:`task`.
 
     Called, it runs here and now. :meth:`submit` makes a task of the call, which a worker that has the function runs.
-    Arguments and results travel as JSON: what was a tuple arrives as a list.
+    Arguments and results travel as JSON, and are rebuilt by their annotations.
     """
 
     __name__: str
+    __qualname__: str
 
     def __init__(self, function: Callable[..., Any], task_type: str = "", **options: Any) -> None:
         functools.update_wrapper(self, function)
         self.function = function
         self.task_type = task_type or function.__name__
-        self.signature = Signature(function)
+        self.is_default_type = not task_type
+        self.options, self._own_options = split_options(options)
+        self.signature = Signature(function, self._own_options.get("strict", False))
         self.is_async = inspect.iscoroutinefunction(function)
-        self.options = options
         self._client: Optional[Client] = None
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
         """Runs the function here, without any node."""
-        context = (current_context(),) if self.signature.has_context else ()
-        returned: Returned = self.function(*context, *args, **kwargs)
+        returned: Returned = self.signature.call(self.function, current_context(), args, kwargs)
         return returned
 
     def submit(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
         """Creates a task of this call. Blocks until it is on disk; in ``async def`` use :meth:`submit_async`."""
+        spec = self.spec_of(args, kwargs)
+        if submit_hook is not None:
+            return submit_hook(self, spec)
         client = self._client or get_client()
-        return Handle(client.blocking_creator.create(self.spec_of(args, kwargs)).task_id, client)
+        return self.handle(client.blocking_creator.create(spec).task_id, client)
 
     async def submit_async(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
         """The same for ``async def``."""
+        spec = self.spec_of(args, kwargs)
+        if submit_hook_async is not None:
+            return await submit_hook_async(self, spec)
         client = self._client or get_client()
-        return Handle((await client.here().creator.create(self.spec_of(args, kwargs))).task_id, client)
+        return self.handle((await client.here().creator.create(spec)).task_id, client)
 
     def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """A task for each element, as the builtin ``map`` makes a call for each; all are created together."""
+        specs = self._specs(iterables)
+        if submit_hook is not None:
+            return [submit_hook(self, spec) for spec in specs]
         client = self._client or get_client()
-        return client.blocking.run(handles_of(self._specs(iterables), client))
+        return client.blocking.run(handles_of(specs, client, self.signature.result_codec))
 
     async def map_async(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """The same for ``async def``."""
+        specs = self._specs(iterables)
+        if submit_hook_async is not None:
+            return [await submit_hook_async(self, spec) for spec in specs]
         client = self._client or get_client()
-        return await client.here().run(handles_of(self._specs(iterables), client))
+        return await client.here().run(handles_of(specs, client, self.signature.result_codec))
+
+    def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
+        """The handle of an existing task of this function, whose result has the annotated type."""
+        return Handle(task_id, client or self._client or get_client(), self.signature.result_codec)
 
     def with_options(self, *, client: Optional[Client] = None, **options: Any) -> TaskFunction[P, Returned, Result]:
         """This function with other settings for its tasks: ``priority``, ``labels`` and what else ``create_task``
         takes, or another ``client`` than the default one."""
-        other: TaskFunction[P, Returned, Result] = TaskFunction(
-            self.function, self.task_type, **{**self.options, **options}
-        )
-        other._client = client or self._client
+        options, own = split_options(options)
+        if own:
+            raise UnknownOptionError(
+                "cannot be changed for one call, because the worker applies it",
+                field=min(own),
+                next_step="pass it to @task",
+            )
+        other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
+        vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
         return other
+
+    def is_retryable(self, failure: BaseException) -> Optional[bool]:
+        """What ``retry_on`` and ``no_retry_on`` say of an exception; None if they leave it to the default."""
+        if isinstance(failure, self._own_options.get("no_retry_on", ())):
+            return False
+        return isinstance(failure, self._own_options["retry_on"]) if "retry_on" in self._own_options else None
 
     def spec_of(self, args: Any, kwargs: Any) -> Spec:
         """The task that a call is."""
-        return task_spec(self.task_type, self.signature.payload_of(args, kwargs), **self.options)
+        payload, options = self.parts_of(args, kwargs)
+        return task_spec(self.task_type, payload, **options)
+
+    def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
+        """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
+        options, items = self.options, self.options.get("items")
+        name = "" if items is None else self.signature.item_parameter(args, kwargs)
+        if name:
+            kwargs = {**kwargs, name: ITEM_MARKER}
+            if isinstance(items, (list, tuple)):
+                options = {**options, "items": [self.signature.encode(name, item) for item in items]}
+        return self.signature.payload_of(args, kwargs, is_step=is_step), options
+
+    def __reduce__(self) -> Union[str, Tuple[Any, ...]]:
+        """Pickles by module and name, as a function does, with the options that were changed since."""
+        named: Any = sys.modules.get(self.__module__)
+        for name in getattr(self, "__qualname__", "").split("."):
+            named = getattr(named, name, None)
+        if named is self:
+            return self.__qualname__
+        source = named if isinstance(named, TaskFunction) and named.function is self.function else self.function
+        task_type = "" if self.is_default_type else self.task_type
+        urls = self._client.settings.urls if self._client else ()
+        return _unpickled, (source, task_type, {**self.options, **self._own_options}, urls)
+
+    def __copy__(self) -> TaskFunction[P, Returned, Result]:
+        return self.with_options()
 
     def _specs(self, iterables: Iterable[Iterable[Any]]) -> List[Spec]:
         return [self.spec_of(args, {}) for args in zip(*iterables)]
+
+
+def _unpickled(
+    source: Any, task_type: str, options: Dict[str, Any], urls: Sequence[str]
+) -> TaskFunction[Any, Any, Any]:
+    function = source.function if isinstance(source, TaskFunction) else source
+    made: TaskFunction[Any, Any, Any] = TaskFunction(function, task_type, **options)
+    return made.with_options(client=client_at(urls)) if urls else made
 
 
 class TaskMaker:
@@ -142,8 +214,13 @@ def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> An
     """Makes a function a type of task: ``@task``, ``@task("resize")`` or ``@task(max_attempts=5)``.
 
     The type is the function's name unless given. ``options``: what its tasks have unless told otherwise, as for
-    ``create_task``: ``priority``, ``max_attempts``, ``run_timeout``, ... A first parameter ``ctx`` gets the
-    :class:`Context`.
+    ``create_task``: ``priority``, ``max_attempts``, ``run_timeout``, ... They apply to ``submit`` and plans, but not to
+    ``create_task("name")``, which never sees the function. An unknown option raises here.
+
+    Three more options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
+    are not. ``strict``: plain JSON arguments and results are checked against their annotations too.
+
+    A parameter annotated as :class:`Context`, or a first one named ``ctx``, gets the context.
     """
     if callable(function):
         return TaskFunction(function, **options)

@@ -6,11 +6,11 @@ import asyncio
 import math
 import time
 from collections import deque
-from typing import Awaitable, Callable, Collection, Deque, Dict, List, Optional, Sequence, Set, Union
+from typing import Any, Awaitable, Callable, Collection, Deque, Dict, List, Optional, Sequence, Set, Union
 
-from .errors import DeadlineExceededError, HiveError, InvalidArgumentError, error_of
-from .exchange import API, Request, Steps, encode, get, in_path, once, seconds_text
 from .answers import Task
+from .errors import DeadlineExceededError, HiveError, InvalidArgumentError, error_of
+from .exchange import API, QueryValue, Request, Steps, encode, get, in_path, once, seconds_text
 
 _WAIT_SECONDS = 30.0
 _TASKS_MAX = 1000
@@ -102,6 +102,22 @@ def any_end_of(task_ids: Collection[str], timeout: Optional[float] = None) -> St
             return [end for end in ends.values() if isinstance(end, Task)]
         deadline.check()
         line.rotate(-_TASKS_MAX)
+
+
+def item_results(array: Task) -> Steps[List[Any]]:
+    """The results of the items of an array that has ended, in order; None for an item that did not complete."""
+    results: List[Any] = [None] * array.item_counts.get("total", 0)
+    token = ""
+    while True:
+        query: Dict[str, QueryValue] = {"array_id": array.id, "state": "completed", "limit": _TASKS_MAX}
+        page = yield from once(get("/tasks", {**query, "page_token": token}))
+        places = {item["id"]: item.get("item_index", 0) for item in page["tasks"]}
+        while places:  # an answer ends early when it has become large
+            for item in (yield from any_end_of(places)):
+                results[places.pop(item.id)] = item.result
+        token = page.get("next_page_token", "")
+        if not token:
+            return results
 
 
 class Waiter:

@@ -6,10 +6,10 @@ import os
 import socket
 from typing import Any, Dict, Mapping, Optional, Sequence
 
+from .answers import WorkerChange, WorkerInfo
 from .calls import Calls
 from .errors import InvalidArgumentError
 from .exchange import Steps, change, get, in_path, once, texts_of
-from .answers import WorkerChange, WorkerInfo
 from .records import Id, Items, Record
 
 _PAGE = 1000

@@ -121,9 +121,7 @@ class Run(Context):
     def _begin(self) -> Any:
         self.raise_if_canceled()
         function = self.function
-        arguments = function.signature.arguments_of(self.payload, self.inputs)
-        context = (self,) if function.signature.has_context else ()
-        return function.function(*context, **arguments)
+        return function.function(**function.signature.call_arguments(self, self.payload, self.inputs))
 
     def _lacks_inputs(self) -> bool:
         """Whether the results of earlier steps were too large to come with the assignment."""
@@ -144,6 +142,7 @@ class Run(Context):
             raise TaskError(
                 "the function returned a coroutine: declare it as async def, or await what it calls", is_retryable=False
             )
+        value = self.function.signature.encode_result(value)
         if isinstance(value, (bytes, bytearray)):
             encoded = {"base64": base64.b64encode(value).decode()}
             return self.report("completed", {"result": encoded, "content_type": "application/octet-stream"})
@@ -163,7 +162,8 @@ class Run(Context):
             message, is_retryable = _text_of(failure), failure.is_retryable
         else:
             message = f"{type(failure).__name__}: {_text_of(failure)}".rstrip(": ")
-            is_retryable = not isinstance(failure, _FINAL_FAILURES)
+            chosen = self.function.is_retryable(failure)
+            is_retryable = not isinstance(failure, _FINAL_FAILURES) if chosen is None else chosen
             if not isinstance(failure, HiveError):
                 self.log("".join(traceback.format_exception(type(failure), failure, failure.__traceback__)), "stderr")
         message = message[:_MESSAGE_MAX] or type(failure).__name__

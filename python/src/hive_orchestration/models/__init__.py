@@ -15,7 +15,6 @@ from ..answers import (
     Dependencies,
     Explanation,
     Plan,
-    PlanCreated,
     Schedule,
     ScheduleFiring,
     Step,
@@ -27,6 +26,7 @@ from ..answers import (
     decoded,
     result_of,
 )
+from ..plan_results import PlanCreated
 from ..records import Id, Record
 from ..states import FINAL_STATES, status_of
 from ..statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
