@@ -1,0 +1,10 @@
+#pragma once
+
+#include "core/machine/machine_state.hpp"
+
+namespace hive::core {
+
+/// Erases one batch of the events before `before_seq`, but never the newest event. The outcome counts them.
+v1::Outcome apply_purge_events(context& on, const v1::PurgeEvents& command);
+
+}  // namespace hive::core
