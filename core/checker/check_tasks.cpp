@@ -6,6 +6,7 @@
 #include "core/checker/check_run.hpp"
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/validation/annotation_rules.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -44,16 +45,18 @@ bool is_reason_of(v1::TaskState state, v1::Reason reason) {
     case v1::TASK_STATE_SCHEDULED:
       return reason == v1::REASON_NOT_BEFORE || reason == v1::REASON_RETRY_BACKOFF ||
              reason == v1::REASON_LEASE_RETURNED || reason == v1::REASON_WAITS_FOR_TIME ||
-             reason == v1::REASON_REPEATING;
+             reason == v1::REASON_REPEATING || reason == v1::REASON_WAITS_TO_RUN_ALONE;
     case v1::TASK_STATE_BLOCKED:
       return reason == v1::REASON_DEPENDENCIES || reason == v1::REASON_PLAN_PAUSED ||
              reason == v1::REASON_WAITS_FOR_APPROVAL || reason == v1::REASON_PLAN_PARALLEL ||
-             reason == v1::REASON_RESTARTING || reason == v1::REASON_PLAN_LIMITS || reason == v1::REASON_PLAN_CANCELED;
+             reason == v1::REASON_RESTARTING || reason == v1::REASON_PLAN_LIMITS ||
+             reason == v1::REASON_PLAN_CANCELED || reason == v1::REASON_BACKFILL ||
+             reason == v1::REASON_RETRIED_BY_CLIENT;
     case v1::TASK_STATE_LEASED:
-      return reason == v1::REASON_ASSIGNED || reason == v1::REASON_CANCEL_REQUESTED;
+      return reason == v1::REASON_ASSIGNED || reason == v1::REASON_CANCEL_REQUESTED || reason == v1::REASON_TIMED_OUT;
     case v1::TASK_STATE_RUNNING:
       return reason == v1::REASON_EXECUTING || reason == v1::REASON_DRIVEN_BY_CLIENT || reason == v1::REASON_PLAN ||
-             reason == v1::REASON_CANCEL_REQUESTED || reason == v1::REASON_ITEMS;
+             reason == v1::REASON_CANCEL_REQUESTED || reason == v1::REASON_ITEMS || reason == v1::REASON_TIMED_OUT;
     case v1::TASK_STATE_QUEUED:
       return reason != v1::REASON_UNSPECIFIED;
     default:
@@ -117,6 +120,11 @@ void check_spec(const task_subject& on) {
 void check_holder(const task_subject& on) {
   const auto worker_id = on.status.worker_id();
   const bool is_parent = on.status.is_plan_parent();
+  const v1::Reason timeout = on.status.timeout_reason();
+  on.expect(on.status.reason() == v1::REASON_TIMED_OUT
+                ? worker_id != 0 && (timeout == v1::REASON_RUN_TIMEOUT || timeout == v1::REASON_TOTAL_TIMEOUT)
+                : timeout == v1::REASON_UNSPECIFIED,
+            "its timeout and its reason contradict each other");
   if (!is_held_state(on.status.state())) {
     on.expect(!on.status.cancel_requested(), "has a cancel request, but is not leased or running");
     on.expect(worker_id == 0 || is_final_state(on.status.state()), "is waiting, but has a worker");
@@ -133,13 +141,20 @@ void check_holder(const task_subject& on) {
   const auto worker = read_worker(on.run.tables, worker_id);
   on.expect(worker && (worker->state() == v1::WORKER_STATE_ACTIVE || worker->state() == v1::WORKER_STATE_DRAINING),
             "is held by a worker that is unknown, lost or gone");
+  if (!worker || worker->isolated_task_id() != on.id) return;
+  on.run.tables.scan(table::lease, key{}.u64(worker_id), [&](std::string_view at, std::string_view) {
+    if (read_u64(at, 0) != worker_id) return false;
+    on.expect(read_u64(at, 8) == on.id, "should run alone, but its worker holds another task");
+    return true;
+  });
 }
 
 void check_times(const task_subject& on) {
   const auto& status = on.status;
   const auto state = status.state();
   const auto& timeouts = on.spec.timeouts();
-  const bool has_due = state == v1::TASK_STATE_SCHEDULED || status.cancel_requested();
+  const bool is_stopping = status.cancel_requested() || status.reason() == v1::REASON_TIMED_OUT;
+  const bool has_due = state == v1::TASK_STATE_SCHEDULED || is_stopping;
   const bool may_have_due = has_due || status.reason() == v1::REASON_WAITS_FOR_APPROVAL;
   on.expect(status.due_unix_ms() != 0 ? may_have_due : !has_due, "the due time and the state contradict each other");
   on.expect(status.due_unix_ms() == 0 || has_due || on.run.has_timer(status.due_unix_ms(), timer_kind::ready, on.id),
@@ -147,7 +162,7 @@ void check_times(const task_subject& on) {
   if (state == v1::TASK_STATE_SCHEDULED) {
     on.expect(on.run.has_timer(status.due_unix_ms(), timer_kind::ready, on.id), "is scheduled without a timer");
   }
-  if (status.cancel_requested()) {
+  if (is_stopping) {
     on.expect(on.run.has_timer(status.due_unix_ms(), timer_kind::cancel_grace, on.id),
               "has a cancel request without a timer for the grace period");
   }
@@ -155,7 +170,7 @@ void check_times(const task_subject& on) {
     on.expect(on.run.has_timer_of(timer_kind::queue_timeout, on.id),
               "is queued without the timer of its queue timeout");
   }
-  if (is_held_state(state) && status.worker_id() != 0 && timeouts.run_ms() > 0 && !status.cancel_requested()) {
+  if (is_held_state(state) && status.worker_id() != 0 && timeouts.run_ms() > 0 && !is_stopping) {
     on.expect(on.run.has_timer(due_after(status.leased_unix_ms(), timeouts.run_ms()), timer_kind::run_timeout, on.id),
               "is held without the timer of its run timeout");
   }
@@ -164,7 +179,8 @@ void check_times(const task_subject& on) {
     const auto since = status.total_since_unix_ms();
     const auto due = due_after(since != 0 ? since : status.created_unix_ms(), timeouts.total_ms());
     // That of a step begins with its plan. A parent whose time was up waits for its steps to end.
-    const bool has_begun = since != 0 || (status.plan_id() == 0 && !is_item(status));
+    const bool has_begun =
+        since != 0 || (status.plan_id() == 0 && !is_item(status) && status.reason() != v1::REASON_BACKFILL);
     on.expect(!has_begun || due <= on.run.applied_time || on.run.has_timer(due, timer_kind::total_timeout, on.id),
               "has not ended and lacks the timer of its total timeout");
   }
@@ -181,6 +197,17 @@ void check_times(const task_subject& on) {
   }
 }
 
+void check_stored_annotations(const task_subject& on) {
+  const annotation_list& stored = on.status.annotations();
+  const auto by_key = [](const v1::Label& left, const v1::Label& right) { return left.key() < right.key(); };
+  on.expect(
+      check_annotations(stored, "annotations").has_value() && std::is_sorted(stored.begin(), stored.end(), by_key),
+      "its annotations are too large or not in order");
+  const std::int64_t updated = on.status.updated_unix_ms();
+  on.expect(updated == 0 || updated >= std::max(on.status.created_unix_ms(), on.status.finished_unix_ms()),
+            "was created or ended after its last change");
+}
+
 void check_one(const task_subject& on) {
   const auto state = on.status.state();
   if (state < v1::TASK_STATE_SCHEDULED || state > v1::TASK_STATE_SKIPPED) {
@@ -192,6 +219,7 @@ void check_one(const task_subject& on) {
   check_spec(on);
   check_holder(on);
   check_times(on);
+  check_stored_annotations(on);
   on.expect(on.status.has_result() == on.run.has(table::task_result, key{}.u64(on.id)),
             "the status and table task_result contradict each other");
   on.expect(on.status.log_bytes() == 0 || on.run.has(table::task_log, key{}.u64(on.id).u64(0)),

@@ -57,6 +57,10 @@ void explain_scheduled(const subject& on) {
     on.sum_up("The worker returned the task; it will be queued again at " + until + ".");
     if (!on.status.reason_text().empty()) on.add("The worker said: " + on.status.reason_text());
     on.add("It has been returned " + plural(on.status.returns(), "time") + " in a row; the delay grows each time.");
+  } else if (on.status.reason() == v1::REASON_WAITS_TO_RUN_ALONE) {
+    on.sum_up("Waiting for a worker without other tasks, because the task may be what crashes workers.");
+    on.add("It lost " + plural(on.status.workers_lost(), "worker") +
+           " in a row, and fails as poison if it loses one alone.");
   } else if (on.status.reason() == v1::REASON_REPEATING) {
     on.sum_up("The step repeats: " + plural(on.status.round(), "round") + " finished, and the next one starts at " +
               until + ".");
@@ -83,6 +87,15 @@ bool explain_start(const subject& on) {
     const task_id before{on.status.after_task_id()};
     on.sum_up("Waiting for task " + to_string(before) +
               " to stop. It is being canceled because this task took its unique key.");
+    return true;
+  }
+  if (on.status.reason() == v1::REASON_BACKFILL) {
+    on.sum_up("Waiting for its turn: backfilled runs start one at a time, between the schedule's other runs.");
+    on.add("If the run has a unique key, it also waits until no other task holds that key.");
+    return true;
+  }
+  if (on.status.reason() == v1::REASON_RETRIED_BY_CLIENT) {
+    on.sum_up("The item was retried, and starts before the other items of its array.");
     return true;
   }
   if (on.status.reason() != v1::REASON_PLAN_LIMITS) return false;
@@ -299,6 +312,13 @@ void explain_held(const subject& on, const liveness_of& liveness) {
     on.sum_up("Cancellation requested. The task is canceled when " + holder + " confirms, or at the latest at " +
               format_time(due) + " (" + format_wait(due, on.now) + ").");
     if (!on.status.reason_text().empty()) on.add("Reason: " + on.status.reason_text());
+    return;
+  }
+  if (on.status.reason() == v1::REASON_TIMED_OUT) {
+    const auto due = on.status.due_unix_ms();
+    on.sum_up("Timed out. The attempt fails when " + holder + " has stopped it, or at the latest at " +
+              format_time(due) + " (" + format_wait(due, on.now) + ").");
+    on.add("Reason: " + on.status.reason_text());
     return;
   }
   if (is_leased) {

@@ -19,6 +19,8 @@ std::uint32_t hash_filter(v1::ListTasksRequest request) {
   request.clear_limit();
   request.clear_with_counts();
   request.clear_with_error_groups();
+  request.clear_with_payload();
+  request.clear_with_result();
   std::uint32_t hash = 2166136261U;
   for (const char character : request.SerializeAsString()) {
     hash = (hash ^ static_cast<unsigned char>(character)) * 16777619U;

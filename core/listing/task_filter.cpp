@@ -2,13 +2,25 @@
 
 #include <algorithm>
 
+#include "core/listing/task_view.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/validation/annotation_rules.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core::views {
 namespace {
 
 constexpr int filter_labels_max = 32;
+
+bool has_all_labels(const google::protobuf::RepeatedPtrField<v1::Label>& labels,
+                    const google::protobuf::RepeatedPtrField<v1::Label>& wanted) {
+  return std::all_of(wanted.begin(), wanted.end(), [&](const v1::Label& one) {
+    return std::any_of(labels.begin(), labels.end(), [&](const v1::Label& label) {
+      return label.key() == one.key() && label.value() == one.value();
+    });
+  });
+}
 
 }  // namespace
 
@@ -31,6 +43,8 @@ result<void> check_filter(const v1::ListTasksRequest& request) {
   if (!request.error_group().empty() && !is_error_group(request.error_group()))
     return error{errc::invalid_argument, "is not the id of an error group: '" + request.error_group() + "'",
                  "error_group"};
+  if (auto checked = check_text(request.stage(), stage_bytes_max, "stage"); !checked) return checked;
+  if (auto checked = check_annotations(request.annotations(), "annotations"); !checked) return checked;
   return check_wanted_text(request.title_contains(), "title_contains");
 }
 
@@ -59,18 +73,25 @@ bool task_filter::is_wanted_signature(std::uint32_t id) {
 bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& status) {
   if (request_.worker_id() != 0 && status.worker_id() != request_.worker_id()) return false;
   if (!life_.has(status)) return false;
+  if (!request_.stage().empty() && status.stage() != request_.stage()) return false;
+  if (!has_all_labels(status.annotations(), request_.annotations())) return false;
   if (!is_wanted_signature(status.signature_id())) return false;
   if (!request_.error_group().empty() && errors_.group_of(status) != request_.error_group()) return false;
   return is_visible(id, status);
 }
 
 bool task_filter::passes(const v1::TaskSpec& spec) const {
-  if (!contains_text(spec.title(), request_.title_contains())) return false;
-  return std::all_of(request_.labels().begin(), request_.labels().end(), [&](const v1::Label& wanted) {
-    return std::any_of(spec.labels().begin(), spec.labels().end(), [&](const v1::Label& label) {
-      return label.key() == wanted.key() && label.value() == wanted.value();
-    });
-  });
+  return contains_text(spec.title(), request_.title_contains()) && has_all_labels(spec.labels(), request_.labels());
+}
+
+bool task_filter::passes(std::uint64_t id, const v1::TaskStatus& status, const v1::TaskSpec& spec) const {
+  if (!has_all_labels(spec.labels(), request_.labels())) return false;
+  if (contains_text(spec.title(), request_.title_contains())) return true;
+  if (status.plan_id() == 0 && !is_item(status)) return false;
+  v1::Task task;
+  describe_part(tables_, id, status, task);
+  const std::string& name = task.step_name().empty() ? spec.title() : task.step_name();
+  return contains_text(is_item(status) ? name + " " + task.item() : name, request_.title_contains());
 }
 
 bool task_filter::is_visible(std::uint64_t id, const v1::TaskStatus& status) {

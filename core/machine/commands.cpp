@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 
+#include "base/level_20_fields.hpp"
 #include "core/bulk/bulk_changes.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
@@ -14,6 +15,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/records/revision.hpp"
 #include "core/schedules/schedules.hpp"
+#include "core/time/event_purge.hpp"
 #include "core/webhooks/webhooks.hpp"
 
 namespace hive::core {
@@ -55,6 +57,7 @@ bool asks_for_limits(const v1::TaskSpec& spec) {
 
 std::uint32_t always(const v1::Command&) { return rules_level_min; }
 std::uint32_t since_19(const v1::Command&) { return level_19; }
+std::uint32_t since_20(const v1::Command&) { return level_20; }
 
 bool needs_level_19(const v1::TaskSpec& spec) { return asks_for_limits(spec) || spec.has_fan_out(); }
 bool needs_level_19(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
@@ -73,6 +76,38 @@ bool needs_level_19(const v1::ControlPlan& control) { return control.action() ==
 bool needs_level_19(const v1::CreateTask& task) { return needs_level_19(task.spec()); }
 bool needs_level_19(const v1::UpdateTaskStatus& update) { return !update.answered_as().empty(); }
 bool needs_level_19(const v1::RegisterWorker& worker) { return !worker.spec().queues().empty(); }
+
+bool needs_level_20(const v1::Command& command) {
+  const auto has_new_spec = [](const v1::CreatePlan& plan) {
+    return uses_level_20(plan.begin().parent_spec()) || uses_level_20(plan.steps());
+  };
+  switch (command.body_case()) {
+    case body::kCreateTask:
+      return uses_level_20(command.create_task().spec());
+    case body::kUpdateTaskStatus:
+      return uses_level_20(command.update_task_status());
+    case body::kRegisterWorker:
+      return uses_level_20(command.register_worker().spec());
+    case body::kBeginPlan:
+      return uses_level_20(command.begin_plan().parent_spec());
+    case body::kAppendSteps:
+      return uses_level_20(command.append_steps().steps());
+    case body::kCreatePlan:
+      return has_new_spec(command.create_plan());
+    case body::kSetSchedule:
+      return uses_level_20(command.set_schedule().spec().task()) || has_new_spec(command.set_schedule().plan());
+    case body::kPublishEvent:
+      return uses_level_20(command.publish_event());
+    case body::kStartBulkChange:
+      return uses_level_20(command.start_bulk_change().change().filter());
+    case body::kSetQueue:
+      return command.set_queue().queue().retention_ms() != 0;
+    case body::kSetWebhook:
+      return uses_level_20(command.set_webhook().webhook().filter());
+    default:
+      return false;
+  }
+}
 
 template <auto Part>
 std::uint32_t by_content(const v1::Command& command) {
@@ -135,6 +170,7 @@ constexpr std::array kinds{
     command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since_19},
     command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>, since_19},
     command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>, since_19},
+    command_kind{body::kPurgeEvents, apply_part<&c::purge_events, apply_purge_events>, since_20},
     command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, since_19, is_new_work},
     command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>, since_19},
     command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>, since_19},
@@ -167,6 +203,7 @@ bool needs_room(const v1::Command& command) {
 }
 
 std::uint32_t level_of(const v1::Command& command) {
+  if (needs_level_20(command)) return level_20;
   const auto* kind = find_kind(command);
   return kind == nullptr ? rules_level_min : kind->level(command);
 }

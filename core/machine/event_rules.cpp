@@ -1,11 +1,14 @@
 #include <algorithm>
 
 #include "core/machine/rules.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
 
 constexpr std::size_t event_name_bytes_max = 64;
+constexpr std::size_t event_subject_bytes_max = 256;
+constexpr std::size_t event_metadata_bytes_max = 16 << 10;
 /// A tick purges so many for each task that it may purge, or a busy node made more than it can purge.
 constexpr std::uint64_t events_per_purged_task = 10;
 
@@ -34,6 +37,13 @@ std::optional<error> check_event(const core_limits& limits, const std::string& n
 }
 
 template <class Body>
+result<void> check_subject(const context& on, const Body& event, const std::string& path) {
+  if (!on.has_level_20()) return {};
+  if (auto checked = check_text(event.subject(), event_subject_bytes_max, path + "subject"); !checked) return checked;
+  return check_text(event.metadata(), event_metadata_bytes_max, path + "metadata");
+}
+
+template <class Body>
 void cut_message(const context& on, Body& event) {
   const core_limits& limits = on.state.limits;
   if (on.has_level_20()) event.clear_message_wording();  // a client's message is a user's text
@@ -51,6 +61,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
     if (const auto failure = check_event(limits, task.name(), task.data(), task.type(), "type", "task.")) {
       return refuse(*failure);
     }
+    if (const auto checked = check_subject(on, task, "task."); !checked) return refuse(checked.failure());
     *event.mutable_task() = task;
     event.mutable_task()->set_is_published(true);
     cut_message(on, *event.mutable_task());
@@ -60,6 +71,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
             check_event(limits, flow.name(), flow.data(), flow.plan_name(), "plan_name", "workflow.")) {
       return refuse(*failure);
     }
+    if (const auto checked = check_subject(on, flow, "workflow."); !checked) return refuse(checked.failure());
     *event.mutable_workflow() = flow;
     event.mutable_workflow()->set_is_published(true);
     cut_message(on, *event.mutable_workflow());

@@ -5,6 +5,7 @@
 
 #include "base/utf8.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/tasks/annotations.hpp"
 
 namespace hive::core {
 namespace {
@@ -57,6 +58,12 @@ std::optional<v1::TaskStatus> load_status(const context& on, task_id id) {
 }
 
 void store_status(context& on, task_id id, const v1::TaskStatus& status) {
+  // A change of state has set the time already, which spares the copy on the hot path.
+  if (on.has_level_20() && status.updated_unix_ms() != on.now) {
+    v1::TaskStatus updated = status;
+    updated.set_updated_unix_ms(on.now);
+    return put_message(on, table::task_status, key{}.u64(id.value), updated);
+  }
   put_message(on, table::task_status, key{}.u64(id.value), status);
 }
 
@@ -94,6 +101,7 @@ v1::TaskSpec require_spec_without_payload(const context& on, task_id id) {
 }
 
 void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {
+  if (has_first_annotations(on, spec)) return insert_spec(on, id, without_annotations(spec));
   const key row = key{}.u64(id.value);
   if (serialize_spec(on, spec)) on.tables.insert(table::task_payload, row, spec.payload());
   on.tables.insert(table::task_spec, row, on.state.scratch);

@@ -110,15 +110,15 @@ bool is_match(const v1::EventFilter& filter, const v1::Event& event) {
   if (!filter.task_types().empty() && !(event.has_task() && contains(filter.task_types(), event.task().type()))) {
     return false;
   }
-  return true;
+  const std::string& subject = event.has_task() ? event.task().subject() : event.workflow().subject();
+  return filter.subjects().empty() || contains(filter.subjects(), subject);
 }
 
 result<void> validate_filter(const v1::EventFilter& filter) {
-  const std::pair<int, const char*> sizes[] = {{filter.names_size(), "names"},
-                                               {filter.task_ids_size(), "task_ids"},
-                                               {filter.plan_ids_size(), "plan_ids"},
-                                               {filter.worker_ids_size(), "worker_ids"},
-                                               {filter.task_types_size(), "task_types"}};
+  const std::pair<int, const char*> sizes[] = {
+      {filter.names_size(), "names"},           {filter.task_ids_size(), "task_ids"},
+      {filter.plan_ids_size(), "plan_ids"},     {filter.worker_ids_size(), "worker_ids"},
+      {filter.task_types_size(), "task_types"}, {filter.subjects_size(), "subjects"}};
   for (const auto& [size, part] : sizes) {
     if (auto checked = check_part_size(size, part); !checked) return checked;
   }
@@ -138,6 +138,13 @@ result<void> validate_filter(const v1::EventFilter& filter) {
     if (size >= 1 && size <= type_bytes_max) continue;
     return error{errc::invalid_argument, "a task type must be 1 to 128 bytes long, got " + std::to_string(size),
                  "filter.task_types[" + std::to_string(i) + "]"};
+  }
+  for (int i = 0; i < filter.subjects_size(); ++i) {
+    constexpr std::size_t subject_bytes_max = 256;
+    const auto size = filter.subjects(i).size();
+    if (size >= 1 && size <= subject_bytes_max) continue;
+    return error{errc::invalid_argument, "a subject must be 1 to 256 bytes long, got " + std::to_string(size),
+                 "filter.subjects[" + std::to_string(i) + "]"};
   }
   return {};
 }

@@ -7,10 +7,10 @@
 #include "core/listing/page_token.hpp"
 #include "core/listing/task_filter.hpp"
 #include "core/listing/task_sources.hpp"
+#include "core/listing/task_view.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/records/revision.hpp"
 #include "core/views/array_views.hpp"
 
 namespace hive::core {
@@ -79,38 +79,40 @@ std::unique_ptr<task_source> choose_source(const table_reader& tables, const v1:
 }
 
 // What a spec without its payload may hold that is as long as one.
-std::size_t bytes_of_items(const v1::TaskSpec& spec) { return spec.has_fan_out() ? spec.fan_out().ByteSizeLong() : 0; }
+std::size_t bytes_of_items(const v1::TaskSpec& spec) {
+  return spec.description().size() + (spec.has_fan_out() ? spec.fan_out().ByteSizeLong() : 0);
+}
 
-// The task without payload, if it passes the filter. `bytes_read` grows by what was read of it.
-std::optional<v1::Task> list_one(const table_reader& tables, std::uint64_t id, task_filter& filter,
-                                 std::size_t& bytes_read) {
+// The same of a status.
+std::size_t bytes_of_annotations(const v1::TaskStatus& status) {
+  std::size_t bytes = status.error().traceback().size();
+  for (const v1::Label& one : status.annotations()) bytes += one.value().size();
+  return bytes;
+}
+
+// The task, if it passes the filter. `bytes_read` grows by what was read of it.
+std::optional<v1::Task> list_one(const table_reader& tables, const v1::ListTasksRequest& request, std::uint64_t id,
+                                 task_filter& filter, std::size_t& bytes_read) {
   auto status = read_status(tables, id);
+  if (status) bytes_read += bytes_of_annotations(*status);
   if (!status || !filter.passes(id, *status)) return std::nullopt;
   auto spec = read_spec_without_payload(tables, id);
   if (!spec) return std::nullopt;
   bytes_read += bytes_of_items(*spec);
-  if (!filter.passes(*spec)) return std::nullopt;
+  if (!filter.passes(id, *status, *spec)) return std::nullopt;
+  if (request.with_payload()) spec = read_spec(tables, id).value();
   if (spec->has_fan_out()) {
     spec->mutable_fan_out()->clear_items();
     spec->mutable_fan_out()->clear_axes();
   }
-  v1::Task task;
-  task.set_id(id);
-  if (status->plan_id() != 0) {
-    if (auto step = read_step(tables, status->plan_id(), status->step_index())) {
-      task.set_step_name(std::move(*step->mutable_name()));
-    }
-  }
-  describe_array(tables, id, *status, task);
-  *task.mutable_spec() = *std::move(spec);
-  *task.mutable_status() = *std::move(status);
-  task.set_revision(revision_of(tables, table::task_status, key{}.u64(id)));
-  return task;
+  if (!request.with_result()) status->clear_error();
+  return make_task_view(tables, id, *std::move(spec), *std::move(status), request.with_result());
 }
 
 // Fills the page; answers behind which task the next one begins, nothing if that was all.
-std::optional<page_position> fill_page(const table_reader& tables, task_source& source, task_filter& filter,
-                                       std::uint32_t limit, v1::ListTasksResponse& response) {
+std::optional<page_position> fill_page(const table_reader& tables, const v1::ListTasksRequest& request,
+                                       task_source& source, task_filter& filter, std::uint32_t limit,
+                                       v1::ListTasksResponse& response) {
   std::uint64_t looked_at = source.entries_read();
   std::size_t bytes_read = 0;
   std::size_t bytes = 0;
@@ -120,7 +122,7 @@ std::optional<page_position> fill_page(const table_reader& tables, task_source& 
     if (position && (is_full || looked_at + bytes_read / entry_bytes >= entries_looked_at_max)) return position;
     ++looked_at;
     position = *candidate;
-    if (auto task = list_one(tables, candidate->task, filter, bytes_read)) {
+    if (auto task = list_one(tables, request, candidate->task, filter, bytes_read)) {
       bytes += task->ByteSizeLong();
       *response.add_tasks() = *std::move(task);
     }
@@ -130,8 +132,8 @@ std::optional<page_position> fill_page(const table_reader& tables, task_source& 
 
 // True if the state machine's own counters say how many tasks pass: by type, or by plan.
 bool is_counted(const v1::ListTasksRequest& request, const task_filter& filter) {
-  if (filter.needs_spec() || filter.has_times() || request.worker_id() != 0 || request.array_id() != 0 ||
-      !request.queue().empty() || !request.error_group().empty())
+  if (filter.needs_spec() || filter.has_times() || filter.has_annotations() || request.worker_id() != 0 ||
+      request.array_id() != 0 || !request.queue().empty() || !request.error_group().empty())
     return false;
   return request.plan_id() == 0 || request.type().empty();
 }
@@ -183,6 +185,7 @@ v1::TaskCounts count_tasks(const table_reader& tables, const v1::ListTasksReques
       break;
     }
     const auto status = read_status(tables, candidate->task);
+    if (status) bytes_read += bytes_of_annotations(*status);
     if (!status || !filter.passes_in_any_state(candidate->task, *status)) continue;
     const bool is_wanted = filter.is_wanted_state(status->state());
     const std::uint32_t items = has_items ? read_startable_items(tables, *status) : 0;
@@ -190,7 +193,7 @@ v1::TaskCounts count_tasks(const table_reader& tables, const v1::ListTasksReques
     if (filter.needs_spec()) {
       const auto spec = read_spec_without_payload(tables, candidate->task);
       if (spec) bytes_read += bytes_of_items(*spec);
-      if (!spec || !filter.passes(*spec)) continue;
+      if (!spec || !filter.passes(candidate->task, *status, *spec)) continue;
     }
     if (is_wanted) add(status->state(), 1);
     add(v1::TASK_STATE_QUEUED, items);
@@ -222,7 +225,7 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
     if (!status || !filter.passes(candidate->task, *status)) continue;
     if (filter.needs_spec()) {
       const auto spec = read_spec_without_payload(tables, candidate->task);
-      if (!spec || !filter.passes(*spec)) continue;
+      if (!spec || !filter.passes(candidate->task, *status, *spec)) continue;
     }
     // What is wrong with a plan whose step has failed is told by the step.
     if (status->reason() == v1::REASON_PLAN_FAILED && request.type().empty()) continue;
@@ -279,7 +282,7 @@ result<v1::ListTasksResponse> list_tasks(const table_reader& tables, const v1::L
     }
   }
   const auto source = choose_source(tables, request, filter, *ids, behind);
-  if (const auto end = fill_page(tables, *source, filter, *limit, response))
+  if (const auto end = fill_page(tables, request, *source, filter, *limit, response))
     response.set_next_page_token(encode_page_token(request, {*end, began_unix_ms}));
   return response;
 }

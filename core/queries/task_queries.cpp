@@ -1,8 +1,7 @@
+#include "core/listing/task_view.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/log_row.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/records/revision.hpp"
-#include "core/views/array_views.hpp"
 
 namespace hive::core {
 
@@ -21,24 +20,7 @@ result<v1::Task> get_task(const table_reader& tables, task_id id, bool with_payl
               : with_payload ? read_spec(tables, id.value)
                              : read_spec_without_payload(tables, id.value);
   if (!status || !spec || !is_visible_task(tables, id.value, *status)) return no_such_task(id);
-  v1::Task task;
-  task.set_id(id.value);
-  if (with_result && status->has_result()) {
-    if (auto stored = read_record<v1::TaskResult>(tables, table::task_result, key{}.u64(id.value))) {
-      *task.mutable_result() = *std::move(stored);
-    }
-  }
-  if (status->plan_id() != 0) {
-    if (auto step = read_step(tables, status->plan_id(), status->step_index())) {
-      task.set_step_name(std::move(*step->mutable_name()));
-      *task.mutable_approvers() = step->wait().approvers();
-    }
-  }
-  describe_array(tables, id.value, *status, task);
-  *task.mutable_spec() = *std::move(spec);
-  *task.mutable_status() = *std::move(status);
-  task.set_revision(revision_of(tables, table::task_status, key{}.u64(id.value)));
-  return task;
+  return make_task_view(tables, id.value, *std::move(spec), *std::move(status), with_result);
 }
 
 result<v1::GetTaskLogsResponse> get_task_logs(const table_reader& tables, const v1::GetTaskLogsRequest& request) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/utf8.hpp"
+#include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
@@ -66,6 +67,14 @@ result<v1::ListWorkersResponse> list_workers(const table_reader& tables, const v
   if (!limit) return limit.failure();
   v1::ListWorkersResponse response;
   if (request.after_id() == ~std::uint64_t{0}) return response;
+  if (!request.name().empty()) {
+    auto named = get_worker_by_name(tables, request.name());
+    if (named && named->id() > request.after_id() &&
+        (!request.active_only() || named->state() == v1::WORKER_STATE_ACTIVE))
+      *response.add_workers() = *std::move(named);
+    return response;
+  }
+  std::size_t bytes = 0;
   std::uint64_t last = 0;
   bool has_more = false;
   tables.scan(table::worker, key{}.u64(request.after_id() + 1), [&](std::string_view entry, std::string_view value) {
@@ -74,11 +83,12 @@ result<v1::ListWorkersResponse> list_workers(const table_reader& tables, const v
       throw table_error(errc::data_loss, "table worker: a record cannot be parsed");
     }
     if (request.active_only() && worker.state() != v1::WORKER_STATE_ACTIVE) return true;
-    if (response.workers_size() == static_cast<int>(*limit)) {
+    if (response.workers_size() == static_cast<int>(*limit) || bytes >= page_bytes_max) {
       has_more = true;
       return false;
     }
     last = read_u64(entry, 0);
+    bytes += worker.spec().metadata().size();
     *response.add_workers() = std::move(worker);
     return true;
   });

@@ -3,6 +3,7 @@
 #include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
+#include "core/tasks/annotations.hpp"
 #include "core/tasks/idempotency.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/fan_out_rules.hpp"
@@ -159,6 +160,12 @@ v1::TaskStatus new_status(context& on, const v1::TaskSpec& spec) {
   status.set_signature_id(add_signature(on, spec));
   status.set_priority(spec.priority());
   status.set_created_unix_ms(on.now);
+  if (on.has_level_20()) {
+    status.set_updated_unix_ms(on.now);
+    status.set_stage(spec.stage());
+    *status.mutable_annotations() = spec.annotations();
+    sort_annotations(*status.mutable_annotations());
+  }
   const std::int64_t delayed_until = spec.delay_ms() > 0 ? due_after(on.now, spec.delay_ms()) : 0;
   status.set_not_before_unix_ms(std::max(spec.not_before_unix_ms(), delayed_until));
   status.set_plan_id(spec.plan_id());
@@ -196,18 +203,24 @@ v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, st
   v1::TaskStatus status = new_status(on, spec);
   const key row = key{}.u64(id.value);
   insert_spec(on, id, spec);
-  if (items != nullptr) put_array(on, id, status, spec, *items, {/*goes_on=*/true});
+  if (items != nullptr) {
+    put_array(on, id, status, has_first_annotations(on, spec) ? without_annotations(spec) : spec, *items,
+              {/*goes_on=*/true});
+  }
   if (!spec.idempotency_key().empty()) {
     put_key_holder(on, task_idempotency_key(spec.idempotency_key()), id.value, content_hash);
   }
   if (on.has_level_19() && spec.has_unique()) take_unique_key(on, id, status, spec);
-  if (after.is_set()) {
+  const bool takes_turns = on.has_level_20() && spec.made_for().takes_turns();
+  if (takes_turns) {  // core/schedules/backfill.cpp starts it, and its total timeout
+    transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_BACKFILL);
+  } else if (after.is_set()) {
     transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_RESTARTING);
     stand_behind(on, after, id, status);
   } else {
     enter_ready(on, id, status, v1::REASON_WAITS_FOR_WORKER, {}, &spec);
   }
-  arm_total_timeout(on, id, status, spec);
+  if (!takes_turns) arm_total_timeout(on, id, status, spec);
   const event_seq created = emit_task(on, "task.created", id, status, {.due_unix_ms = status.due_unix_ms()});
   status.set_created_seq(created.value);
   if (status.state() == v1::TASK_STATE_QUEUED) emit_task(on, "task.queued", id, status);

@@ -1,11 +1,15 @@
+#include "base/level_20_fields.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/waits.hpp"
+#include "core/tasks/annotations.hpp"
+#include "core/tasks/forced_state.hpp"
 #include "core/tasks/idempotency.hpp"
 #include "core/tasks/uniqueness.hpp"
+#include "core/time/retention.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -13,12 +17,13 @@ namespace {
 
 constexpr std::uint32_t progress_ppm_max = 1'000'000;
 
-std::optional<error> check_update(const v1::UpdateTaskStatus& update, const core_limits& limits) {
+std::optional<error> check_update(const context& on, const v1::UpdateTaskStatus& update) {
+  const core_limits& limits = on.state.limits;
   const auto invalid = [](const char* message, const char* field) {
     return error{errc::invalid_argument, message, field};
   };
-  if (update.state() == v1::TASK_STATE_UNSPECIFIED && !update.has_progress()) {
-    return invalid("the update needs a state or progress", "state");
+  if (update.state() == v1::TASK_STATE_UNSPECIFIED && !update.has_progress() && !is_annotating(on, update)) {
+    return invalid("the update needs a state, progress, a stage or annotations", "state");
   }
   if (update.has_progress() && update.progress_ppm() > progress_ppm_max) {
     return invalid("is more than 1000000", "progress_ppm");
@@ -38,14 +43,19 @@ std::optional<error> check_update(const v1::UpdateTaskStatus& update, const core
   return std::nullopt;
 }
 
-/// Why this update cannot be made to a task in this status.
-std::optional<error> check_update_fits(const v1::UpdateTaskStatus& update, const v1::TaskStatus& status) {
+std::optional<error> check_attempt(const v1::UpdateTaskStatus& update, const v1::TaskStatus& status) {
   if (update.attempt() != 0 && update.attempt() != status.attempt()) {
     return error{
         errc::failed_precondition,
         "the task is at attempt " + std::to_string(status.attempt()) + ", not " + std::to_string(update.attempt()),
         "attempt"};
   }
+  return std::nullopt;
+}
+
+/// Why this update cannot be made to a task in this status.
+std::optional<error> check_update_fits(const v1::UpdateTaskStatus& update, const v1::TaskStatus& status) {
+  if (auto failure = check_attempt(update, status)) return failure;
   if (update.state() == v1::TASK_STATE_UNSPECIFIED) {
     if (is_held(status.state())) return std::nullopt;
     return error{errc::failed_precondition,
@@ -95,6 +105,70 @@ void drive_task(context& on, task_id id, v1::TaskStatus& status, const v1::Updat
   finish_task(on, id, status, {update.state(), v1::REASON_UPDATED_BY_CLIENT, user_text(update.message()), true});
 }
 
+v1::Outcome force_update(context& on, const v1::UpdateTaskStatus& update) {
+  const task_id id{update.task_id()};
+  const v1::TaskState to = update.state();
+  const bool is_settable =
+      to == v1::TASK_STATE_QUEUED || to == v1::TASK_STATE_RUNNING || (is_final(to) && to != v1::TASK_STATE_SKIPPED);
+  if (!is_settable)
+    return refuse(errc::invalid_argument, "can be queued, running, completed, failed or canceled", "state");
+  if (update.has_progress()) return refuse(errc::invalid_argument, "cannot be combined with progress", "force");
+  auto status = load_visible_status(on, id);
+  if (!status) return refuse(no_such_task(id));
+  if (const auto failure = check_attempt(update, *status)) return refuse(*failure);
+  const bool is_same = status->state() == to || (is_held(status->state()) && is_held(to));
+  if (!is_same) {
+    if (const auto failure = force_state(on, id, *status, update)) return refuse(*failure);
+    if (to == v1::TASK_STATE_RUNNING) drive_task(on, id, *status, update);
+  }
+  v1::Outcome outcome = accept(id, *status);
+  outcome.set_is_replay(is_same);
+  return outcome;
+}
+
+/// All of an update but its stage and annotations.
+v1::Outcome update_state(context& on, const v1::UpdateTaskStatus& update) {
+  const task_id id{update.task_id()};
+  if (update.force() && update.state() != v1::TASK_STATE_UNSPECIFIED && on.has_level_20())
+    return force_update(on, update);
+  if (update.state() == v1::TASK_STATE_CANCELED) {
+    v1::CancelTask cancel;
+    cancel.set_task_id(id.value);
+    cancel.set_message(update.message());
+    if (update.attempt() != 0) {
+      const auto status = load_visible_status(on, id);
+      if (status && update.attempt() != status->attempt()) return refuse(*check_update_fits(update, *status));
+    }
+    return apply_cancel_task(on, cancel);
+  }
+  auto status = load_visible_status(on, id);
+  if (!status) return refuse(no_such_task(id));
+  const bool is_repeated = update.attempt() != 0 && update.attempt() == status->attempt() &&
+                           is_final(status->state()) && update.state() == status->state();
+  if (is_repeated) {
+    v1::Outcome outcome = accept(id, *status);
+    outcome.set_is_replay(true);
+    return outcome;
+  }
+  if (is_answer(on, update, *status)) return apply_answer(on, id, *status, update);
+  if (const auto answered = check_unanswered(*status)) return refuse(*answered);
+  if (const auto failure = check_update_fits(update, *status)) return refuse(*failure);
+  if (update.state() == v1::TASK_STATE_RUNNING) {
+    if (const auto failure = check_room(on, id, *status)) return refuse(*failure);
+    const auto failure = status->plan_id() != 0 ? check_step_may_start(on, *status) : std::nullopt;
+    if (failure) return refuse(*failure);
+  }
+  if (update.has_progress() && update.state() == v1::TASK_STATE_UNSPECIFIED) {
+    set_progress(on, *status, update);
+    emit_task(on, "task.progressed", id, *status, {.message = user_text(status->progress_message())});
+    store_status(on, id, *status);
+  } else {
+    if (update.has_progress()) set_progress(on, *status, update);
+    drive_task(on, id, *status, update);
+  }
+  return accept(id, *status);
+}
+
 }  // namespace
 
 std::optional<v1::TaskStatus> load_visible_status(const context& on, task_id id) {
@@ -125,6 +199,9 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
   const v1::TaskSpec& spec = command.spec();
   if (const auto failure = check_spec(on.state.limits, spec, "spec.")) return refuse(*failure);
   if (const auto failure = check_items(on, spec, "spec.")) return refuse(*failure);
+  if (on.has_level_20() && uses_level_20(spec)) {
+    if (const auto checked = check_spec_annotations(spec, "spec."); !checked) return refuse(checked.failure());
+  }
   if (spec.plan_id() != 0 || spec.step_index() != 0) {
     return refuse(errc::invalid_argument,
                   reworded("is set by the node; leave it out", "is set by the state machine only"), "spec.plan_id");
@@ -173,44 +250,23 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
 }
 
 v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& update) {
+  if (const auto failure = check_update(on, update)) return refuse(*failure);
+  if (!is_annotating(on, update)) return update_state(on, update);
   const task_id id{update.task_id()};
-  if (const auto failure = check_update(update, on.state.limits)) return refuse(*failure);
-  if (update.state() == v1::TASK_STATE_CANCELED) {
-    v1::CancelTask cancel;
-    cancel.set_task_id(id.value);
-    cancel.set_message(update.message());
-    if (update.attempt() != 0) {
-      const auto status = load_visible_status(on, id);
-      if (status && update.attempt() != status->attempt()) return refuse(*check_update_fits(update, *status));
-    }
-    return apply_cancel_task(on, cancel);
-  }
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
-  const bool is_repeated = update.attempt() != 0 && update.attempt() == status->attempt() &&
-                           is_final(status->state()) && update.state() == status->state();
-  if (is_repeated) {
-    v1::Outcome outcome = accept(id, *status);
-    outcome.set_is_replay(true);
-    return outcome;
+  if (const auto failure = check_attempt(update, *status)) return refuse(*failure);
+  auto merged = merge_annotations(*status, update);
+  if (!merged) return refuse(merged.failure());
+  v1::Outcome outcome = accept(id, *status);
+  outcome.set_is_replay(true);
+  if (update.state() != v1::TASK_STATE_UNSPECIFIED || update.has_progress()) {
+    outcome = update_state(on, update);
+    if (!is_ok(outcome.status())) return outcome;
+    status = load_status(on, id);
   }
-  if (is_answer(on, update, *status)) return apply_answer(on, id, *status, update);
-  if (const auto answered = check_unanswered(*status)) return refuse(*answered);
-  if (const auto failure = check_update_fits(update, *status)) return refuse(*failure);
-  if (update.state() == v1::TASK_STATE_RUNNING) {
-    if (const auto failure = check_room(on, id, *status)) return refuse(*failure);
-    const auto failure = status->plan_id() != 0 ? check_step_may_start(on, *status) : std::nullopt;
-    if (failure) return refuse(*failure);
-  }
-  if (update.has_progress() && update.state() == v1::TASK_STATE_UNSPECIFIED) {
-    set_progress(on, *status, update);
-    emit_task(on, "task.progressed", id, *status, {.message = user_text(status->progress_message())});
-    store_status(on, id, *status);
-  } else {
-    if (update.has_progress()) set_progress(on, *status, update);
-    drive_task(on, id, *status, update);
-  }
-  return accept(id, *status);
+  if (annotate(on, id, status.value(), update, *std::move(merged))) outcome.set_is_replay(false);
+  return outcome;
 }
 
 v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command) {
@@ -290,7 +346,7 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   }
   // Or it would stay until the retention is over, and there may be many.
   if (on.has_level_19()) {
-    const std::int64_t due = due_after(status->finished_unix_ms(), on.state.limits.retention_ms);
+    const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, *status));
     on.tables.erase(table::timer, timer_key(due, timer_kind::retention, id.value));
   }
   if (status->is_plan_parent()) {

@@ -11,8 +11,11 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
+#include "core/tasks/attempt_failure.hpp"
 #include "core/tasks/backoff.hpp"
+#include "core/tasks/stopping.hpp"
 #include "core/tasks/uniqueness.hpp"
+#include "core/time/retention.hpp"
 
 namespace hive::core {
 namespace {
@@ -28,11 +31,6 @@ std::string_view event_name(v1::TaskState state) {
     default:
       return "task.canceled";
   }
-}
-
-void revoke(context& on, task_id id, const v1::TaskStatus& status, v1::Reason reason) {
-  if (status.worker_id() == 0) return;
-  on.out.revocations.push_back({worker_id{status.worker_id()}, id, attempt{status.attempt()}, reason});
 }
 
 /// With each change of the rows in table::lease.
@@ -125,6 +123,14 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (is_held(from) && !is_held(to) && !is_final(to)) keep_attempt(on, status, on.now, reason, text);
   if (!is_held(to) && !is_final(to)) status.set_worker_id(0);
   if (from == v1::TASK_STATE_RUNNING) status.set_ran_ms(run_time(on, status));
+  if (!is_held(to)) status.clear_timeout_reason();
+  if (on.has_level_20()) status.set_updated_unix_ms(on.now);
+  if (is_final(from) && !is_final(to) && on.has_level_20()) {
+    v1::Rerun& rerun = *status.mutable_rerun();
+    rerun.set_count(rerun.count() + 1);
+    rerun.set_after_attempt(status.attempt());
+    rerun.set_since_unix_ms(on.now);
+  }
   status.set_state(to);
   status.set_reason(reason);
   set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
@@ -190,13 +196,16 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   set_failure_text(status, {});
   if (how.reason != v1::REASON_POISON) status.set_workers_lost(0);
   if (how.reason != v1::REASON_RETURNED_TOO_OFTEN) status.set_returns(0);
-  if (how.state == v1::TASK_STATE_COMPLETED) status.set_progress_ppm(1'000'000);
+  if (how.state == v1::TASK_STATE_COMPLETED) {
+    status.set_progress_ppm(1'000'000);
+    status.clear_error();
+  }
   emit_task(on, event_name(how.state), id, status,
             {.message = reason_text_of(status),
              .wait_ms = was_held ? run_time(on, status) : 0,
              .total_ms = on.now - status.created_unix_ms()});
   if (status.plan_id() == 0 && !is_item(status)) {
-    arm_timer(on, due_after(on.now, on.state.limits.retention_ms), timer_kind::retention, id.value);
+    arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::retention, id.value);
   }
   store_status(on, id, status);
   if (successor.is_set()) start_successor(on, successor);
@@ -226,6 +235,8 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
   status.set_leased_unix_ms(on.now);
   status.set_started_unix_ms(to == v1::TASK_STATE_RUNNING ? on.now : 0);
   status.clear_ran_ms();
+  status.clear_error();
+  if (on.has_level_20()) status.set_updated_unix_ms(on.now);
   put_index(on, id, status);
   count_task(on, status, 1);
   release_unique_key(on, id, status, v1::Unique::WAITING);
@@ -248,6 +259,7 @@ void begin_anew(context& on, task_id id, v1::TaskStatus& status) {
   status.set_workers_lost(0);
   status.set_returns(0);
   status.set_round(0);
+  status.clear_error();
   if (status.has_timeouts()) arm_total_timeout(on, id, status, require_spec_without_payload(on, id));
 }
 
@@ -275,6 +287,11 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
 }
 
 void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt_failure& how) {
+  fail_attempt(on, id, status, how, 0);
+}
+
+void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt_failure& how,
+                  std::int64_t retry_after_ms) {
   status.set_failures(status.failures() + 1);
   status.set_returns(0);
   if (status.cancel_requested()) {
@@ -283,8 +300,10 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
   }
   if (how.is_retryable) {
     const v1::TaskSpec spec = require_spec_without_payload(on, id);
-    const std::int64_t due =
-        due_after(on.now, backoff_ms(spec.retry(), on.state.limits, status.failures(), id, status.attempt()));
+    const std::int64_t delay_ms =
+        retry_after_ms > 0 ? retry_after_ms
+                           : backoff_ms(spec.retry(), on.state.limits, status.failures(), id, status.attempt());
+    const std::int64_t due = due_after(on.now, delay_ms);
     if (status.failures() < attempts_of(spec.retry(), on.state.limits) && is_in_retry_time(on, status, due)) {
       if (how.is_revoked) revoke(on, id, status, how.reason);
       const std::int64_t run_ms = run_time(on, status);
@@ -315,12 +334,12 @@ void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
     finish_task(on, id, status, {v1::TASK_STATE_CANCELED, reason, text});
     return;
   }
+  limit_grace(on, id, status, grace_ms);
+  status.clear_timeout_reason();
   status.set_cancel_requested(true);
   status.set_cancel_reason(reason);
   status.set_reason(v1::REASON_CANCEL_REQUESTED);
   set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
-  status.set_due_unix_ms(due_after(on.now, grace_ms > 0 ? grace_ms : on.state.limits.cancel_grace_ms));
-  arm_timer(on, status.due_unix_ms(), timer_kind::cancel_grace, id.value);
   revoke(on, id, status, v1::REASON_CANCEL_REQUESTED);
   emit_task(on, "task.cancel_requested", id, status,
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms()});

@@ -1,7 +1,9 @@
 #include "core/tasks/uniqueness.hpp"
 
+#include "core/arrays/arrays.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/tasks/task_state.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -40,6 +42,27 @@ task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
   return {};
 }
 
+/// Whether the task, plan or array has been canceled or has run out of time, and only waits for workers to stop.
+bool is_being_stopped(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (is_final(status.state())) return false;
+  if (status.is_plan_parent()) {
+    const auto plan = views::read_plan_status(on.tables, id.value);
+    return plan && plan->state() == v1::PLAN_STATE_CANCELING;
+  }
+  if (status.is_array() && is_held(status.state())) {
+    const v1::Array::Ending ending = require_array(on, status.array_id()).row.ending();
+    return ending.state() == v1::TASK_STATE_CANCELED || ending.reason() == v1::REASON_TOTAL_TIMEOUT;
+  }
+  return status.cancel_requested() || status.timeout_reason() == v1::REASON_TOTAL_TIMEOUT;
+}
+
+/// Whether a new task takes the key and starts behind the holder, because the holder will not do its work and is about
+/// to release the key.
+bool starts_behind(const context& on, const v1::Unique& unique, task_id holder, const v1::TaskStatus& status) {
+  return on.has_level_20() && unique.on_conflict() != v1::Unique::REJECT &&
+         status.unique_while() != v1::Unique::ALWAYS && is_being_stopped(on, holder, status);
+}
+
 error key_is_held(const v1::Unique& unique, task_id holder, const v1::TaskStatus& status, const char* field) {
   return {
       errc::already_exists,
@@ -67,6 +90,9 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
   if (!holder) return {};
   auto status = load_status(on, *holder);
   if (!status) throw table_error(errc::data_loss, "a unique key points to no task");
+  if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
+    return {std::nullopt, *holder};
+  }
   if (unique.on_conflict() == v1::Unique::RETURN) {
     v1::Outcome outcome = accept(*holder, *status);
     outcome.set_is_replay(true);

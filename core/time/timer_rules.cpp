@@ -12,6 +12,7 @@
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
 #include "core/steps/waits.hpp"
+#include "core/tasks/stopping.hpp"
 
 namespace hive::core {
 namespace {
@@ -61,6 +62,7 @@ void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
 
 void end_overdue(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_revoked) {
   if (status.is_plan_parent()) return cancel_plan_of_parent(on, id, v1::REASON_TOTAL_TIMEOUT, text);
+  if (is_revoked && stop_for_timeout(on, id, status, v1::REASON_TOTAL_TIMEOUT, text)) return;
   const ending how{v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_revoked};
   if (status.is_array() && is_held(status.state())) return cancel_array(on, id, status, {how, /*is_canceling=*/true});
   finish_task(on, id, status, how);
@@ -80,7 +82,8 @@ void on_total_timeout(context& on, task_id id, v1::TaskStatus& status) {
 }
 
 void on_cancel_grace(context& on, task_id id, v1::TaskStatus& status) {
-  if (!status.cancel_requested() || status.due_unix_ms() > on.now) return;
+  if (!is_stopping(status) || status.due_unix_ms() > on.now) return;
+  if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/true);
   // The worker has been told already; once more does no harm, and may be the first it hears of it.
   finish_task(on, id, status,
               {v1::TASK_STATE_CANCELED, status.cancel_reason(),
@@ -178,10 +181,10 @@ run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
 }
 
 void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
+  const stored_text text = hive_text(on, "the attempt ran longer than timeouts.run_ms");
+  if (is_revoked && stop_for_timeout(on, id, status, v1::REASON_RUN_TIMEOUT, text)) return;
   const bool is_retryable = may_retry_out_of_time(on, id, status);
-  fail_attempt(
-      on, id, status,
-      {v1::REASON_RUN_TIMEOUT, hive_text(on, "the attempt ran longer than timeouts.run_ms"), is_retryable, is_revoked});
+  fail_attempt(on, id, status, {v1::REASON_RUN_TIMEOUT, text, is_retryable, is_revoked});
 }
 
 void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {

@@ -4,6 +4,7 @@
 
 #include "base/trace_context.hpp"
 #include "base/wording.hpp"
+#include "core/validation/annotation_rules.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -14,6 +15,8 @@ namespace {
 
 constexpr std::uint32_t role_bytes_max = 64;
 constexpr std::uint32_t worker_labels_max = 64;
+constexpr std::uint32_t worker_metadata_bytes_max = 64 << 10;
+constexpr std::int64_t worker_grace_ms_max = 3'600'000;
 constexpr std::uint32_t backoff_multiplier_permille_min = 1'000;
 constexpr std::uint32_t backoff_multiplier_permille_max = 100'000;
 constexpr std::uint32_t jitter_permille_max = 1'000;
@@ -116,6 +119,9 @@ result<void> check_spec_texts(const v1::TaskSpec& spec, const core_limits& limit
     return invalid(path + "trace_parent",
                    reworded("must be a W3C traceparent: 00-<32 hex digits>-<16 hex digits>-01",
                             "must be as the header traceparent of W3C: 00-, 32 digits, -, 16 digits, -01"));
+  if (spec.trace_state() != accept_trace_state(spec.trace_state()))
+    return invalid(path + "trace_state",
+                   "must be a W3C tracestate of at most 512 bytes, without spaces around its entries");
   if (!spec.idempotency_key().empty()) {
     return check_name(spec.idempotency_key(), limits.name_bytes_max, path + "idempotency_key");
   }
@@ -126,6 +132,8 @@ result<void> check_spec_texts(const v1::TaskSpec& spec, const core_limits& limit
 
 result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const field_path& path) {
   if (auto checked = check_spec_texts(spec, limits, path); !checked) return checked;
+  if (auto checked = check_spec_annotations(spec, path); !checked) return checked;
+  sort_annotations(*spec.mutable_annotations());
   if (spec.not_before_unix_ms() < 0 || spec.not_before_unix_ms() > time_unix_ms_max) {
     return out_of_range(path + "not_before_unix_ms", spec.not_before_unix_ms(), 0, time_unix_ms_max);
   }
@@ -170,6 +178,13 @@ result<void> normalize_worker(v1::WorkerSpec& spec, const core_limits& limits) {
   if (auto checked = check_name(spec.name(), limits.name_bytes_max, "spec.name"); !checked) return checked;
   if (auto checked = check_text(spec.role(), role_bytes_max, "spec.role"); !checked) return checked;
   if (spec.slots() > limits.slots_max) return out_of_range("spec.slots", spec.slots(), 0, limits.slots_max);
+  if (spec.grace_ms() < 0 || spec.grace_ms() > worker_grace_ms_max) {
+    return out_of_range("spec.grace_ms", spec.grace_ms(), 0, worker_grace_ms_max);
+  }
+  if (auto checked = check_text(spec.metadata(), worker_metadata_bytes_max, "spec.metadata"); !checked) return checked;
+  auto modules =
+      normalize_labels(*spec.mutable_type_modules(), limits.worker_capabilities_max, limits, "spec.type_modules");
+  if (!modules) return modules;
   auto capabilities =
       normalize_names(*spec.mutable_capabilities(), limits.worker_capabilities_max, limits, "spec.capabilities");
   if (!capabilities) return capabilities;

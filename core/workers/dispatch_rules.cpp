@@ -12,6 +12,7 @@
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/workers/assignment_size.hpp"
+#include "core/workers/isolation.hpp"
 
 namespace hive::core {
 namespace {
@@ -294,14 +295,15 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
   v1::Outcome outcome;
   outcome.set_id(id.value);
   const std::uint32_t slots = std::min(command.slots(), on.state.limits.slots_max);
-  if (slots == 0) return outcome;
+  if (slots == 0 || !takes_tasks(on, found->second)) return outcome;
   offered_tasks ready(on, found->second, slots);
   // Steps that their plan holds back are moved away at once, but only so many in one command.
   std::uint32_t held_back_left = on.state.limits.sweep_steps_max;
   std::uint32_t holds_left = holds_met_max;
   const std::size_t made_before = on.out.assignments.size();
   receiver to{worker};
-  while (outcome.count() < slots && to.takes_more(on) && held_back_left > 0 && holds_left > 0) {
+  while (outcome.count() < slots && to.takes_more(on) && held_back_left > 0 && holds_left > 0 &&
+         !is_isolated(found->second)) {
     const auto task = ready.next();
     if (!task) break;
     auto status = load_status(on, *task);
@@ -326,7 +328,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
       --held_back_left;
       continue;
     }
-    if (!admit_task(on, *task, *status)) {
+    if (!admit_task(on, *task, *status) || !admit_suspect(on, found->second, *task, *status)) {
       --held_back_left;
       continue;
     }

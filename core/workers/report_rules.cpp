@@ -8,6 +8,8 @@
 #include "core/records/log_row.hpp"
 #include "core/steps/exit_rules.hpp"
 #include "core/steps/repetition.hpp"
+#include "core/tasks/attempt_failure.hpp"
+#include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -18,6 +20,9 @@ using body_case = v1::TaskReport::BodyCase;
 constexpr std::uint32_t progress_ppm_max = 1'000'000;
 constexpr std::int64_t hold_by_worker_ms_max = 3'600'000;
 constexpr std::uint64_t log_offset_max = std::uint64_t{1} << 62;
+constexpr std::int64_t retry_after_ms_max = 30LL * 24 * 3'600'000;
+constexpr std::size_t error_type_bytes_max = 256;
+constexpr std::size_t traceback_bytes_max = 8 << 10;
 
 std::optional<error> check_result(const std::string& result, const std::string& content_type, const core_limits& limits,
                                   const std::string& path) {
@@ -144,33 +149,48 @@ void hold_limits_of(context& on, const v1::TaskStatus& status, const v1::TaskRep
     hold_key(on, key_row(limit.name(), limit.key()), due_after(on.now, failed.hold_limits_ms()), failed.message());
 }
 
+/// The end of a traceback names the innermost call, so that is the part to keep.
+std::string_view cut_traceback(std::string_view text) {
+  if (text.size() <= traceback_bytes_max) return text;
+  text.remove_prefix(text.size() - traceback_bytes_max);
+  const auto continues_character = [](char byte) { return (static_cast<unsigned char>(byte) & 0xC0U) == 0x80U; };
+  while (!text.empty() && continues_character(text.front())) text.remove_prefix(1);
+  return text;
+}
+
+void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport::Failed& failed) {
+  put_result(on, id, status, failed.result(), failed.content_type());
+  status.set_workers_lost(0);
+  if (failed.hold_limits_ms() > 0 && on.has_level_19()) hold_limits_of(on, status, failed);
+  if (failed.has_error() && on.has_level_20()) {
+    v1::TaskError& kept = *status.mutable_error();
+    kept.set_type(std::string{cut_text(failed.error().type(), error_type_bytes_max)});
+    kept.set_traceback(std::string{cut_traceback(failed.error().traceback())});
+    kept.set_attempt(status.attempt());
+  }
+  if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
+  if (end_by_exit_rule(on, id, status, failed.result())) return;
+  if (failed.is_time_over() && status.has_timeouts()) {
+    const run_limit limit = run_limit_of(status, require_spec_without_payload(on, id));
+    if (limit.is_total) return end_out_of_time(on, id, status, /*is_revoked=*/false);
+    if (limit.due_unix_ms != run_limit{}.due_unix_ms) return fail_out_of_time(on, id, status, /*is_revoked=*/false);
+  }
+  fail_attempt(
+      on, id, status,
+      {v1::REASON_HANDLER_ERROR, user_text(failed.message()), may_retry(on, id, status, failed.is_retryable())},
+      on.has_level_20() ? failed.retry_after_ms() : 0);
+}
+
 void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
-  switch (report.body_case()) {
-    case body_case::kCompleted: {
-      const auto& completed = report.completed();
-      put_result(on, id, status, completed.result(), completed.content_type());
-      if (end_by_exit_rule(on, id, status, completed.result()) || end_round(on, id, status)) return;
-      finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
-      return;
-    }
-    case body_case::kFailed: {
-      const auto& failed = report.failed();
-      put_result(on, id, status, failed.result(), failed.content_type());
-      status.set_workers_lost(0);
-      if (failed.hold_limits_ms() > 0 && on.has_level_19()) hold_limits_of(on, status, failed);
-      if (end_by_exit_rule(on, id, status, failed.result())) return;
-      if (failed.is_time_over() && status.has_timeouts()) {
-        const run_limit limit = run_limit_of(status, require_spec_without_payload(on, id));
-        if (limit.is_total) return end_out_of_time(on, id, status, /*is_revoked=*/false);
-        if (limit.due_unix_ms != run_limit{}.due_unix_ms) return fail_out_of_time(on, id, status, /*is_revoked=*/false);
-      }
-      fail_attempt(
-          on, id, status,
-          {v1::REASON_HANDLER_ERROR, user_text(failed.message()), may_retry(on, id, status, failed.is_retryable())});
-      return;
-    }
-    default:
-      break;
+  if (report.has_failed()) return end_failed(on, id, status, report.failed());
+  // A result that comes after the timeout does not count: the handler may have cut its work short.
+  if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
+  if (report.has_completed()) {
+    const auto& completed = report.completed();
+    put_result(on, id, status, completed.result(), completed.content_type());
+    if (end_by_exit_rule(on, id, status, completed.result()) || end_round(on, id, status)) return;
+    finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
+    return;
   }
   // Canceled or returned. A worker that stopped a task unasked has given it back.
   if (status.cancel_requested()) {
@@ -193,8 +213,8 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
 void start_task(context& on, task_id id, v1::TaskStatus& status) {
   const std::int64_t due = status.due_unix_ms();
   const stored_text text = reason_text_of(status);
-  transition(on, id, status, v1::TASK_STATE_RUNNING,
-             status.cancel_requested() ? v1::REASON_CANCEL_REQUESTED : v1::REASON_EXECUTING, text);
+  transition(on, id, status, v1::TASK_STATE_RUNNING, is_stopping(status) ? status.reason() : v1::REASON_EXECUTING,
+             text);
   status.set_due_unix_ms(due);
   status.set_started_unix_ms(on.now);
   emit_task(on, "task.started", id, status, {.wait_ms = on.now - status.leased_unix_ms()});
@@ -207,6 +227,9 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   if (on.has_level_19() && (hold_ms < 0 || hold_ms > hold_by_worker_ms_max))
     return refuse(errc::invalid_argument, "must be 0 to " + std::to_string(hold_by_worker_ms_max),
                   "failed.hold_limits_ms");
+  const std::int64_t retry_after_ms = report.failed().retry_after_ms();
+  if (on.has_level_20() && (retry_after_ms < 0 || retry_after_ms > retry_after_ms_max))
+    return refuse(out_of_range("failed.retry_after_ms", retry_after_ms, 0, retry_after_ms_max));
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
   auto found = load_visible_status(on, id);
   if (!found) return refuse(no_such_task(id));

@@ -2,7 +2,10 @@
 
 #include "base/wording.hpp"
 #include "core/machine/rules.hpp"
+#include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/workers/isolation.hpp"
+#include "core/workers/type_modules.hpp"
 
 namespace hive::core {
 namespace {
@@ -81,8 +84,8 @@ std::vector<task_id> leases_of(const context& on, worker_id worker) {
   return leases;
 }
 
-/// The worker was lost while it held this task: again, or poison.
-void lose_task(context& on, task_id id, v1::TaskStatus& status) {
+/// The worker was lost while it held this task: again, or poison. `was_alone`: the worker held no other task.
+void lose_task(context& on, task_id id, v1::TaskStatus& status, bool was_alone) {
   if (status.cancel_requested()) {
     finish_task(on, id, status,
                 {v1::TASK_STATE_CANCELED, status.cancel_reason(), hive_text(on, "its worker was lost")});
@@ -95,6 +98,10 @@ void lose_task(context& on, task_id id, v1::TaskStatus& status) {
                                                "its worker was lost before it had started")));
   }
   status.set_workers_lost(status.workers_lost() + 1);
+  if (is_suspect(on, status) && !was_alone) {
+    return requeue_task(on, id, status, v1::REASON_WORKER_LOST,
+                        hive_text(on, "its worker also ran other tasks, so it will run alone next", "suspect"));
+  }
   const std::uint32_t lost_max = on.state.limits.poison_workers_lost;
   if (lost_max != 0 && status.workers_lost() >= lost_max) {
     finish_task(on, id, status,
@@ -106,11 +113,13 @@ void lose_task(context& on, task_id id, v1::TaskStatus& status) {
 }
 
 /// Takes a lease away from a worker that is gone. False if it has gone with the end of another one.
-bool take_away(context& on, worker_id worker, task_id id, bool is_lost) {
+bool take_away(context& on, worker_id worker, task_id id, bool is_lost, bool was_alone = false) {
   auto status = load_status(on, id);
   if (!status || !is_held(status->state()) || status->worker_id() != worker.value) return false;
-  if (is_lost) {
-    lose_task(on, id, *status);
+  if (is_timed_out(*status)) {
+    end_timed_out(on, id, *status, /*is_grace_over=*/false);
+  } else if (is_lost) {
+    lose_task(on, id, *status, was_alone);
   } else if (status->cancel_requested()) {
     finish_task(on, id, *status,
                 {v1::TASK_STATE_CANCELED, status->cancel_reason(),
@@ -188,13 +197,19 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
                   "the limit of " + std::to_string(on.state.limits.workers_max) + " known workers has been reached");
   }
   const bool is_same_process = known && known->spec().incarnation() == command.spec().incarnation();
+  const bool is_reconnect = is_same_process && is_live(known->state());
+  if (const auto conflict = is_reconnect ? std::nullopt : check_type_modules(on, command.spec()))
+    return refuse(*conflict);
   v1::Worker record;
   record.set_state(v1::WORKER_STATE_ACTIVE);
   if (known) {
     record.set_id(known->id());
     record.set_session(known->session());
     // A drained worker that only lost its connection stays drained.
-    if (is_same_process && is_live(known->state())) record.set_state(known->state());
+    if (is_reconnect) {
+      record.set_state(known->state());
+      record.set_isolated_task_id(known->isolated_task_id());
+    }
     count_worker(on, known->state(), -1);
   } else {
     record.set_id(make_id(on.state.shard, on.state.meta.next_worker++));
@@ -210,14 +225,18 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
   const worker_id id{record.id()};
   std::map<std::uint64_t, std::uint32_t> running;
   for (const auto& task : command.running()) running.insert_or_assign(task.task_id(), task.attempt());
-  for (const task_id task : leases_of(on, id)) {
+  const std::vector<task_id> leases = leases_of(on, id);
+  for (const task_id task : leases) {
     const auto status = load_status(on, task);
     const auto claim = running.find(task.value);
     if (is_same_process && status && claim != running.end() && claim->second == status->attempt()) {
       auto& kept = *outcome.add_kept();
       kept.set_task_id(task.value);
       kept.set_attempt(status->attempt());
-    } else if (take_away(on, id, task, !is_same_process)) {
+      // The request to stop it may have been sent while the worker had no connection.
+      if (is_stopping(*status))
+        revoke(on, task, *status, is_timed_out(*status) ? status->timeout_reason() : status->reason());
+    } else if (take_away(on, id, task, !is_same_process, leases.size() == 1)) {
       outcome.set_count(outcome.count() + 1);
     }
   }
@@ -270,11 +289,13 @@ v1::Outcome apply_end_worker(context& on, const v1::EndWorker& command) {
   count_worker(on, record->state(), -1);
   record->set_state(command.is_lost() ? v1::WORKER_STATE_LOST : v1::WORKER_STATE_GONE);
   record->set_ended_unix_ms(on.now);
+  record->clear_isolated_task_id();
   count_worker(on, record->state(), 1);
   store_worker(on, *record);
   arm_timer(on, due_after(on.now, on.state.limits.retention_ms), timer_kind::worker_retention, id.value);
-  for (const task_id task : leases_of(on, id)) {
-    if (take_away(on, id, task, command.is_lost())) outcome.set_count(outcome.count() + 1);
+  const std::vector<task_id> leases = leases_of(on, id);
+  for (const task_id task : leases) {
+    if (take_away(on, id, task, command.is_lost(), leases.size() == 1)) outcome.set_count(outcome.count() + 1);
   }
   emit_worker(on, command.is_lost() ? "worker.lost" : "worker.deregistered", *record, outcome.count());
   *outcome.mutable_worker() = std::move(*record);

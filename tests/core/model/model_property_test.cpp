@@ -93,8 +93,9 @@ std::map<std::uint64_t, worker_capacity> count_capacities(const table_reader& ta
   return capacities;
 }
 
-core_limits limits_for(bool is_chunked) {
+core_limits limits_for(bool is_chunked, std::uint64_t seed) {
   core_limits limits;
+  if (seed % 3 == 0) limits.poison_workers_lost = 1;  // or few sequences would have a suspect
   limits.retention_ms = 60'000;
   limits.event_retention_ms = 100'000;
   limits.plan_upload_ms = 30'000;
@@ -115,7 +116,7 @@ class sequence {
       : has_newest_rules_(seed % 2 == 1),
         random_(seed),
         is_chunked_(random_.is_one_in(4)),
-        limits_(limits_for(is_chunked_)),
+        limits_(limits_for(is_chunked_, seed)),
         model_(limits_),
         machine_(limits_) {}
 
@@ -145,6 +146,7 @@ class sequence {
     log_.push_back(command);
     effects out;
     if (!is_ok(machine_.apply(command, tables_, out).status())) fail("the level of the rules cannot be raised");
+    model_.set_rules_level(rules_level_max);
     machine_.flush(tables_);
   }
 
@@ -273,7 +275,7 @@ class sequence {
   }
 
   static bool has_due(const model_task& task) {
-    return task.state == v1::TASK_STATE_SCHEDULED || task.is_cancel_requested;
+    return task.state == v1::TASK_STATE_SCHEDULED || task.is_cancel_requested || task.reason == v1::REASON_TIMED_OUT;
   }
 
   void verify_invariants() {

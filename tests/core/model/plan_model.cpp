@@ -296,11 +296,7 @@ void task_model::cancel_plan(std::uint64_t id, v1::Reason reason) {
     if (!is_held(step.state) || step.worker == 0) {
       set_final(step_id, v1::TASK_STATE_CANCELED, cancel_reason_of(id));
     } else if (!step.is_cancel_requested) {
-      step.is_cancel_requested = true;
-      step.cancel_reason = cancel_reason_of(id);
-      step.reason = v1::REASON_CANCEL_REQUESTED;
-      step.due = now_ + limits_.cancel_grace_ms;
-      arm(step.due, core::timer_kind::cancel_grace, step_id);
+      request_cancel(step_id, cancel_reason_of(id), 0);
     }
   }
   settle(id);

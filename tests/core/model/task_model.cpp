@@ -33,6 +33,7 @@ void task_model::arm_total(std::uint64_t id) {
 
 void task_model::make_ready(std::uint64_t id, v1::Reason reason) {
   auto& task = tasks_.at(id);
+  if (is_held(task.state)) task.requeued = now_;
   task.worker = 0;
   task.is_cancel_requested = false;
   task.finished = 0;
@@ -94,13 +95,16 @@ void task_model::fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retry
   if (task.plan != 0) admit(id);
 }
 
-void task_model::take_away(std::uint64_t id, bool is_lost) {
+void task_model::take_away(std::uint64_t id, bool is_lost, bool was_alone) {
   auto& task = tasks_.at(id);
+  if (task.reason == v1::REASON_TIMED_OUT) return end_timed_out(id, task.timeout);
   if (task.is_cancel_requested) return finish(id, v1::TASK_STATE_CANCELED, task.cancel_reason);
   if (!is_lost) return return_task(id, false);
   if (task.state == v1::TASK_STATE_LEASED) return requeue(id, v1::REASON_WORKER_LOST);
   ++task.workers_lost;
-  if (task.workers_lost >= limits_.poison_workers_lost) return finish(id, v1::TASK_STATE_FAILED, v1::REASON_POISON);
+  const bool is_blamed = was_alone || !has_level_20();
+  if (task.workers_lost >= limits_.poison_workers_lost && is_blamed)
+    return finish(id, v1::TASK_STATE_FAILED, v1::REASON_POISON);
   requeue(id, v1::REASON_WORKER_LOST);
 }
 
@@ -202,11 +206,7 @@ expectation task_model::cancel_task(const v1::CancelTask& command) {
   if (task->is_parent) {
     cancel_plan(id, v1::REASON_CANCELED_BY_CLIENT);
   } else if (is_held(task->state) && task->worker != 0) {
-    task->is_cancel_requested = true;
-    task->cancel_reason = v1::REASON_CANCELED_BY_CLIENT;
-    task->reason = v1::REASON_CANCEL_REQUESTED;
-    task->due = now_ + (command.grace_ms() > 0 ? command.grace_ms() : limits_.cancel_grace_ms);
-    arm(task->due, core::timer_kind::cancel_grace, id);
+    request_cancel(id, v1::REASON_CANCELED_BY_CLIENT, command.grace_ms());
   } else {
     finish(id, v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT);
   }

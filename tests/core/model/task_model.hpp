@@ -22,6 +22,7 @@ struct model_task {
   v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
   v1::Reason reason = v1::REASON_UNSPECIFIED;
   v1::Reason cancel_reason = v1::REASON_UNSPECIFIED;
+  v1::Reason timeout = v1::REASON_UNSPECIFIED;  // that has passed, while its reason is REASON_TIMED_OUT
   std::uint32_t attempt = 0;
   std::uint64_t worker = 0;
   std::uint32_t failures = 0;
@@ -34,6 +35,7 @@ struct model_task {
   std::int64_t total_since = 0;  // 0: has not begun
   std::int64_t queued = 0;
   std::int64_t leased = 0;
+  std::int64_t requeued = 0;  // when it last went from a worker straight back to the queue
   std::int64_t finished = 0;
   std::int64_t due = 0;
   std::uint64_t plan = 0;
@@ -45,6 +47,7 @@ struct model_worker {
   v1::WorkerState state = v1::WORKER_STATE_UNSPECIFIED;
   std::uint64_t session = 0;
   std::int64_t ended = 0;
+  std::uint64_t isolated_task = 0;
 };
 
 struct model_plan {
@@ -81,6 +84,9 @@ class task_model {
   explicit task_model(core::core_limits limits) : limits_(limits) {}
 
   expectation apply(const v1::Command& command);
+  /// Until this is called, the model follows the rules of level 19 and below.
+  void set_rules_level(std::uint32_t level) { rules_level_ = level; }
+  [[nodiscard]] bool has_level_20() const { return rules_level_ >= 20; }
 
   [[nodiscard]] const std::map<std::uint64_t, model_task>& tasks() const { return tasks_; }
   [[nodiscard]] const std::map<std::uint64_t, model_worker>& workers() const { return workers_; }
@@ -124,7 +130,16 @@ class task_model {
   void finish(std::uint64_t id, v1::TaskState state, v1::Reason reason);
   void set_final(std::uint64_t id, v1::TaskState state, v1::Reason reason);
   void fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retryable);
-  void take_away(std::uint64_t id, bool is_lost);
+  void take_away(std::uint64_t id, bool is_lost, bool was_alone = false);
+  void limit_grace(std::uint64_t id, std::int64_t grace_ms);
+  void request_cancel(std::uint64_t id, v1::Reason reason, std::int64_t grace_ms);
+  /// The timeout has passed: the attempt fails, or its worker is asked to stop it.
+  void time_out(std::uint64_t id, v1::Reason timeout);
+  void end_timed_out(std::uint64_t id, v1::Reason timeout);
+  [[nodiscard]] std::size_t leases_of(std::uint64_t worker) const;
+  [[nodiscard]] bool is_suspect(const model_task& task) const;
+  bool takes_tasks(std::uint64_t worker);
+  bool admit_suspect(std::uint64_t worker, std::uint64_t id);
   void arm(std::int64_t due, core::timer_kind kind, std::uint64_t id) { timers_.emplace(due, kind, id); }
   void arm_total(std::uint64_t id);
   void return_task(std::uint64_t id, bool is_pausing);
@@ -147,6 +162,7 @@ class task_model {
   std::vector<std::uint64_t> steps_of(std::uint64_t plan) const;
 
   core::core_limits limits_;
+  std::uint32_t rules_level_ = 0;
   limit_model limits_and_queues_;
   std::int64_t now_ = 0;
   std::int64_t applied_ = 0;

@@ -6,6 +6,37 @@
 
 namespace hive::test {
 
+void task_model::limit_grace(std::uint64_t id, std::int64_t grace_ms) {
+  auto& task = tasks_.at(id);
+  const std::int64_t due = now_ + (grace_ms > 0 ? grace_ms : limits_.cancel_grace_ms);
+  const bool has_begun = task.is_cancel_requested || task.reason == v1::REASON_TIMED_OUT;
+  if (has_begun && task.due <= due) return;
+  task.due = due;
+  arm(due, core::timer_kind::cancel_grace, id);
+}
+
+void task_model::request_cancel(std::uint64_t id, v1::Reason reason, std::int64_t grace_ms) {
+  limit_grace(id, grace_ms);
+  auto& task = tasks_.at(id);
+  task.is_cancel_requested = true;
+  task.cancel_reason = reason;
+  task.reason = v1::REASON_CANCEL_REQUESTED;
+}
+
+void task_model::time_out(std::uint64_t id, v1::Reason timeout) {
+  auto& task = tasks_.at(id);
+  if (!has_level_20() || !is_held(task.state) || task.worker == 0) return end_timed_out(id, timeout);
+  limit_grace(id, 0);
+  if (task.is_cancel_requested) return;
+  if (task.reason != v1::REASON_TIMED_OUT || timeout == v1::REASON_TOTAL_TIMEOUT) task.timeout = timeout;
+  task.reason = v1::REASON_TIMED_OUT;
+}
+
+void task_model::end_timed_out(std::uint64_t id, v1::Reason timeout) {
+  if (timeout == v1::REASON_RUN_TIMEOUT) return fail_attempt(id, timeout, true);
+  finish(id, v1::TASK_STATE_FAILED, timeout);
+}
+
 void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
   using core::timer_kind;
   const auto found = tasks_.find(id);
@@ -29,7 +60,7 @@ void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
       break;
     case timer_kind::run_timeout:
       if (is_held(task.state) && !task.is_parent && timeouts.run_ms() > 0 && task.leased + timeouts.run_ms() <= now_) {
-        fail_attempt(id, v1::REASON_RUN_TIMEOUT, true);
+        time_out(id, v1::REASON_RUN_TIMEOUT);
       }
       break;
     case timer_kind::total_timeout:
@@ -37,11 +68,12 @@ void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
         if (task.is_parent) {
           cancel_plan(id, v1::REASON_TOTAL_TIMEOUT);
         } else {
-          finish(id, v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT);
+          time_out(id, v1::REASON_TOTAL_TIMEOUT);
         }
       }
       break;
     case timer_kind::cancel_grace:
+      if (task.reason == v1::REASON_TIMED_OUT && task.due <= now_) end_timed_out(id, task.timeout);
       if (task.is_cancel_requested && task.due <= now_) finish(id, v1::TASK_STATE_CANCELED, task.cancel_reason);
       break;
     case timer_kind::retention:

@@ -7,6 +7,8 @@
 namespace hive::test {
 namespace {
 
+constexpr std::int64_t patience_ms = 300'000;  // how long a suspect waits for an empty worker
+
 bool fits(const v1::TaskSpec& task, const v1::WorkerSpec& worker) {
   const auto has = [](const auto& list, const std::string& value) {
     return std::find(list.begin(), list.end(), value) != list.end();
@@ -49,6 +51,11 @@ expectation task_model::report(std::uint64_t worker, const v1::TaskReport& repor
 
 expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& report) {
   auto& task = tasks_.at(id);
+  const bool is_timed_out = task.reason == v1::REASON_TIMED_OUT;
+  if (is_timed_out && (report.has_canceled() || report.has_returned() || report.has_completed())) {
+    end_timed_out(id, task.timeout);
+    return accept(id);
+  }
   if (report.has_canceled() || report.has_returned()) {
     if (task.is_cancel_requested) {
       finish(id, v1::TASK_STATE_CANCELED, task.cancel_reason);
@@ -62,7 +69,7 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
   }
   if (task.state == v1::TASK_STATE_LEASED) {
     task.state = v1::TASK_STATE_RUNNING;
-    task.reason = task.is_cancel_requested ? v1::REASON_CANCEL_REQUESTED : v1::REASON_EXECUTING;
+    if (task.reason == v1::REASON_ASSIGNED) task.reason = v1::REASON_EXECUTING;
   }
   if (report.has_completed()) finish(id, v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED);
   if (!report.has_failed()) return accept(id);
@@ -75,7 +82,9 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
   const bool has_total = timeouts.total_ms() > 0 && task.total_since != 0;
   const auto run_end = task.leased + timeouts.run_ms();
   const auto total_end = task.total_since + timeouts.total_ms();
-  if (report.failed().is_time_over() && has_total && (!has_run || total_end <= run_end)) {
+  if (is_timed_out) {
+    end_timed_out(id, task.timeout);
+  } else if (report.failed().is_time_over() && has_total && (!has_run || total_end <= run_end)) {
     finish(id, v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT);
   } else if (report.failed().is_time_over() && has_run) {
     fail_attempt(id, v1::REASON_RUN_TIMEOUT, true);
@@ -98,13 +107,15 @@ expectation task_model::register_worker(const v1::RegisterWorker& command) {
   if (!is_same_process || worker.state != v1::WORKER_STATE_DRAINING) worker.state = v1::WORKER_STATE_ACTIVE;
   worker.spec = command.spec();
   ++worker.session;
+  if (!is_same_process) worker.isolated_task = 0;
+  const bool was_alone = leases_of(id) == 1;
   for (auto& [task_id, task] : tasks_) {
     if (!is_held(task.state) || task.worker != id) continue;
     bool is_claimed = false;
     for (const auto& claim : command.running()) {
       is_claimed = is_claimed || (claim.task_id() == task_id && claim.attempt() == task.attempt);
     }
-    if (!is_same_process || !is_claimed) take_away(task_id, !is_same_process);
+    if (!is_same_process || !is_claimed) take_away(task_id, !is_same_process, was_alone);
   }
   return accept(id);
 }
@@ -130,9 +141,11 @@ expectation task_model::end_worker(const v1::EndWorker& command) {
   }
   worker.state = command.is_lost() ? v1::WORKER_STATE_LOST : v1::WORKER_STATE_GONE;
   worker.ended = now_;
+  worker.isolated_task = 0;
+  const bool was_alone = leases_of(command.worker_id()) == 1;
   arm(now_ + limits_.retention_ms, core::timer_kind::worker_retention, command.worker_id());
   for (auto& [id, task] : tasks_) {
-    if (is_held(task.state) && task.worker == command.worker_id()) take_away(id, command.is_lost());
+    if (is_held(task.state) && task.worker == command.worker_id()) take_away(id, command.is_lost(), was_alone);
   }
   return accept(command.worker_id());
 }
@@ -150,6 +163,45 @@ expectation task_model::reclaim_leases(const v1::ReclaimLeases& command) {
   return accept(command.worker_id());
 }
 
+std::size_t task_model::leases_of(std::uint64_t worker) const {
+  return static_cast<std::size_t>(std::count_if(tasks_.begin(), tasks_.end(), [worker](const auto& one) {
+    return is_held(one.second.state) && one.second.worker == worker;
+  }));
+}
+
+bool task_model::is_suspect(const model_task& task) const {
+  return has_level_20() && task.workers_lost >= limits_.poison_workers_lost;
+}
+
+bool task_model::takes_tasks(std::uint64_t worker) {
+  std::uint64_t& isolated = workers_.at(worker).isolated_task;
+  const model_task* const task = visible_task(isolated);
+  if (task != nullptr && is_held(task->state) && task->worker == worker) return false;
+  const bool is_put_off = task != nullptr && task->reason == v1::REASON_WAITS_TO_RUN_ALONE;
+  const bool is_queued = task != nullptr && task->state == v1::TASK_STATE_QUEUED && is_suspect(*task);
+  if ((is_put_off || is_queued) && leases_of(worker) > 0 && now_ < task->requeued + patience_ms) return false;
+  if (is_put_off) requeue(isolated, v1::REASON_WORKER_LOST);
+  isolated = 0;
+  return true;
+}
+
+bool task_model::admit_suspect(std::uint64_t worker, std::uint64_t id) {
+  auto& task = tasks_.at(id);
+  if (!is_suspect(task)) return true;
+  const bool is_empty = leases_of(worker) == 0;
+  if (!is_empty && now_ >= task.requeued + patience_ms) return true;
+  const bool has_worker = std::any_of(workers_.begin(), workers_.end(), [id](const auto& one) {
+    return one.second.isolated_task == id && one.second.state == v1::WORKER_STATE_ACTIVE;
+  });
+  if (is_empty || !has_worker) workers_.at(worker).isolated_task = id;
+  if (is_empty) return true;
+  task.state = v1::TASK_STATE_SCHEDULED;
+  task.reason = v1::REASON_WAITS_TO_RUN_ALONE;
+  task.due = now_ + 5'000;
+  arm(task.due, core::timer_kind::ready, id);
+  return false;
+}
+
 expectation task_model::offer_slots(const v1::OfferSlots& command) {
   const auto found = workers_.find(command.worker_id());
   if (found == workers_.end() || found->second.state != v1::WORKER_STATE_ACTIVE ||
@@ -157,9 +209,10 @@ expectation task_model::offer_slots(const v1::OfferSlots& command) {
     return refuse(errc::failed_precondition);
   }
   expectation answer = accept(command.worker_id());
+  if (command.slots() == 0 || !takes_tasks(command.worker_id())) return answer;
   // So many steps of paused or ending plans are moved out of the way by one offer.
   auto held_back_left = limits_.sweep_steps_max;
-  while (answer.leased.size() < command.slots() && held_back_left > 0) {
+  while (answer.leased.size() < command.slots() && held_back_left > 0 && found->second.isolated_task == 0) {
     std::uint64_t best = 0;
     const auto held = used();
     for (const auto& [id, task] : tasks_) {
@@ -169,7 +222,7 @@ expectation task_model::offer_slots(const v1::OfferSlots& command) {
     }
     if (best == 0) break;
     auto& task = tasks_.at(best);
-    if (task.plan != 0 && !admit(best)) {
+    if ((task.plan != 0 && !admit(best)) || !admit_suspect(command.worker_id(), best)) {
       --held_back_left;
       continue;
     }

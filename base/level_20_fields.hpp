@@ -1,0 +1,45 @@
+#pragma once
+
+#include <algorithm>
+
+#include "hive/v1/api.pb.h"
+
+/// Whether a message uses a field that came with rules level 20. A node of release 1.0.0 would ignore such a field, so
+/// clients do not send it there, and a newer node refuses it until its whole cluster has been upgraded.
+namespace hive {
+
+inline bool uses_level_20(const v1::TaskSpec& spec) {
+  return !spec.description().empty() || !spec.stage().empty() || !spec.annotations().empty() ||
+         !spec.trace_state().empty();
+}
+
+/// `Update` is a TaskStatusUpdate, or the command that is made from one.
+template <class Update>
+requires requires(const Update& update) { update.remove_annotations(); }
+bool uses_level_20(const Update& update) {
+  return update.has_stage() || !update.annotations().empty() || !update.remove_annotations().empty() || update.force();
+}
+
+inline bool uses_level_20(const v1::ListTasksRequest& request) {
+  return !request.stage().empty() || !request.annotations().empty() || request.with_payload() || request.with_result();
+}
+
+inline bool uses_level_20(const v1::WorkerSpec& spec) { return spec.grace_ms() != 0 || !spec.metadata().empty(); }
+inline bool uses_level_20(const v1::ListWorkersRequest& request) { return !request.name().empty(); }
+inline bool uses_level_20(const v1::EventFilter& filter) { return !filter.subjects().empty(); }
+
+/// `Published` is a PublishItem, or the command that is made from one.
+template <class Published>
+requires requires(const Published& event) { event.workflow(); }
+bool uses_level_20(const Published& event) {
+  return !event.task().subject().empty() || !event.task().metadata().empty() || !event.workflow().subject().empty() ||
+         !event.workflow().metadata().empty();
+}
+
+/// Of the steps of a plan, as a document or a command has them.
+template <class Step>
+bool uses_level_20(const google::protobuf::RepeatedPtrField<Step>& steps) {
+  return std::any_of(steps.begin(), steps.end(), [](const Step& step) { return uses_level_20(step.task()); });
+}
+
+}  // namespace hive

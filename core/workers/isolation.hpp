@@ -1,0 +1,24 @@
+#pragma once
+
+#include "core/machine/machine_state.hpp"
+
+/// Internal to core: a task that is suspected of crashing workers runs alone before it fails as poison.
+///
+/// When a suspect comes up for a worker that holds other tasks, that worker is reserved for it and gets no new tasks.
+/// Only one worker is reserved for a suspect, so the others go on working. Any empty worker can take the suspect.
+namespace hive::core {
+
+/// Whether the task has lost as many workers in a row as a poison task does.
+bool is_suspect(const context& on, const v1::TaskStatus& status);
+
+/// Whether the worker is reserved for a suspect, or runs one.
+inline bool is_isolated(const worker_entry& worker) { return worker.record.isolated_task_id() != 0; }
+
+/// Whether an offer may lease tasks to the worker. Ends an isolation that is no longer needed.
+bool takes_tasks(context& on, worker_entry& worker);
+
+/// Whether this queued task may be leased to the worker now; always true unless it is a suspect. If false, the task was
+/// put off for a few seconds and stored. In both cases the worker may be isolated afterwards.
+bool admit_suspect(context& on, worker_entry& worker, task_id id, v1::TaskStatus& status);
+
+}  // namespace hive::core
