@@ -36,9 +36,12 @@ struct task_failure {
   /// What it called has said to come back later: the keys of limits that it asked for rest so long, at most 1 h.
   /// Nothing else that asks for them starts meanwhile.
   std::chrono::milliseconds hold_limits{0};
+  /// The delay before the retry, at most 30 days; 0: the backoff of the task's retry policy.
+  std::chrono::milliseconds retry_after{0};
 };
 
-/// The handler stopped because it was asked to. If nobody had asked it is a retryable failure.
+/// The handler stopped because it was asked to. If nobody had asked it is a retryable failure. A handler that has seen
+/// the request (is_canceled() or cancel_token()) and returns an empty or null result has stopped, too.
 struct task_canceled {};
 
 /// The handler did not start the work and gives it back to the queue.
@@ -75,10 +78,15 @@ class task_error : public std::runtime_error {
  public:
   explicit task_error(const std::string& message, bool is_retryable = true)
       : std::runtime_error(message), is_retryable_(is_retryable) {}
+  /// A retryable failure; see task_failure::retry_after.
+  task_error(const std::string& message, std::chrono::milliseconds retry_after)
+      : std::runtime_error(message), is_retryable_(true), retry_after_(retry_after) {}
   [[nodiscard]] bool is_retryable() const { return is_retryable_; }
+  [[nodiscard]] std::chrono::milliseconds retry_after() const { return retry_after_; }
 
  private:
   bool is_retryable_;
+  std::chrono::milliseconds retry_after_{0};
 };
 
 /// A handler's view of its task. Valid until the handler returns; its functions may be called from any thread.
@@ -153,6 +161,10 @@ struct worker_options {
   optional_client_config connection;
   bool install_signal_handling = true;  // run(): SIGTERM, SIGINT and SIGHUP drain, a second one stops
   milliseconds drain_timeout{30'000};   // run() stops what still runs this long after a drain began
+  // How long the worker may be silent or disconnected before the node requeues its tasks. At most 1 h; 0: as the node's
+  // setting workers.grace_ms says.
+  milliseconds grace{0};
+  std::string metadata{};  // JSON for people and tools, at most 64 KiB
 };
 
 enum class worker_status { idle, connecting, active, draining, stopped };

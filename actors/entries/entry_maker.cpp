@@ -7,6 +7,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "actors/entries/level_check.hpp"
 #include "actors/entries/slot_accounts.hpp"
 #include "core/machine/commands.hpp"
 #include "core/machine/limit_rules.hpp"
@@ -36,6 +37,14 @@ void append_field(std::string& payload, int field, const google::protobuf::Messa
 v1::Outcome refuse(const error& why) {
   v1::Outcome outcome;
   *outcome.mutable_status() = to_status(why);
+  return outcome;
+}
+
+/// The rules refuse with resource_exhausted only at a fixed maximum, such as that of workers, which a retry does not
+/// get past. Clients tell such a refusal from overload by its field (is_refused_for_now).
+v1::Outcome name_quota(v1::Outcome outcome) {
+  if (outcome.status().code() == v1::ERROR_CODE_RESOURCE_EXHAUSTED && outcome.status().field().empty())
+    outcome.mutable_status()->set_field("quota");
   return outcome;
 }
 
@@ -171,15 +180,13 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
     write.outcomes.clear();
     write.outcomes.reserve(request.commands.size());
     for (v1::Command& command : request.commands) {
-      if (core::level_of(command) > level) {
-        write.outcomes.push_back(refuse({errc::failed_precondition,
-                                         "a node in this cluster is too old for this feature: upgrade all nodes first",
-                                         {}}));
+      if (const auto too_new = fit_to_level(command, level)) {
+        write.outcomes.push_back(refuse(*too_new));
       } else if (refusal && core::needs_room(command)) {
         if (context_->probe != nullptr) context_->probe->work_refused_for_room();
         write.outcomes.push_back(refuse(*refusal));
       } else {
-        write.outcomes.push_back(execute(made, command, request.session_actor != nullptr));
+        write.outcomes.push_back(name_quota(execute(made, command, request.session_actor != nullptr)));
       }
     }
   }

@@ -11,7 +11,7 @@ namespace {
 
 bool is_unfiltered(const v1::EventFilter& filter) {
   return filter.names().empty() && filter.task_ids().empty() && filter.plan_ids().empty() &&
-         filter.worker_ids().empty() && filter.task_types().empty();
+         filter.worker_ids().empty() && filter.task_types().empty() && filter.subjects().empty();
 }
 
 constexpr int first_id_shift = 24;  // room for subscriptions before the next node's numbers, if those were neighbours

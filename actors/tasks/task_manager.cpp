@@ -3,6 +3,7 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "core/explain/hung_attempts.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/queries/queries.hpp"
 #include "core/tables/content_hash.hpp"
@@ -32,7 +33,7 @@ bool is_search(const v1::ListTasksRequest& request, std::int64_t now_unix_ms) {
   return !request.type().empty() || !request.queue().empty() || request.labels_size() > 0 ||
          !request.title_contains().empty() || core::views::life_range(request, now_unix_ms).is_bounded() ||
          (request.with_counts() && request.worker_id() != 0) || request.with_error_groups() ||
-         !request.error_group().empty();
+         !request.error_group().empty() || !request.stage().empty() || !request.annotations().empty();
 }
 
 result<v1::GetTasksResponse> get_tasks(const core::table_reader& tables, const v1::GetTasksRequest& request,
@@ -143,6 +144,10 @@ caf::result<v1::UpdateTaskStatusesResponse> task_manager_state::on_update(v1::Up
     change.set_has_progress(update.has_progress());
     change.set_progress_ppm(update.progress_ppm());
     change.set_allocated_progress_message(update.release_progress_message());
+    if (update.has_stage()) change.set_stage(update.stage());
+    change.mutable_annotations()->Swap(update.mutable_annotations());
+    change.mutable_remove_annotations()->Swap(update.mutable_remove_annotations());
+    change.set_force(update.force());
   }
   return batch.submit<v1::UpdateTaskStatusesResponse>(self, *context, writer, bytes, true);
 }
@@ -204,11 +209,16 @@ caf::result<v1::ExplainTaskResponse> task_manager_state::on_explain(const v1::Ex
     return {.is_connected = session->actor != nullptr,
             .slots_free = session->slots > session->used ? session->slots - session->used : 0};
   };
-  return reads.answer(*this, request, [liveness, &node = *context](const auto& tables, const auto& asked) {
-    if (asked.step().empty()) return core::explain_task(tables, {asked.task_id()}, log_now_unix_ms(node), liveness);
-    const auto step = core::find_step(tables, {asked.task_id()}, asked.step());
-    auto why = step ? core::explain_task(tables, *step, log_now_unix_ms(node), liveness) : step.failure();
-    if (why) why->set_task_id(step->value);
+  const auto hung_of = [sessions = context->sessions](worker_id worker) {
+    auto session = sessions->find(worker);
+    return session ? std::move(session->stopping) : core::hung_attempts{};
+  };
+  return reads.answer(*this, request, [liveness, hung_of, &node = *context](const auto& tables, const auto& asked) {
+    const task_id named{asked.task_id()};
+    const auto id = asked.step().empty() ? result<task_id>{named} : core::find_step(tables, named, asked.step());
+    auto why = id ? core::explain_task(tables, *id, log_now_unix_ms(node), liveness) : id.failure();
+    if (why && !asked.step().empty()) why->set_task_id(id->value);
+    if (why) core::explain_hangs(tables, *id, hung_of, *why);
     return why;
   });
 }

@@ -11,9 +11,9 @@
 
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "actors/workers/registration.hpp"
 #include "core/queries/queries.hpp"
 #include "core/tables/keys.hpp"
-#include "core/validation/spec_rules.hpp"
 
 namespace hive {
 namespace {
@@ -48,32 +48,15 @@ std::set<lease> leases_of(const core::table_reader& tables, worker_id worker) {
   return leases;
 }
 
-caf::message describe_registration(const service_context& context, v1::Outcome&& outcome) {
-  v1::RegisterWorkerResponse response;
-  *response.mutable_worker() = std::move(*outcome.mutable_worker());
-  response.mutable_worker()->set_last_heartbeat_unix_ms(context.now_unix_ms());
-  response.mutable_worker()->set_slots_used(static_cast<std::uint32_t>(outcome.kept_size()));
-  response.mutable_kept()->Swap(outcome.mutable_kept());
-  response.set_heartbeat_interval_ms(context.config.workers.heartbeat_interval_ms);
-  response.set_grace_ms(context.config.workers.grace_ms);
-  return caf::make_message(std::move(response));
+caf::timespan silence_max(const live_worker& live) {
+  return live.is_executor ? caf::timespan{live.grace} : std::max<caf::timespan>(live.grace, hand_silence_max);
 }
 
 }  // namespace
 
-caf::timespan worker_registry_state::silence_max(const live_worker& live) const {
-  const caf::timespan grace = std::chrono::milliseconds(context->config.workers.grace_ms);
-  return live.is_executor ? grace : std::max<caf::timespan>(grace, hand_silence_max);
-}
-
 caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::RegisterWorkerRequest& request) {
-  if (auto normal = core::normalize_worker(*request.mutable_spec(), context->limits); !normal) {
-    return refuse(*context, name, normal.failure());
-  }
-  if (static_cast<std::uint32_t>(request.running_size()) > context->limits.slots_max) {
-    return refuse(*context, name,
-                  {errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"});
-  }
+  if (auto checked = prepare_registration(*context, request); !checked)
+    return refuse(*context, name, checked.failure());
   auto work = change_asked_by({self, *context, request});
   auto& command = *work->commands.front().mutable_register_worker();
   const std::uint64_t bytes = request.ByteSizeLong();
@@ -93,7 +76,7 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::R
     outcome.mutable_worker()->set_is_connected(actor != nullptr);
     // Sent before the answer, so that the worker's first heartbeat finds its session.
     caf::anon_send(me, session_opened_ptr(std::make_shared<session_opened>(session_opened{outcome.worker(), actor})));
-    return describe_registration(*shared, std::move(outcome));
+    return caf::make_message(describe_registration(*shared, std::move(outcome)));
   };
   return delegate_to<v1::RegisterWorkerResponse>(self, writer, std::move(work));
 }
@@ -117,6 +100,7 @@ void worker_registry_state::on_opened(const session_opened& opened) {
   live.actor = opened.actor;
   live.state = opened.worker.state();
   live.is_executor = opened.actor != nullptr;
+  live.grace = grace_of(*context, opened.worker.spec());
   live.last_heartbeat_unix_ms = context->now_unix_ms();
   live.expires_at = self->clock().now() + silence_max(live);
   workers[worker] = live;
@@ -391,6 +375,12 @@ void worker_registry_state::overlay(v1::Worker& worker) const {
   worker.set_last_heartbeat_unix_ms(found->second.last_heartbeat_unix_ms);
   worker.set_is_connected(found->second.actor != nullptr);
   worker.set_clock_skew_ms(found->second.clock_skew_ms);
+  if (!session) return;
+  for (const auto& [task, number] : session->stopping) {
+    v1::TaskAttempt& hung = *worker.add_hung();
+    hung.set_task_id(task.value);
+    hung.set_attempt(static_cast<std::uint32_t>(number.value));
+  }
 }
 
 caf::result<v1::ListWorkersResponse> worker_registry_state::on_list(const v1::ListWorkersRequest& request) {
@@ -443,7 +433,8 @@ void worker_registry_state::restore() {
       // The tables do not say who was registered by hand. Who holds tasks is awaited for the grace period only; the
       // others cost nothing while they are awaited for longer.
       live.is_executor = false;
-      caf::timespan grace = std::chrono::milliseconds(context->config.workers.grace_ms);
+      live.grace = grace_of(*context, worker.spec());
+      caf::timespan grace = live.grace;
       // They have to find the new leader first.
       if (context->cluster) grace += failover_allowance;
       live.expires_at = now + (worker.slots_used() + worker.tasks_ahead() > 0 ? grace : silence_max(live));

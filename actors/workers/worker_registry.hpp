@@ -25,6 +25,7 @@ struct live_worker {
   /// EndWorker is on its way to the ledger.
   bool is_ending = false;
   std::int64_t last_heartbeat_unix_ms = 0;
+  std::chrono::milliseconds grace{0};  // its own, or else the node's
   /// Leases and stopping slots that the worker does not name, and the number of the heartbeat that showed it first.
   std::map<std::pair<task_id, attempt>, std::uint64_t> unnamed;
   std::int64_t clock_skew_ms = 0;  // its wall clock less ours, at its last heartbeat
@@ -64,7 +65,6 @@ struct worker_registry_state {
   caf::error session_over(std::uint64_t worker, std::uint64_t session);
   void overlay(v1::Worker& worker) const;
   void compare_clocks(worker_id worker, live_worker& live, std::int64_t wall_unix_ms) const;
-  [[nodiscard]] caf::timespan silence_max(const live_worker& live) const;
 
   pointer self = nullptr;
   service_context_ptr context;

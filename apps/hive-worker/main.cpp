@@ -42,6 +42,8 @@ struct worker_arguments {
   std::uint32_t prefetch_max = hive::worker_options{}.prefetch_max;
   std::string drain_timeout = "30s";
   std::string kill_grace = "5s";
+  std::string grace = "0s";
+  std::string metadata;
   std::string secrets_folder;
 };
 
@@ -212,6 +214,12 @@ result<worker_options> make_options(const worker_arguments& arguments) {
   if (!drain_ms)
     return error{errc::invalid_argument, "--drain-timeout " + drain_ms.failure().message, "--drain-timeout"};
   options.drain_timeout = milliseconds{*drain_ms};
+  const auto grace_ms = parse_duration_ms(arguments.grace);
+  if (!grace_ms) return error{errc::invalid_argument, "--grace " + grace_ms.failure().message, "--grace"};
+  options.grace = milliseconds{*grace_ms};
+  if (!arguments.metadata.empty() && !nlohmann::json::accept(arguments.metadata))
+    return error{errc::invalid_argument, "--metadata must be JSON", "--metadata"};
+  options.metadata = arguments.metadata;
   std::vector<config::setting_override> overrides;
   if (!arguments.endpoint.empty()) overrides.push_back({"client.endpoint", arguments.endpoint});
   const auto settings = config::find_client_config(overrides);
@@ -298,6 +306,9 @@ int main(int argc, char** argv) {
                  "127.0.0.1:7117)");
   app.add_option("--drain-timeout", arguments.drain_timeout, "Time that running tasks get to finish after SIGTERM")
       ->capture_default_str();
+  app.add_option("--grace", arguments.grace,
+                 "Time that this worker can be silent before the node requeues its tasks (default: workers.grace_ms)");
+  app.add_option("--metadata", arguments.metadata, "JSON to show with the worker, such as its version");
   app.add_option("--secrets-dir", arguments.secrets_folder,
                  "Folder of the secrets that plans refer to as file:NAME; only its owner may be able to read each file")
       ->check(CLI::ExistingDirectory);

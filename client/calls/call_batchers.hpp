@@ -2,11 +2,13 @@
 
 #include <memory>
 
+#include "base/level_20_fields.hpp"
 #include "client/calls/batcher.hpp"
 
 namespace hive {
 
-// The kinds of calls that travel together.
+// The kinds of calls that travel together. Items with fields of level 20 travel apart from the others, because a
+// request that has one is not sent to an older node.
 
 struct create_policy {
   using item = v1::TaskSpec;
@@ -20,7 +22,9 @@ struct create_policy {
   static void add(request& batch, item body) { *batch.add_specs() = std::move(body); }
   static item item_of(const request& batch, int i) { return batch.specs(i); }
   static std::size_t bytes(const item& body) { return body.ByteSizeLong() + 8; }
-  static bool is_compatible(const request&, const item&) { return true; }
+  static bool is_compatible(const request& batch, const item& body) {
+    return uses_level_20(batch.specs(0)) == uses_level_20(body);
+  }
 };
 
 struct get_item {
@@ -64,7 +68,9 @@ struct update_policy {
   static void add(request& batch, item body) { *batch.add_updates() = std::move(body); }
   static item item_of(const request& batch, int i) { return batch.updates(i); }
   static std::size_t bytes(const item& body) { return body.ByteSizeLong() + 8; }
-  static bool is_compatible(const request&, const item&) { return true; }
+  static bool is_compatible(const request& batch, const item& body) {
+    return uses_level_20(batch.updates(0)) == uses_level_20(body);
+  }
 };
 
 struct cancel_item {
@@ -105,7 +111,9 @@ struct publish_policy {
   static void add(request& batch, item body) { *batch.add_items() = std::move(body); }
   static item item_of(const request& batch, int i) { return batch.items(i); }
   static std::size_t bytes(const item& body) { return body.ByteSizeLong() + 8; }
-  static bool is_compatible(const request&, const item&) { return true; }
+  static bool is_compatible(const request& batch, const item& body) {
+    return uses_level_20(batch.items(0)) == uses_level_20(body);
+  }
 };
 
 /// A repeated update was refused after an answer had been lost: if the task is as `wanted` wants it, answers success as

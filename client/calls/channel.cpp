@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "client/calls/call_batchers.hpp"
+#include "client/calls/newer_fields.hpp"
 #include "client/types.hpp"
 
 namespace hive {
@@ -126,6 +127,7 @@ void channel::attempt(const call_ptr& one) {
   if (steady_clock::now() >= one->deadline) return finish(one, expired(*one));
   const link_session_ptr session = link_->current();
   if (!session) return park(one);
+  if (is_release_1_0(session->hello) && uses_newer_fields(one->content)) return finish(one, node_is_too_old());
   ++one->tries;
   if (one->needs_barrier)
     send_behind_barrier(one, session);

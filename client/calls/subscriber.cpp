@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/level_20_fields.hpp"
+#include "client/calls/newer_fields.hpp"
 #include "client/types.hpp"
 
 namespace hive {
@@ -91,6 +93,7 @@ void subscriber::on_link_down(const error& why) {
 void subscriber::subscribe() {
   const auto session = owner_->connection().current();
   if (!session) return;
+  if (is_release_1_0(session->hello) && uses_level_20(options_.filter)) return end(node_is_too_old());
   v1::SubscribeRequest request;
   std::uint64_t number = 0;
   {

@@ -96,6 +96,9 @@ result<void> check_texts(const Message& message) {
 
 result<void> check_texts(const v1::TaskSpec& spec) {
   if (auto checked = check(spec.title(), "title"); !checked) return checked;
+  if (auto checked = check(spec.description(), "description"); !checked) return checked;
+  if (auto checked = check(spec.stage(), "stage"); !checked) return checked;
+  if (auto checked = check_labels(spec.annotations(), "annotations"); !checked) return checked;
   if (auto checked = check(spec.type(), "type"); !checked) return checked;
   if (auto checked = check(spec.content_type(), "content_type"); !checked) return checked;
   if (auto checked = check(spec.idempotency_key(), "idempotency_key"); !checked) return checked;
@@ -118,6 +121,7 @@ result<void> check_texts(const v1::WorkerSpec& spec) {
   if (auto checked = check_all(spec.capabilities(), "capabilities"); !checked) return checked;
   if (auto checked = check_labels(spec.labels(), "labels"); !checked) return checked;
   if (auto checked = check_all(spec.queues(), "queues"); !checked) return checked;
+  if (auto checked = check_labels(spec.type_modules(), "type_modules"); !checked) return checked;
   return check_all(spec.task_types(), "task_types");
 }
 

@@ -59,8 +59,16 @@ void task_context::log(v1::TaskLogChunk::Stream stream, std::string_view bytes) 
   session_.report_log(task_, stream, bytes);
 }
 
-bool task_context::is_canceled() const { return task_->stop.stop_requested(); }
-std::stop_token task_context::cancel_token() const { return task_->stop.get_token(); }
+bool task_context::is_canceled() const {
+  if (!task_->stop.stop_requested()) return false;
+  task_->may_know_stop = true;
+  return true;
+}
+
+std::stop_token task_context::cancel_token() const {
+  task_->may_know_stop = true;
+  return task_->stop.get_token();
+}
 
 bool task_context::is_time_over() const { return task_->cause == stop_cause::time_over; }
 std::optional<std::chrono::steady_clock::time_point> task_context::deadline() const { return task_->deadline(); }

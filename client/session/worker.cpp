@@ -38,8 +38,8 @@ class signal_watch {
     action.sa_handler = on_signal;
     action.sa_flags = SA_RESTART;
     for (std::size_t i = 0; i < signals.size(); ++i) {
-      ::sigaction(signals[i], &action, &old_[i]);
-      if (signals[i] == SIGHUP && old_[i].sa_handler == SIG_IGN) ::sigaction(SIGHUP, &old_[i], nullptr);
+      ::sigaction(signals[i], nullptr, &old_[i]);
+      if (signals[i] != SIGHUP || old_[i].sa_handler != SIG_IGN) ::sigaction(signals[i], &action, nullptr);
     }
   }
   ~signal_watch() {

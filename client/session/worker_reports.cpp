@@ -48,7 +48,10 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
   auto body = make_report(task);
   const stop_cause cause = task.cause;
   auto& value = outcome.value();
-  if (auto* output = std::get_if<task_output>(&value)) {
+  auto* output = std::get_if<task_output>(&value);
+  // `if (task.is_canceled()) return "";` must not complete work that was cut short.
+  const bool has_stopped = task.may_know_stop && task.stop.stop_requested();
+  if (output != nullptr && !(has_stopped && (output->payload.empty() || output->payload == "null"))) {
     body.mutable_completed()->set_result(std::move(output->payload));
     body.mutable_completed()->set_content_type(as_utf8(std::move(output->content_type)));
     return body;
@@ -64,6 +67,11 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
     body.mutable_canceled();
     return body;
   }
+  if (cause == stop_cause::worker_stops) {
+    body.mutable_returned()->set_why("the worker was stopped");
+    body.mutable_returned()->set_is_workers_cause(true);
+    return body;
+  }
   auto& failed = *body.mutable_failed();
   failed.set_is_time_over(cause == stop_cause::time_over);
   failed.set_is_retryable(true);
@@ -76,6 +84,8 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
     failed.set_content_type(as_utf8(std::move(failure->content_type)));
     constexpr std::int64_t hold_ms_max = 3'600'000;
     failed.set_hold_limits_ms(std::clamp<std::int64_t>(failure->hold_limits.count(), 0, hold_ms_max));
+    constexpr std::int64_t retry_after_ms_max = 30LL * 24 * 3'600'000;
+    failed.set_retry_after_ms(std::clamp<std::int64_t>(failure->retry_after.count(), 0, retry_after_ms_max));
   }
   return body;
 }
@@ -328,6 +338,12 @@ void worker_session::settle_report(lock_type& lock, const queued_report_ptr& rep
     return;
   }
   if (is_log_or_progress(body) && code == errc::invalid_argument) return;  // refused for its content: only this is lost
+  if (item.status().field() == "failed.retry_after_ms") {
+    // Until a cluster has been upgraded, the retry policy's backoff applies.
+    report->body.mutable_failed()->clear_retry_after_ms();
+    again.push_back(report);
+    return;
+  }
   if (is_end(body) && code == errc::invalid_argument && (!body.has_failed() || !body.failed().result().empty())) {
     // The result is refused (too large, say): the task must not hang in running.
     auto without = std::make_shared<queued_report>(queued_report{make_report(*task), task});

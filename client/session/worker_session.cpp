@@ -7,6 +7,8 @@
 #include <spdlog/logger.h>
 #include <caf/make_message.hpp>
 
+#include "base/level_20_fields.hpp"
+#include "client/calls/newer_fields.hpp"
 #include "config/logging.hpp"
 
 namespace hive {
@@ -23,8 +25,19 @@ constexpr int running_max = 4096;  // what the node takes in one list
 constexpr const char* component = "worker";
 
 /// The same registration will be refused again.
-bool is_refused_for_good(errc code) {
-  return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
+bool is_refused_for_good(const error& failure) {
+  if (failure.code == errc::resource_exhausted) return failure.field == "quota";
+  // Also for a moment after a cluster has started, until its leader has heard from all members.
+  if (failure.message.ends_with("upgrade all nodes first")) return false;
+  return failure.code == errc::invalid_argument || failure.code == errc::permission_denied ||
+         failure.code == errc::already_exists;
+}
+
+/// The node names its reason in the message.
+stop_cause cause_of(const v1::CancelAssignments& cancel) {
+  const bool is_timeout = cancel.message() == v1::Reason_Name(v1::REASON_RUN_TIMEOUT) ||
+                          cancel.message() == v1::Reason_Name(v1::REASON_TOTAL_TIMEOUT);
+  return is_timeout ? stop_cause::time_over : stop_cause::asked;
 }
 
 }  // namespace
@@ -71,6 +84,8 @@ v1::WorkerSpec worker_session::make_spec() const {
     for (const auto& [type, handler] : handlers_) spec.add_task_types(type);
   }
   spec.set_slots(options_.slots);
+  spec.set_grace_ms(options_.grace.count());
+  spec.set_metadata(options_.metadata);
   spec.set_incarnation(incarnation_);
   return spec;
 }
@@ -129,6 +144,9 @@ void worker_session::register_now() {
   }
   *request.mutable_spec() = make_spec();
   request.set_is_executor(true);
+  if (is_release_1_0(session->hello) && uses_level_20(request.spec())) {
+    return on_registered(session, node_is_too_old());
+  }
   const auto sent = requester_->request(
       session->directory.worker_registry, caf::make_message(std::move(request)), steady_clock::now() + register_timeout,
       [weak = weak_from_this(), session, number](result<caf::message> reply) {
@@ -162,13 +180,13 @@ void worker_session::on_registered(const link_session_ptr& session, result<v1::R
     if (link_->current() != session) return register_now();
     {
       std::lock_guard lock(mutex_);
-      if (is_refused_for_good(reply.failure().code)) refusal_ = reply.failure();
+      if (is_refused_for_good(reply.failure())) refusal_ = reply.failure();
       pause = register_pause_;
       register_pause_ = std::min(register_pause_ * 2, register_pause_max);
     }
     config::logger(component)->warn("the node did not register the worker name=\"{}\": {}", options_.name,
                                     to_string(reply.failure()));
-    if (is_refused_for_good(reply.failure().code)) return finish();
+    if (is_refused_for_good(reply.failure())) return finish();
     return register_after(pause);
   }
   std::uint64_t generation = 0;
@@ -314,7 +332,8 @@ void worker_session::session_ended(lock_type& lock) {
 void worker_session::on_push(const caf::message& content) {
   if (content.match_elements<v1::AssignTasks>()) return on_assign(content.get_as<v1::AssignTasks>(0));
   if (content.match_elements<v1::CancelAssignments>()) {
-    for (const auto& task : content.get_as<v1::CancelAssignments>(0).tasks()) cancel(task);
+    const auto& message = content.get_as<v1::CancelAssignments>(0);
+    for (const auto& task : message.tasks()) cancel(task, cause_of(message));
     return;
   }
   if (content.match_elements<v1::DrainNotice>()) {
@@ -380,7 +399,7 @@ void worker_session::stop() {
     if (status_ == worker_status::stopped || status_ == worker_status::idle) return;
     is_drain_requested_ = true;
     give_back_waiting(lock, "the worker is stopping");
-    for (const auto& [key, task] : held_) ask_to_stop(task);
+    for (const auto& [key, task] : held_) ask_to_stop(task, stop_cause::worker_stops);
     // The handlers are let finish; then whatever could not be reported is given up with the session.
     settled_.wait(lock, [this] {
       return stopping_.empty() && std::none_of(held_.begin(), held_.end(), [](const auto& one) {

@@ -26,14 +26,15 @@ struct queued_report {
 using queued_report_ptr = std::shared_ptr<queued_report>;
 
 /// Why a task was asked to stop; what comes first counts.
-enum class stop_cause : std::uint8_t { none, asked, time_over };
+enum class stop_cause : std::uint8_t { none, asked, time_over, worker_stops };
 
 /// A task that this worker holds: from its assignment until the node has acknowledged its end.
 struct running_task {
   v1::TaskAssignment assignment;
   std::stop_source stop;
   std::atomic<stop_cause> cause{stop_cause::none};
-  std::atomic<bool> is_dropped{false};  // no longer ours: nothing is reported but the end of its handler
+  std::atomic<bool> may_know_stop{false};  // the handler has read the stop flag as true, or has taken the token
+  std::atomic<bool> is_dropped{false};     // no longer ours: nothing is reported but the end of its handler
   // Guarded by the session's mutex:
   bool is_ended = false;        // its last report is queued
   bool is_started = false;      // a thread has taken it
@@ -120,7 +121,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   // worker_tasks.cpp: assignments and handlers
   void on_assign(const v1::AssignTasks& message);
   void accept(lock_type& lock, const v1::TaskAssignment& assignment);
-  void cancel(const v1::TaskAttempt& task);
+  void cancel(const v1::TaskAttempt& task, stop_cause why);
   void ask_to_stop(const running_task_ptr& task, stop_cause why = stop_cause::asked);
   void drop(lock_type& lock, const running_task_ptr& task);
   void give_back_waiting(lock_type& lock, const char* why);

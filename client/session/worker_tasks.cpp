@@ -151,7 +151,7 @@ void worker_session::wake_thread(lock_type&) {
   }
 }
 
-void worker_session::cancel(const v1::TaskAttempt& which) {
+void worker_session::cancel(const v1::TaskAttempt& which, stop_cause why) {
   running_task_ptr task;
   bool is_waiting = false;
   {
@@ -166,7 +166,7 @@ void worker_session::cancel(const v1::TaskAttempt& which) {
       queue_report(lock, std::move(body), task, true);
     }
   }
-  ask_to_stop(task);
+  ask_to_stop(task, why);
   if (is_waiting) send_reports();
 }
 
@@ -273,7 +273,7 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
   try {
     return handler(context);
   } catch (const task_error& failure) {
-    return task_failure{failure.what(), failure.is_retryable(), {}, {}};
+    return task_failure{failure.what(), failure.is_retryable(), {}, {}, {}, failure.retry_after()};
   } catch (const std::exception& failure) {
     return task_failure{failure.what(), true, {}, {}};
   } catch (...) {

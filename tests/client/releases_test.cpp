@@ -162,3 +162,24 @@ TEST_CASE("a request that the node does not know fails with 'the node is older'"
   REQUIRE_FALSE(checked);
   CHECK(checked.failure().message == "the node is older than this program: this node takes no hive.v1.CheckRequest");
 }
+
+TEST_CASE("a request with a field that release 1.0.0 would ignore is not sent to such a node") {
+  hive::test::fake_node node;
+  {
+    const std::lock_guard lock(node.script().mutex);
+    node.script().version = "0.1.0";
+    node.script().now_unix_ms = 1;
+  }
+  const auto client = *hive::connect(node.client_settings());
+  hive::v1::BulkChange change;
+  change.mutable_filter()->set_stage("review");
+  CHECK(client->start_bulk_change(change).failure().message.ends_with("upgrade all nodes first"));
+
+  auto described = hive::make_task("t");
+  described.set_description("d");
+  const auto made = client->create_tasks({hive::make_task("t"), described, hive::make_task("t")});
+  REQUIRE(made);
+  CHECK(made->at(0).has_value());
+  CHECK(made->at(1).failure().code == hive::errc::failed_precondition);
+  CHECK(made->at(2).has_value());
+}

@@ -18,6 +18,7 @@ struct tail_options {
   std::vector<std::string> plans;
   std::vector<std::string> workers;
   std::vector<std::string> types;
+  std::vector<std::string> subjects;
   std::uint64_t after = 0;
   bool is_from_start = false;
   bool is_ending = false;
@@ -30,12 +31,15 @@ struct publish_options {
   std::string plan;
   std::string message;
   std::string data;
+  std::string subject;
+  std::string metadata;
 };
 
 result<v1::EventFilter> make_filter(const tail_options& options) {
   v1::EventFilter filter;
   for (const std::string& name : options.names) filter.add_names(name);
   for (const std::string& type : options.types) filter.add_task_types(type);
+  for (const std::string& subject : options.subjects) filter.add_subjects(subject);
   for (const std::string& text : options.tasks) {
     const auto id = read_task_id(text, "--task");
     if (!id) return id.failure();
@@ -61,6 +65,7 @@ std::string describe(const v1::Event& event) {
   if (event.has_task()) {
     const v1::TaskEvent& task = event.task();
     std::string line = task.name();
+    if (!task.subject().empty()) line += "  " + task.subject();
     if (task.task_id() > 0) line += "  " + to_string(task_id{task.task_id()});
     if (!task.type().empty()) line += "  type=" + task.type();
     if (task.attempt() > 0) line += "  attempt=" + std::to_string(task.attempt());
@@ -73,6 +78,7 @@ std::string describe(const v1::Event& event) {
   if (event.has_workflow()) {
     const v1::WorkflowEvent& plan = event.workflow();
     std::string line = plan.name();
+    if (!plan.subject().empty()) line += "  " + plan.subject();
     if (plan.plan_id() > 0) line += "  " + to_string(task_id{plan.plan_id()}) + "  " + plan.plan_name();
     return plan.message().empty() ? line : line + "  " + plan.message();
   }
@@ -177,12 +183,16 @@ int publish(session& context, const publish_options& options) {
     plan.set_plan_id(id->value);
     plan.set_message(options.message);
     plan.set_data(options.data);
+    plan.set_subject(options.subject);
+    plan.set_metadata(options.metadata);
     published = connection->publish(plan);
   } else {
     task.set_name(options.name);
     task.set_task_id(id->value);
     task.set_message(options.message);
     task.set_data(options.data);
+    task.set_subject(options.subject);
+    task.set_metadata(options.metadata);
     published = connection->publish(task);
   }
   if (!published) return fail(context, published.failure());
@@ -210,6 +220,8 @@ void add_event_commands(CLI::App& app, session& context) {
   tailing->add_option("--plan", options->plans, "Only events of this plan and its steps")->allow_extra_args(false);
   tailing->add_option("--worker", options->workers, "Only events of this worker (id or name)")->allow_extra_args(false);
   tailing->add_option("--type", options->types, "Only events of tasks of this type")->allow_extra_args(false);
+  tailing->add_option("--subject", options->subjects, "Only published events with this subject")
+      ->allow_extra_args(false);
   auto* after = tailing->add_option("--after", options->after, "Start after this event number");
   tailing->add_flag("--from-start", options->is_from_start, "Start with the oldest retained event")->excludes(after);
   tailing->add_flag("--no-follow", options->is_ending, "Print stored events (from --after or the start) and exit");
@@ -222,6 +234,9 @@ void add_event_commands(CLI::App& app, session& context) {
       ->required();
   auto* task = publishing->add_option("--task", given->task, "Task that the event is about");
   publishing->add_option("--plan", given->plan, "Plan that the event is about")->excludes(task);
+  publishing->add_option("--subject", given->subject, "Anything else that the event is about, such as order-17");
+  publishing->add_option("--metadata", given->metadata,
+                         "JSON about the event itself, such as its source; at most 16 KiB");
   publishing->add_option("--message", given->message, "Human-readable message");
   publishing->add_option("--data", given->data, "Custom data, at most 64 KiB");
   publishing->callback([&context, given] { context.action = [&context, given] { return publish(context, *given); }; });

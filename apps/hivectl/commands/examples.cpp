@@ -33,6 +33,7 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"task move", "--queue default --label team=web --to-queue night"},
     {"task reprioritize", "task-0000000000001 --priority 10"},
     {"task reprioritize", "--label customer=acme --priority 5"},
+    {"task annotate", "task-0000000000001 --stage review --set reviewer=web-team"},
     {"task failures", "--finished-after 1h"},
     {"task result", "task-0000000000001 --stdout"},
     {"task logs", "--follow task-0000000000001"},

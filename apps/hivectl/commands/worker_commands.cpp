@@ -1,4 +1,5 @@
 #include "apps/hivectl/arguments/list_options.hpp"
+#include "base/duration.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -57,6 +58,9 @@ int get_worker(session& context, const std::string& text) {
   std::string labels;
   for (const v1::Label& label : worker->spec().labels())
     labels += (labels.empty() ? "" : ", ") + label.key() + "=" + label.value();
+  std::string hung;
+  for (const v1::TaskAttempt& one : worker->hung())
+    hung += (hung.empty() ? "" : ", ") + to_string(task_id{one.task_id()});
   context.out.print_fields(
       {{"id", to_string(worker_id{worker->id()})},
        {"name", worker->spec().name()},
@@ -68,6 +72,10 @@ int get_worker(session& context, const std::string& text) {
        {"capabilities", joined(worker->spec().capabilities())},
        {"types", worker->spec().task_types().empty() ? "any" : joined(worker->spec().task_types())},
        {"labels", labels},
+       {"metadata", worker->spec().metadata()},
+       {"grace", worker->spec().grace_ms() > 0 ? format_duration_ms(worker->spec().grace_ms()) : ""},
+       {"hung", hung},
+       {"reserved for", worker->isolated_task_id() > 0 ? to_string(task_id{worker->isolated_task_id()}) : ""},
        {"connected", worker->is_connected() ? "yes" : "no"},
        {"registered", short_time(worker->registered_unix_ms())},
        {"heartbeat", elapsed(worker->last_heartbeat_unix_ms()) + " ago"},

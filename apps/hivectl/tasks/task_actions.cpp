@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cmath>
 #include <iostream>
-#include <thread>
 
 #include <nlohmann/json.hpp>
 
@@ -14,12 +14,11 @@
 #include "apps/hivectl/arguments/payload_argument.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "base/time_text.hpp"
 #include "base/utf8.hpp"
 
 namespace hive::hivectl {
 namespace {
-
-constexpr std::chrono::milliseconds log_poll_interval{200};
 
 result<void> set_durations(const create_task_options& options, v1::TaskSpec& spec) {
   const auto delay = parse_duration_option(options.delay, "--delay");
@@ -27,15 +26,24 @@ result<void> set_durations(const create_task_options& options, v1::TaskSpec& spe
   const auto queue = parse_duration_option(options.queue_timeout, "--queue-timeout");
   const auto run = parse_duration_option(options.run_timeout, "--run-timeout");
   const auto total = parse_duration_option(options.total_timeout, "--total-timeout");
-  for (const auto* duration : {&delay, &backoff, &queue, &run, &total}) {
+  const auto backoff_max = parse_duration_option(options.backoff_max, "--backoff-max");
+  for (const auto* duration : {&delay, &backoff, &backoff_max, &queue, &run, &total}) {
     if (!*duration) return duration->failure();
   }
   spec.set_delay_ms(*delay);
   spec.mutable_retry()->set_max_attempts(options.attempts_max);
   spec.mutable_retry()->set_backoff_initial_ms(*backoff);
+  spec.mutable_retry()->set_backoff_max_ms(*backoff_max);
+  const auto permille = [](double fraction) { return static_cast<std::uint32_t>(std::lround(fraction * 1000)); };
+  spec.mutable_retry()->set_backoff_multiplier_permille(permille(options.backoff_multiplier));
+  spec.mutable_retry()->set_jitter_permille(permille(options.backoff_jitter));
   spec.mutable_timeouts()->set_queue_ms(*queue);
   spec.mutable_timeouts()->set_run_ms(*run);
   spec.mutable_timeouts()->set_total_ms(*total);
+  if (options.start_at.empty()) return {};
+  const auto start = parse_time(options.start_at);
+  if (!start) return error{errc::invalid_argument, start.failure().message, "--start-at"};
+  spec.set_not_before_unix_ms(*start);
   return {};
 }
 
@@ -75,6 +83,12 @@ std::string describe_reason(const v1::TaskStatus& status) {
   return name + (name.empty() || status.reason_text().empty() ? "" : ": ") + status.reason_text();
 }
 
+std::string pairs_text(const google::protobuf::RepeatedPtrField<v1::Label>& pairs) {
+  std::string text;
+  for (const v1::Label& pair : pairs) text += (text.empty() ? "" : ", ") + pair.key() + "=" + pair.value();
+  return text;
+}
+
 void print_task(const session& context, const v1::Task& task) {
   if (!context.out.is_table()) {
     context.out.print(task);
@@ -82,9 +96,6 @@ void print_task(const session& context, const v1::Task& task) {
   }
   const v1::TaskSpec& spec = task.spec();
   const v1::TaskStatus& status = task.status();
-  std::string labels;
-  for (const v1::Label& label : spec.labels())
-    labels += (labels.empty() ? "" : ", ") + label.key() + "=" + label.value();
   std::string capabilities;
   for (const std::string& name : spec.required_capabilities())
     capabilities += (capabilities.empty() ? "" : ", ") + name;
@@ -92,9 +103,12 @@ void print_task(const session& context, const v1::Task& task) {
   context.out.print_fields({
       {"id", to_string(task_id{task.id()})},
       {"title", spec.title()},
+      {"description", spec.description()},
       {"type", spec.type()},
       {"state", name_of(status.state())},
+      {"stage", status.stage()},
       {"reason", describe_reason(status)},
+      {"exception", status.error().type()},
       {"attempt", status.attempt() > 0 ? std::to_string(status.attempt()) : ""},
       {"failures",
        status.attempt() > 0 && !task.has_items() ? failures_text(status.failures(), spec.retry().max_attempts()) : ""},
@@ -113,9 +127,13 @@ void print_task(const session& context, const v1::Task& task) {
       {"fair key", spec.fairness().key() +
                        (spec.fairness().weight() > 1 ? ", weight " + std::to_string(spec.fairness().weight()) : "")},
       {"unique", spec.unique().key()},
-      {"labels", labels},
+      {"labels", pairs_text(spec.labels())},
+      {"annotations", pairs_text(status.annotations())},
       {"created", short_time(status.created_unix_ms())},
       {"by", status.created_by()},
+      {"updated", status.updated_unix_ms() > std::max(status.created_unix_ms(), status.finished_unix_ms())
+                      ? short_time(status.updated_unix_ms())
+                      : ""},
       {"started", has_run ? short_time(status.started_unix_ms()) : ""},
       {"finished", status.finished_unix_ms() > 0 ? short_time(status.finished_unix_ms()) : ""},
       {"ran", has_run ? run_time(status) : ""},
@@ -169,6 +187,16 @@ int print_counts(session& context, client& connection, v1::ListTasksRequest requ
 
 }  // namespace
 
+result<void> add_pairs(const std::vector<std::string>& texts, const std::string& option,
+                       google::protobuf::RepeatedPtrField<v1::Label>& to) {
+  for (const std::string& text : texts) {
+    const auto pair = parse_label(text, option);
+    if (!pair) return pair.failure();
+    *to.Add() = *pair;
+  }
+  return {};
+}
+
 result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options) {
   v1::ListTasksRequest request;
   for (const std::string& given : options.states) {
@@ -189,11 +217,10 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
     }
     request.add_states(state);
   }
-  for (const std::string& text : options.labels) {
-    const auto label = parse_label(text, "--label");
-    if (!label) return label.failure();
-    *request.add_labels() = *label;
-  }
+  if (const auto added = add_pairs(options.labels, "--label", *request.mutable_labels()); !added)
+    return added.failure();
+  if (const auto added = add_pairs(options.annotations, "--annotation", *request.mutable_annotations()); !added)
+    return added.failure();
   if (!options.plan.empty()) {
     const auto id = read_plan_id(options.plan, "--plan");
     if (!id) return id.failure();
@@ -208,6 +235,9 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
   request.set_type(options.type);
   request.set_queue(options.queue);
   request.set_title_contains(options.title_contains);
+  request.set_stage(options.stage);
+  request.set_with_payload(options.with_payload);
+  request.set_with_result(options.with_result);
   request.set_newest_first(options.is_newest_first);
   return request;
 }
@@ -237,16 +267,13 @@ result<v1::TaskSpec> make_spec(const create_task_options& options) {
     spec.set_payload(std::move(*payload));
   }
   for (const std::string& name : options.capabilities) spec.add_required_capabilities(name);
-  for (const std::string& text : options.labels) {
-    const auto label = parse_label(text, "--label");
-    if (!label) return label.failure();
-    *spec.add_labels() = *label;
-  }
-  for (const std::string& text : options.worker_labels) {
-    const auto label = parse_label(text, "--worker-label");
-    if (!label) return label.failure();
-    *spec.add_worker_selector() = *label;
-  }
+  if (const auto added = add_pairs(options.labels, "--label", *spec.mutable_labels()); !added) return added.failure();
+  if (const auto added = add_pairs(options.worker_labels, "--worker-label", *spec.mutable_worker_selector()); !added)
+    return added.failure();
+  if (const auto added = add_pairs(options.annotations, "--annotation", *spec.mutable_annotations()); !added)
+    return added.failure();
+  spec.set_description(options.description);
+  spec.set_stage(options.stage);
   spec.set_queue(options.queue);
   for (const std::string& text : options.limits) {
     const auto use = parse_limit_option(text);
@@ -354,60 +381,6 @@ int print_result(session& context, const task_result_options& options) {
   if (is_terminal && !bytes.empty() && bytes.back() != '\n') std::cout << '\n';
   std::cout << std::flush;
   return 0;
-}
-
-namespace {
-
-/// One of a task's streams, to stdout or stderr.
-class log_stream {
- public:
-  log_stream(std::ostream& to, int descriptor, bool is_raw)
-      : to_(to), is_filtered_(!is_raw && ::isatty(descriptor) == 1) {}
-
-  void write(const std::string& bytes) { put(is_filtered_ ? text_.feed(bytes) : bytes); }
-  void finish() { put(text_.finish()); }
-
- private:
-  void put(const std::string& bytes) {
-    to_.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-    to_.flush();
-  }
-
-  std::ostream& to_;
-  bool is_filtered_;
-  terminal_text text_;
-};
-
-}  // namespace
-
-int print_logs(session& context, const task_logs_options& options) {
-  const auto id = read_task_id(options.id);
-  if (!id) return fail(context, id.failure());
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  log_stream standard_output{std::cout, STDOUT_FILENO, options.is_raw};
-  log_stream standard_error{std::cerr, STDERR_FILENO, options.is_raw};
-  std::uint64_t offset = 0;
-  for (;;) {
-    const auto page = connection->get_task_logs(*id, offset);
-    if (!page) return fail(context, page.failure());
-    for (const v1::TaskLogChunk& chunk : page->chunks()) {
-      const bool is_stderr = chunk.stream() == v1::TaskLogChunk::STREAM_STDERR;
-      if (is_stderr ? options.is_stdout_only : options.is_stderr_only) continue;
-      (is_stderr ? standard_error : standard_output).write(chunk.data());
-      if (!std::cout) return 0;  // nobody can read it; main says why
-    }
-    const bool is_moving = page->next_offset() > offset;
-    offset = page->next_offset();
-    if (is_moving) continue;
-    if (page->is_final() || !options.is_following) {
-      standard_output.finish();
-      standard_error.finish();
-      if (page->is_truncated()) std::cerr << "[log truncated: the task wrote more than tasks.log_bytes_max]\n";
-      return 0;
-    }
-    std::this_thread::sleep_for(log_poll_interval);
-  }
 }
 
 int wait_tasks(session& context, const wait_tasks_options& options) {

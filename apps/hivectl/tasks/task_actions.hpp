@@ -11,6 +11,9 @@ struct create_task_options {
   std::string type;
   std::string title;
   std::string payload;
+  std::string description;
+  std::string stage;
+  std::vector<std::string> annotations;
   std::string content_type;
   int priority = 0;
   std::vector<std::string> capabilities;
@@ -23,6 +26,10 @@ struct create_task_options {
   std::string delay;
   std::uint32_t attempts_max = 0;
   std::string backoff;
+  std::string backoff_max;
+  double backoff_multiplier = 0;
+  double backoff_jitter = 0;
+  std::string start_at;
   std::string queue_timeout;
   std::string run_timeout;
   std::string total_timeout;
@@ -43,10 +50,14 @@ struct list_tasks_options {
   std::string array;
   std::string worker;
   std::string title_contains;
+  std::string stage;
+  std::vector<std::string> annotations;
   life_options life;
   std::uint32_t limit = 100;
   bool is_newest_first = false;
   bool is_counting = false;
+  bool with_payload = false;
+  bool with_result = false;
 };
 
 /// Which tasks: options as of `task list`.
@@ -56,6 +67,8 @@ struct task_filter_options {
   std::string queue;
   std::string plan;
   std::string title_contains;
+  std::string stage;
+  std::vector<std::string> annotations;
   life_options life;
 
   [[nodiscard]] bool is_empty() const;
@@ -74,6 +87,16 @@ struct change_tasks_options {
   std::string to_queue;
   std::optional<std::int32_t> priority;
   std::string delay;
+};
+
+/// Options of `task annotate`.
+struct annotate_task_options {
+  std::string id;
+  std::string stage;
+  bool clears_stage = false;
+  std::vector<std::string> annotations;
+  std::vector<std::string> removed;
+  std::string revision;
 };
 
 /// Options of `task logs`.
@@ -107,6 +130,7 @@ int cancel_tasks(session& context, const change_tasks_options& options);
 int retry_tasks(session& context, const change_tasks_options& options);
 int move_tasks(session& context, const change_tasks_options& options);
 int purge_tasks(session& context, const change_tasks_options& options);
+int annotate_task(session& context, const annotate_task_options& options);
 int print_result(session& context, const task_result_options& options);
 int print_logs(session& context, const task_logs_options& options);
 int wait_tasks(session& context, const wait_tasks_options& options);
@@ -118,6 +142,10 @@ void print_explanation(const session& context, task_id id, const v1::ExplainTask
 /// What says which task is to be made, also of `schedule create`: everything of `task create` but its delay, its key,
 /// and whether to wait. The positional `command` comes last.
 void add_spec_options(CLI::App& to, create_task_options& options);
+
+/// Adds each KEY=VALUE to `to`. invalid_argument with `option` as the field.
+result<void> add_pairs(const std::vector<std::string>& texts, const std::string& option,
+                       google::protobuf::RepeatedPtrField<v1::Label>& to);
 
 /// What a list or a filter asks for, but whose worker.
 result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options);

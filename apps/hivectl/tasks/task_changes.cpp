@@ -82,6 +82,23 @@ int purge_tasks(session& context, const change_tasks_options& options) {
       "purged");
 }
 
+int annotate_task(session& context, const annotate_task_options& options) {
+  v1::TaskStatusUpdate update;
+  if (!options.stage.empty() || options.clears_stage) update.set_stage(options.stage);
+  if (const auto added = add_pairs(options.annotations, "--set", *update.mutable_annotations()); !added)
+    return fail(context, added.failure());
+  for (const std::string& key : options.removed) update.add_remove_annotations(key);
+  if (update.ByteSizeLong() == 0) return fail_usage("give --stage, --no-stage, --set or --remove", {});
+  update.set_expected_revision(options.revision);
+  change_tasks_options one;
+  one.ids = {options.id};
+  const auto send = [&update](client& connection, task_id id) {
+    update.set_task_id(id.value);
+    return connection.update_task_status(update);
+  };
+  return change_each(context, one, send, "annotated");
+}
+
 int move_tasks(session& context, const change_tasks_options& options) {
   const auto to = place_of(options);
   if (!to) return fail(context, to.failure());

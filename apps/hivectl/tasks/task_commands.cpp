@@ -29,6 +29,10 @@ void add_limit_options(CLI::App& to, create_task_options& options) {
 void add_spec_options(CLI::App& to, create_task_options& options) {
   to.add_option("--type", options.type, "Task type, which selects the handler; not needed with a command");
   to.add_option("--title", options.title, "Display title, at most 256 bytes (default: the command)");
+  to.add_option("--description", options.description, "Longer text about the task, at most 64 KiB");
+  to.add_option("--stage", options.stage, "Initial stage: a word that you can change and filter by");
+  to.add_option("--annotation", options.annotations, "Initial annotation, as KEY=VALUE; repeatable")
+      ->allow_extra_args(false);
   to.add_option("--payload", options.payload, "Payload: text, @FILE, or - for standard input");
   to.add_option("--content-type", options.content_type, "Content type of the payload (default application/json)");
   to.add_option("--priority", options.priority,
@@ -42,6 +46,11 @@ void add_spec_options(CLI::App& to, create_task_options& options) {
   to.add_option("--max-attempts", options.attempts_max, "Maximum attempts, including the first (default 3)")
       ->check(CLI::Range(0, 1'000));
   to.add_option("--backoff", options.backoff, "Delay before the first retry, such as 1s; doubles with each retry");
+  to.add_option("--backoff-max", options.backoff_max, "Longest delay before a retry");
+  to.add_option("--backoff-multiplier", options.backoff_multiplier, "Factor by which the delay grows (default 2)")
+      ->check(CLI::Range(1.0, 100.0));
+  to.add_option("--backoff-jitter", options.backoff_jitter, "Fraction by which each delay may be shortened at random")
+      ->check(CLI::Range(0.0, 1.0));
   to.add_option("--queue-timeout", options.queue_timeout, "Fail the task if it waits longer than this for a worker");
   to.add_option("--run-timeout", options.run_timeout, "Fail an attempt that runs longer than this");
   to.add_option("--total-timeout", options.total_timeout,
@@ -76,6 +85,7 @@ void add_create(CLI::App& tasks, session& context) {
   auto options = std::make_shared<create_task_options>();
   add_spec_options(*command, *options);
   command->add_option("--delay", options->delay, "Delay the start by this long, such as 30s");
+  command->add_option("--start-at", options->start_at, "Do not start before this time, such as 2027-03-01T08:00:00Z");
   command->add_option("--key", options->key,
                       "Idempotency key: a repeat returns the original task; a different task is rejected");
   command->add_flag("--wait", options->is_waiting, "Wait for the task to finish; exit with 3 if it did not complete");
@@ -101,6 +111,11 @@ void add_list(CLI::App& tasks, session& context) {
   command->add_option("--array", options->array, "Only the started items of this array");
   command->add_option("--worker", options->worker, "Only tasks currently assigned to this worker (id or name)");
   command->add_option("--title-contains", options->title_contains, "Only tasks whose title contains this text");
+  command->add_option("--stage", options->stage, "Only tasks with this stage");
+  command->add_option("--annotation", options->annotations, "Only tasks with this annotation, as KEY=VALUE; repeatable")
+      ->allow_extra_args(false);
+  command->add_flag("--with-payload", options->with_payload, "Include payloads in JSON and YAML output");
+  command->add_flag("--with-result", options->with_result, "Include results in JSON and YAML output");
   add_life_options(*command, options->life);
   auto* limit = command->add_option("--limit", options->limit, "Maximum number of tasks to list (default 100)");
   limit->check(CLI::Range(1, 1'000'000));
@@ -168,6 +183,21 @@ void add_reprioritize(CLI::App& tasks, session& context) {
   command->add_option("--priority", options->priority, "New priority; higher starts first")->required();
 }
 
+void add_annotate(CLI::App& tasks, session& context) {
+  auto* command = tasks.add_subcommand("annotate", "Change a task's stage or annotations, in any state.");
+  auto options = std::make_shared<annotate_task_options>();
+  command->add_option("id", options->id, "Task")->required();
+  auto* stage = command->add_option("--stage", options->stage, "New stage");
+  command->add_flag("--no-stage", options->clears_stage, "Remove the stage")->excludes(stage);
+  command->add_option("--set", options->annotations, "Annotation to add or replace, as KEY=VALUE; repeatable")
+      ->allow_extra_args(false);
+  command->add_option("--remove", options->removed, "Key of an annotation to remove; repeatable")
+      ->allow_extra_args(false);
+  add_revision_option(*command, options->revision);
+  command->callback(
+      [&context, options] { context.action = [&context, options] { return annotate_task(context, *options); }; });
+}
+
 void add_failures(CLI::App& tasks, session& context) {
   auto* command = tasks.add_subcommand("failures", "Group failed tasks by error, most frequent first.");
   auto options = std::make_shared<failures_options>();
@@ -188,7 +218,8 @@ void add_result(CLI::App& tasks, session& context) {
 }
 
 void add_logs(CLI::App& tasks, session& context) {
-  auto* command = tasks.add_subcommand("logs", "Print a task's log: its stdout to stdout, and its stderr to stderr.");
+  auto* command = tasks.add_subcommand(
+      "logs", "Print the log of a task, or of all parts of a plan or array: stdout to stdout, and stderr to stderr.");
   auto options = std::make_shared<task_logs_options>();
   command->add_option("id", options->id, "Task")->required();
   command->add_flag("-f,--follow", options->is_following, "Keep printing until the task finishes");
@@ -221,6 +252,7 @@ void add_task_commands(CLI::App& app, session& context) {
   add_change(*tasks, context, "retry", "Retry failed or canceled tasks.", retry_tasks);
   add_move(*tasks, context);
   add_reprioritize(*tasks, context);
+  add_annotate(*tasks, context);
   add_failures(*tasks, context);
   add_result(*tasks, context);
   add_logs(*tasks, context);

@@ -18,6 +18,8 @@ result<v1::ListTasksRequest> make_filter(const task_filter_options& filter) {
   listed.queue = filter.queue;
   listed.plan = filter.plan;
   listed.title_contains = filter.title_contains;
+  listed.stage = filter.stage;
+  listed.annotations = filter.annotations;
   listed.life = filter.life;
   auto request = make_list_request(listed);
   if (request) request->clear_limit();
@@ -50,9 +52,9 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
 }  // namespace
 
 bool task_filter_options::is_empty() const {
-  return type.empty() && labels.empty() && queue.empty() && plan.empty() && title_contains.empty() &&
-         life.created_after.empty() && life.created_before.empty() && life.finished_after.empty() &&
-         life.finished_before.empty();
+  return type.empty() && labels.empty() && queue.empty() && plan.empty() && title_contains.empty() && stage.empty() &&
+         annotations.empty() && life.created_after.empty() && life.created_before.empty() &&
+         life.finished_after.empty() && life.finished_before.empty();
 }
 
 void add_filter_options(CLI::App& command, task_filter_options& options) {
@@ -62,6 +64,9 @@ void add_filter_options(CLI::App& command, task_filter_options& options) {
   command.add_option("--queue", options.queue, "Only tasks in this queue");
   command.add_option("--plan", options.plan, "Only steps of this plan");
   command.add_option("--title-contains", options.title_contains, "Only tasks whose title contains this text");
+  command.add_option("--stage", options.stage, "Only tasks with this stage");
+  command.add_option("--annotation", options.annotations, "Only tasks with this annotation, as KEY=VALUE; repeatable")
+      ->allow_extra_args(false);
   add_life_options(command, options.life);
 }
 

@@ -104,6 +104,7 @@ TEST_CASE_METHOD(node_fixture, "a lease that the worker names stays, also when i
 }
 
 TEST_CASE_METHOD(node_fixture, "the slot of a task that timed out is free when its worker says so") {
+  context->limits.cancel_grace_ms = 50;
   start();
   const auto worker = connect_worker("w", 1);
   v1::CreateTasksRequest request;
@@ -327,6 +328,18 @@ TEST_CASE_METHOD(node_fixture, "a canceled task reaches the session that runs it
   REQUIRE(worker.inbox->cancellations.size() == 1);
   CHECK(worker.inbox->cancellations[0].tasks(0).task_id() == id);
   CHECK(worker.inbox->cancellations[0].tasks(0).attempt() == 1);
+}
+
+TEST_CASE_METHOD(node_fixture, "a gateway cannot continue a session that the worker has replaced") {
+  start();
+  connect_worker("w", 1);
+  v1::RegisterWorkerRequest request;
+  request.mutable_spec()->set_name("w");
+  request.set_continues_session(1);
+  REQUIRE(ask<v1::RegisterWorkerResponse>(registry(), request));
+  const auto refused = ask<v1::RegisterWorkerResponse>(registry(), request);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.failure().field == "continues_session");
 }
 
 }  // namespace hive

@@ -1,0 +1,33 @@
+#include "actors/entries/level_check.hpp"
+
+#include <string_view>
+
+#include "core/machine/commands.hpp"
+#include "core/machine/rules_level.hpp"
+
+namespace hive {
+namespace {
+
+/// The first field of rules level 20 in a worker's registration or report; empty if there is none.
+std::string_view find_newer_worker_field(const v1::Command& command) {
+  if (command.register_worker().spec().grace_ms() != 0) return "spec.grace_ms";
+  if (!command.register_worker().spec().metadata().empty()) return "spec.metadata";
+  if (command.report().failed().has_error()) return "failed.error";
+  return command.report().failed().retry_after_ms() != 0 ? "failed.retry_after_ms" : "";
+}
+
+}  // namespace
+
+std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
+  constexpr const char* too_old = "a node in this cluster is too old for this feature: upgrade all nodes first";
+  if (level < core::level_20) {
+    // To a worker, failed_precondition means that its lease or session is over. It can send the rest again.
+    const std::string_view field = find_newer_worker_field(command);
+    if (!field.empty()) return error{errc::invalid_argument, too_old, std::string{field}};
+    if (command.has_register_worker()) command.mutable_register_worker()->mutable_spec()->clear_type_modules();
+  }
+  if (core::level_of(command) <= level) return std::nullopt;
+  return error{errc::failed_precondition, too_old, {}};
+}
+
+}  // namespace hive

@@ -1,0 +1,43 @@
+#include "actors/workers/registration.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "core/queries/queries.hpp"
+#include "core/validation/spec_rules.hpp"
+
+namespace hive {
+
+result<void> prepare_registration(const service_context& context, v1::RegisterWorkerRequest& request) {
+  v1::WorkerSpec& spec = *request.mutable_spec();
+  if (auto normal = core::normalize_worker(spec, context.limits); !normal) return normal;
+  if (static_cast<std::uint32_t>(request.running_size()) > context.limits.slots_max) {
+    return error{errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"};
+  }
+  if (request.continues_session() == 0) return {};
+  // A node that lags behind may know only an earlier session.
+  const auto known = core::get_worker_by_name(*context.store->read(), spec.name());
+  if (!known || known->session() <= request.continues_session()) return {};
+  return error{errc::failed_precondition,
+               "the worker has opened session " + std::to_string(known->session()) + " since", "continues_session"};
+}
+
+std::chrono::milliseconds grace_of(const service_context& context, const v1::WorkerSpec& spec) {
+  const auto& settings = context.config.workers;
+  return std::chrono::milliseconds{
+      spec.grace_ms() == 0 ? settings.grace_ms : std::max(spec.grace_ms(), 2 * settings.heartbeat_interval_ms)};
+}
+
+v1::RegisterWorkerResponse describe_registration(const service_context& context, v1::Outcome&& outcome) {
+  v1::RegisterWorkerResponse response;
+  *response.mutable_worker() = std::move(*outcome.mutable_worker());
+  response.mutable_worker()->set_last_heartbeat_unix_ms(context.now_unix_ms());
+  response.mutable_worker()->set_slots_used(static_cast<std::uint32_t>(outcome.kept_size()));
+  response.mutable_kept()->Swap(outcome.mutable_kept());
+  response.set_heartbeat_interval_ms(context.config.workers.heartbeat_interval_ms);
+  response.set_grace_ms(grace_of(context, response.worker().spec()).count());
+  return response;
+}
+
+}  // namespace hive

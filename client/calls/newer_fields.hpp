@@ -1,0 +1,21 @@
+#pragma once
+
+#include <caf/message.hpp>
+
+#include "base/errc.hpp"
+#include "hive/v1/api.pb.h"
+
+/// A node of release 1.0.0 ignores the fields of a request that came later. A filter that it ignores would select every
+/// task, so the client refuses such a request itself.
+namespace hive {
+
+/// Whether the node is of release 1.0.0 or older. Both releases report the version 0.1.0.
+inline bool is_release_1_0(const v1::HelloResponse& hello) { return hello.version() == "0.1.0"; }
+
+/// Whether the request uses a field that release 1.0.0 does not know.
+bool uses_newer_fields(const caf::message& request);
+
+/// failed_precondition, for such a request to such a node.
+error node_is_too_old();
+
+}  // namespace hive

@@ -1,0 +1,31 @@
+#include "actors/entries/level_check.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "core/machine/rules_level.hpp"
+
+using namespace hive;
+
+TEST_CASE("below rules level 20 a worker's newer fields are refused by name") {
+  std::vector<std::pair<v1::Command, std::string>> cases{
+      {{}, "spec.grace_ms"}, {{}, "spec.metadata"}, {{}, "failed.error"}, {{}, "failed.retry_after_ms"}};
+  cases[0].first.mutable_register_worker()->mutable_spec()->set_grace_ms(5'000);
+  cases[1].first.mutable_register_worker()->mutable_spec()->set_metadata("{}");
+  cases[2].first.mutable_report()->mutable_failed()->mutable_error()->set_type("E");
+  cases[3].first.mutable_report()->mutable_failed()->set_retry_after_ms(5'000);
+  for (auto& one : cases) {
+    const error refusal = fit_to_level(one.first, core::level_19).value_or(error{});
+    CHECK(refusal.code == errc::invalid_argument);
+    CHECK(refusal.field == one.second);
+    CHECK_FALSE(fit_to_level(one.first, core::level_20).has_value());
+  }
+}
+
+TEST_CASE("below rules level 20 a worker registers without the modules of its types") {
+  v1::Command command;
+  command.mutable_register_worker()->mutable_spec()->add_type_modules()->set_key("send");
+  CHECK_FALSE(fit_to_level(command, core::level_20).has_value());
+  CHECK(command.register_worker().spec().type_modules_size() == 1);
+  CHECK_FALSE(fit_to_level(command, core::level_19).has_value());
+  CHECK(command.register_worker().spec().type_modules().empty());
+}
