@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import socket
+import sys
 import threading
 import time
 from typing import Any, Callable, Iterator, List
