@@ -293,10 +293,10 @@ CASES: Dict[str, Case] = {
         InvalidArgumentError,
         "task.name",
     ),
-    "event: task is no id": (
-        lambda c: EventBus(c).publish(TaskEvent("abc", "started")),
+    "event: subject too long": (
+        lambda c: EventBus(c).publish(TaskEvent("x" * 257, "started")),
         InvalidArgumentError,
-        "task.task_id",
+        "task.subject",
     ),
     "event: payload too large": (
         lambda c: EventBus(c).publish(TaskEvent(UNKNOWN, "started", {"a": "x" * 70_000})),
@@ -327,10 +327,10 @@ CASES: Dict[str, Case] = {
         InvalidArgumentError,
         "after",
     ),
-    "event: subscription for no task": (
-        lambda c: next(iter(EventBus(c).subscribe(task_id="abc"))),
+    "event: subscription for an id and another subject": (
+        lambda c: next(iter(EventBus(c).subscribe(task_id=[UNKNOWN, "abc"]))),
         InvalidArgumentError,
-        "task_ids[0]",
+        "task_id",
     ),
 }
 

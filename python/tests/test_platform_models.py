@@ -10,6 +10,8 @@ import pytest
 
 import hive_orchestration
 from hive_orchestration import PlanStatus, RunStatus, TaskStatus, WorkerStatus, database, models
+from hive_orchestration.database.operations import get_connection
+from hive_orchestration.database.schema import init_db
 from hive_orchestration.models.plan import ExecutionPlan, SubTask
 from hive_orchestration.models.run import Run
 from hive_orchestration.models.task import Task
@@ -160,7 +162,7 @@ def test_a_subtask_knows_whether_it_waits():
 
 
 def test_there_is_no_sql():
-    assert database.init_db() is None
-    for call in (database.get_connection, database.transaction):
+    assert [database.init_db(), init_db()] == [None, None]
+    for call in (database.get_connection, database.transaction, get_connection):
         with pytest.raises(NotImplementedError, match="no SQL"):
             call("tasks.db")

@@ -27,6 +27,7 @@ def test_backoff_start_time_timeouts_and_trace_reach_the_node(hive_server):
             backoff_jitter=0.2,
             start_at=datetime(2100, 1, 2, tzinfo=timezone.utc),
             trace_parent=TRACE,
+            trace_state="vendor=1",
             items={"n": [1, 2]},
             exclude={"n": 1},
             include=[{"n": 3}],
@@ -42,7 +43,7 @@ def test_backoff_start_time_timeouts_and_trace_reach_the_node(hive_server):
     assert (spec["payload"], spec["content_type"]) == ("a,b", "text/csv")
     assert spec["not_before_at"] == "2100-01-02T00:00:00.000Z"
     assert spec_of(create_task("a", queue_timeout=7))["timeouts"]["queue_ms"] == 7000
-    assert spec["trace_parent"] == TRACE
+    assert (spec["trace_parent"], spec["trace_state"]) == (TRACE, "vendor=1")
     assert (spec["fan_out"]["exclude"], spec["fan_out"]["include"]) == ([{"n": 1}], [{"n": 3}])
 
 

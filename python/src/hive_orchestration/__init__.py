@@ -9,6 +9,7 @@ Every function here blocks and returns its value where no event loop runs, and r
 The nodes are those of ``HIVE_URL`` (default ``http://127.0.0.1:7119``), the token that of ``HIVE_TOKEN``.
 """
 
+import logging
 from typing import TYPE_CHECKING, Any
 
 from .answers import (
@@ -25,7 +26,7 @@ from .answers import (
     WorkerChange,
     WorkerInfo,
 )
-from .client import Client, get_client, set_client
+from .client import Client, OrchestrationClient, get_client, set_client
 from .context import Context, TaskError, TaskStoppedError, current_context
 from .errors import (
     AlreadyExistsError,
@@ -43,7 +44,7 @@ from .errors import (
     TaskFailedError,
     UnavailableError,
 )
-from .event_models import Event, TaskEvent, WorkflowEvent
+from .event_models import AgentEvent, Event, TaskEvent, WorkflowEvent
 from .events import EventBus, Subscription, get_async_event_bus, get_event_bus
 from .executor import HiveExecutor
 from .functions import (
@@ -69,6 +70,7 @@ from .functions import (
     update_worker_heartbeat,
 )
 from .handles import Handle, wait_all, wait_first, wait_first_async
+from .operations import get_execution_plan_status_cached, mark_plan_execution_started
 from .plan_builder import PlanBuilder
 from .plan_results import PlanCreated
 from .records import Id, Items, Record
@@ -77,6 +79,9 @@ from .step_refs import StepRef, StepResult
 from .tasks import TaskFunction, task
 from .version import __version__ as __version__  # noqa: PLC0414
 from .worker import Worker
+
+logger = logging.getLogger(__name__)
+"""The logger of the whole package."""
 
 # The models need pydantic, so they are imported at their first use, and not by a star import.
 if TYPE_CHECKING:
@@ -94,6 +99,7 @@ else:
 
 
 __all__ = [
+    "AgentEvent",
     "AlreadyExistsError",
     "Client",
     "Context",
@@ -113,6 +119,7 @@ __all__ = [
     "Items",
     "NotFoundError",
     "NotLeaderError",
+    "OrchestrationClient",
     "PermissionDeniedError",
     "Plan",
     "PlanBuilder",
@@ -157,12 +164,14 @@ __all__ = [
     "get_client",
     "get_event_bus",
     "get_execution_plan_status",
+    "get_execution_plan_status_cached",
     "get_next_planned_subtask",
     "get_pending_tasks",
     "get_queued_tasks",
     "get_task",
     "get_tasks_by_status",
     "get_worker",
+    "mark_plan_execution_started",
     "register_worker",
     "set_client",
     "submit_plan",

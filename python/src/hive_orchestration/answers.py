@@ -6,8 +6,9 @@ Times are texts in ISO 8601, UTC. What is not set is an empty text, 0 or None, s
 from __future__ import annotations
 
 import base64
-from typing import Any, Dict, List, Mapping, Optional
+from typing import Any, Dict, Iterable, List, Mapping, Optional
 
+from .platform_fields import fields_of
 from .records import Id, Record
 from .states import FINAL_STATES, status_of
 
@@ -19,6 +20,7 @@ class Task(Record):
 
     id: Id
     title: str
+    description: str
     task_type: str
     payload: Any
     """None too where it was not asked for, as in lists."""
@@ -47,6 +49,24 @@ class Task(Record):
     created_at: str
     started_at: str
     finished_at: str
+    updated_at: str
+    stage: str
+    """A word that clients set and lists filter by. The node never changes it."""
+    annotations: Dict[str, str]
+    """Small values that clients can change at any time."""
+    max_retries: int
+    """One less than the attempts that it may have."""
+    current_phase: str
+    assigned_worker: Optional[str]
+    workflow: Any
+    tags: List[str]
+    """These four fields of the platform are read from the annotations."""
+    due_date: None
+    summary: None
+    generated_artifacts: None
+    related_document_ids: None
+    knowledge_fragments: None
+    """These five exist for the platform's programs. Nothing sets them."""
     revision: str
     """Another one after every change: with ``expected_revision`` a change is made only if there was no other."""
     item_counts: Dict[str, int]
@@ -67,7 +87,7 @@ class Task(Record):
     @classmethod
     def of(cls, answer: Mapping[str, Any]) -> Task:
         spec, status = answer.get("spec", {}), answer.get("status", {})
-        state = status.get("state", "")
+        state, annotations = status.get("state", ""), status.get("annotations", {})
         return cls(
             id=Id(answer.get("id", "")),
             title=spec.get("title", ""),
@@ -95,7 +115,23 @@ class Task(Record):
             item=answer.get("item"),
             array_id=answer.get("array_task_id", ""),
             error=status.get("error") or {},
+            description=spec.get("description", ""),
+            updated_at=status.get("updated_at") or status.get("finished_at") or status.get("created_at", ""),
+            stage=status.get("stage", ""),
+            annotations=annotations,
+            max_retries=max(spec.get("retry", {}).get("max_attempts", 0) - 1, 0),
+            **fields_of(annotations),
+            due_date=None,
+            summary=None,
+            generated_artifacts=None,
+            related_document_ids=None,
+            knowledge_fragments=None,
         )
+
+
+def by_priority(tasks: Iterable[Task]) -> List[Task]:
+    """The tasks with the highest priority first, then the oldest."""
+    return sorted(tasks, key=lambda task: (-task.priority, task.id))
 
 
 class TaskCounts(Record):
@@ -166,6 +202,7 @@ class WorkerInfo(Record):
     task_types: List[str]
     """What it has handlers for; empty: any type."""
     labels: Dict[str, str]
+    metadata: Dict[str, Any]
     slots: int
     slots_used: int
     status: str
@@ -185,6 +222,7 @@ class WorkerInfo(Record):
             capabilities=spec.get("capabilities", []),
             task_types=spec.get("task_types", []),
             labels=spec.get("labels", {}),
+            metadata=spec.get("metadata") or {},
             slots=spec.get("slots", 0),
             slots_used=answer.get("slots_used", 0),
             status=answer.get("state", ""),
@@ -353,6 +391,8 @@ class Step(Record):
     name: str
     title: str
     task_type: str
+    payload: Any
+    """None in the lists of :class:`Dependencies`."""
     needs: List[str]
     """Names of the steps that must complete first."""
     status: str
@@ -368,6 +408,7 @@ class Step(Record):
             name=answer.get("name", ""),
             title=answer.get("title", ""),
             task_type=answer.get("type", ""),
+            payload=None,
             needs=answer.get("needs", []),
             status=status_of(state),
             state=state,

@@ -19,6 +19,8 @@ from .lazy_call import LazyCall
 from .limit_calls import LimitCalls
 from .loop_part import LoopPart
 from .plan_calls import PlanCalls
+from .platform_calls import OrchestrationClient as OrchestrationClient  # noqa: PLC0414
+from .platform_calls import PlatformCalls
 from .retries import Nodes
 from .schedule_calls import ScheduleCalls
 from .settings import DEFAULT_TIMEOUT, read_settings
@@ -29,7 +31,7 @@ from .worker_calls import WorkerCalls
 T = TypeVar("T")
 
 
-class Client(TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleCalls, ClusterCalls):
+class Client(TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleCalls, ClusterCalls, PlatformCalls):
     """Talks to one node or a cluster. Safe for many threads and event loops at once; one a process is enough.
 
     Every method blocks and returns its value where no event loop runs; inside ``async def`` it returns an awaitable

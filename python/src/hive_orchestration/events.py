@@ -8,13 +8,16 @@ import inspect
 import logging
 import threading
 from types import TracebackType
-from typing import Any, AsyncIterator, Callable, Dict, Generator, Iterator, Optional, Sequence, Type, Union
+from typing import Any, AsyncIterator, Callable, Dict, Generator, Iterator, List, Optional, Sequence, Type, Union
 
 from .client import Client, get_client, is_loop_running
-from .errors import HiveError, UnavailableError
-from .event_models import Event, TaskEvent, WorkflowEvent, published
-from .exchange import API, QueryValue, Steps, change, get, once, query_text
-from .records import Items, Record
+from .errors import FailedPreconditionError, HiveError, InvalidArgumentError, UnavailableError
+from .event_models import AgentEvent as AgentEvent  # noqa: PLC0414
+from .event_models import Event, OwnEvent, is_own_id, published
+from .event_models import TaskEvent as TaskEvent  # noqa: PLC0414
+from .event_models import WorkflowEvent as WorkflowEvent  # noqa: PLC0414
+from .exchange import API, QueryValue, Request, Steps, change, get, once, query_text
+from .records import Awaited, Items, Record
 from .retries import Nodes, pause_after
 
 _log = logging.getLogger("hive_orchestration")
@@ -22,7 +25,7 @@ _log = logging.getLogger("hive_orchestration")
 Callback = Callable[[Event], Any]
 
 
-class EventBus:
+class EventBus(Awaited):
     """What happened, in order, and what programs add to it."""
 
     def __init__(self, client: Optional[Client] = None) -> None:
@@ -33,17 +36,21 @@ class EventBus:
         """Its own, or the default one."""
         return self._client or get_client()
 
-    def publish(self, event: Union[TaskEvent, WorkflowEvent]) -> Record:
+    def publish(self, event: OwnEvent) -> Record:
         """Adds an event to the log, for all subscribers. Returns once it is on disk.
 
-        An ``event_type`` without a dot gets ``task.`` or ``workflow.`` before it.
+        An ``event_type`` without a dot gets ``task.``, ``workflow.`` or ``agent.`` before it.
         """
-        return self.client.ask(change("POST", "/events", published(event)), Record)
+        return self.client.run(_publish(change("POST", "/events", published(event)), event))
+
+    async def publish_async(self, event: OwnEvent) -> Record:
+        """The same as a coroutine function."""
+        return await self.publish(event)
 
     def get_events(self, event_type: str = "", *, after: str = "", limit: int = 1000) -> Items[Event]:
         """Events that are in the log, oldest first; ``after``: the ``next_page_token`` of the list before, or the
         ``cursor`` of an event."""
-        query: Dict[str, QueryValue] = {"name": event_type, "after": after, "limit": limit}
+        query: Dict[str, QueryValue] = {"name": _names(event_type), "after": after, "limit": limit}
         return self.client.ask(get("/events", query), _page)
 
     def subscribe(
@@ -57,8 +64,10 @@ class EventBus:
         workflow_id: str = "",
         worker_id: str = "",
         task_type: str = "",
+        event_pattern: str = "",
     ) -> Subscription:
-        """Follows events that match all that is given; ``event_type`` may end with a star: ``task.*``.
+        """Follows events that match all that is given; ``event_type`` may end with a star: ``task.*``. One without a
+        dot, such as ``started``, also matches ``task.started``. ``event_pattern`` is another name for it.
 
         With ``callback``, a plain or an async function, it is called for each, in order: on a thread of its own, or
         as a task of the event loop that runs. Without one, read them: ``for event in bus.subscribe("task.*")``, or
@@ -66,9 +75,8 @@ class EventBus:
         now. Inside ``async def`` "now" is when the subscription is awaited or first read.
         """
         query: Dict[str, QueryValue] = {
-            "name": event_type,
-            "task_id": task_id,
-            "plan_id": workflow_id,
+            "name": _names(event_type or event_pattern),
+            **_subject_query(task_id=task_id, plan_id=workflow_id),
             "worker_id": worker_id,
             "task_type": task_type,
         }
@@ -78,6 +86,63 @@ class EventBus:
         elif not is_loop_running():
             subscription.begin()
         return subscription
+
+    async def subscribe_async(
+        self,
+        event_type: Union[str, Sequence[str]] = "",
+        callback: Optional[Callback] = None,
+        subscriber_name: str = "",
+        **filters: Any,
+    ) -> Subscription:
+        """The same as a coroutine function. The subscription gets every event that is published after it returns."""
+        subscription = await self.subscribe(event_type, **filters)
+        if callback is not None:
+            subscription.deliver(callback, subscriber_name)
+        return subscription
+
+    def unsubscribe(self, subscription_id: object) -> bool:
+        """Closes what :meth:`subscribe` returned. False if it is no open subscription."""
+        if not isinstance(subscription_id, Subscription) or subscription_id._closed.is_set():
+            return False
+        subscription_id.close()
+        return True
+
+
+def _publish(request: Request, event: OwnEvent) -> Steps[Record]:
+    try:
+        return Record((yield from once(request)))
+    except (FailedPreconditionError, InvalidArgumentError) as refusal:
+        if not refusal.field.endswith("metadata") or event.source or event.metadata or event.correlation_id:
+            raise
+    # A cluster that is not fully upgraded has no metadata, and this event needs none.
+    return Record((yield from once(change("POST", "/events", published(event, has_envelope=False)))))
+
+
+def _names(patterns: Union[str, Sequence[str]]) -> List[str]:
+    names = []
+    for pattern in [patterns] if isinstance(patterns, str) else patterns:
+        is_short = pattern and not set(pattern) & set(".*,")
+        names += [pattern, *(f"{kind}.{pattern}" for kind in ("task", "workflow", "agent") if is_short)]
+    return names
+
+
+def _subject_query(**given: Union[str, Sequence[str]]) -> Dict[str, QueryValue]:
+    """The filter for ids of hive's own, and for the subjects of published events."""
+    query: Dict[str, QueryValue] = {}
+    for field, value in given.items():
+        ids = [one for one in ([value] if isinstance(value, str) else value) if one]
+        parts = [part for one in ids for part in str(one).split(",")]
+        if all(map(is_own_id, parts)):
+            query[field] = ids
+        elif any(map(is_own_id, parts)) or len(parts) > len(ids) or "subject" in query:
+            raise InvalidArgumentError(
+                "must be either ids of hive, or other subjects without commas",
+                field=field,
+                next_step="use one subscription for each",
+            )
+        else:
+            query["subject"] = ids
+    return query
 
 
 class Subscription:

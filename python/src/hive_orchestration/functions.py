@@ -7,6 +7,7 @@ import inspect
 from typing import TYPE_CHECKING, Callable, TypeVar
 
 from .client import Client, get_client
+from .platform_fields import with_title_first
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -25,7 +26,9 @@ def _of_default_client(method: Callable[Concatenate[Client, P], T]) -> Callable[
     return call
 
 
-create_task = _of_default_client(Client.create_task)
+create_task = with_title_first(("description", "workflow", "payload", "priority", "tags"))(
+    _of_default_client(Client.create_task)
+)
 create_tasks = _of_default_client(Client.create_tasks)
 get_task = _of_default_client(Client.get_task)
 get_tasks_by_status = _of_default_client(Client.get_tasks_by_status)

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union, cast
 
-from .answers import Dependencies, Explanation, Plan, Step
+from .answers import Dependencies, Explanation, Plan, Step, Task
 from .calls import Calls
 from .exchange import QueryValue, Steps, change, get, in_path, once, seconds_text, texts_of
 from .list_filters import Time, life_query
-from .plan_document import Document, PlanLike, plan_document
+from .plan_document import Document, PlanLike, plan_document, planner_fields
 from .plan_results import PlanCreated, steps_of
 from .records import Id, Items, Record
 from .specs import Limits, limit_uses, unique_key
 from .states import status_of
+from .task_calls import list_tasks
 
 if TYPE_CHECKING:
     from .client import Client
@@ -56,7 +58,9 @@ class PlanCalls(Calls):
         parent: Dict[str, Any] = {"title": title} if title else {}
         if unique:
             parent["unique"] = {"key": unique} if isinstance(unique, str) else dict(unique)
-        document = plan_document(execution_plan)
+        document, fields = plan_document(execution_plan), planner_fields(execution_plan)
+        if fields:
+            parent["payload"] = fields
         if limits:
             document["limits"] = [*document.get("limits", ()), *limit_uses(limits)]
         return self._submit({"parent_spec": parent} if parent else {}, document, idempotency_key)
@@ -98,8 +102,8 @@ class PlanCalls(Calls):
         return self.run(_list_plans(query, limit))
 
     def get_plan_steps(self, parent_task_id: str) -> Items[Step]:
-        """All steps of a plan with their states, in the order in which the node keeps them."""
-        return self.run(steps_of(in_path(parent_task_id, "parent_task_id")))
+        """All steps of a plan with their states and payloads, in the order in which the node keeps them."""
+        return self.run(_steps_with_payloads(in_path(parent_task_id, "parent_task_id")))
 
     def check_subtask_dependencies(self, subtask_id: str) -> Dependencies:
         """Whether all that a step needs has completed: true or false, and in ``unmet`` what has not."""
@@ -111,7 +115,7 @@ class PlanCalls(Calls):
 
     def get_next_planned_subtask(self, parent_task_id: str) -> Union[Step, Any]:
         """The ready step with the highest priority, for who drives a plan by hand; None when nothing is ready."""
-        return self.ask(get(f"/plans/{in_path(parent_task_id, 'parent_task_id')}/next_step"), _step_or_none)
+        return self.run(_next_step(in_path(parent_task_id, "parent_task_id")))
 
     def answer_step(
         self,
@@ -187,8 +191,22 @@ class PlanCalls(Calls):
         )
 
 
-def _step_or_none(answer: Mapping[str, Any]) -> Optional[Step]:
-    return Step.of(answer["step"]) if answer.get("step") else None
+def _next_step(plan_id: str) -> Steps[Optional[Step]]:
+    answer = yield from once(get(f"/plans/{plan_id}/next_step"))
+    if not answer.get("step"):
+        return None
+    step = Step.of(answer["step"])
+    step["payload"] = Task.of((yield from once(get(f"/tasks/{step.id}")))).payload
+    return step
+
+
+def _steps_with_payloads(plan_id: str) -> Steps[Items[Step]]:
+    steps = yield from steps_of(plan_id)
+    tasks = yield from list_tasks({"plan_id": plan_id, "with_payload": True}, sys.maxsize)
+    payloads = {task.id: task.payload for task in tasks}
+    for step in steps:
+        step["payload"] = payloads.get(step.id)
+    return steps
 
 
 def _list_plans(query: Mapping[str, QueryValue], limit: int) -> Steps[Items[Plan]]:

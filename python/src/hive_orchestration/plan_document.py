@@ -2,13 +2,14 @@
 
 Understood are hive's own document (``{"name": ..., "steps": [{"name", "needs", "task": {...}}]}``) and what the
 platform's programs have: a list of dicts, or one under ``subtasks``, whose needs and names are called in several
-ways.
+ways, and the document of the platform's planner.
 """
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Mapping, Sequence, Union
+from typing import Any, Dict, List, Mapping, Sequence, Tuple, Union
 
+from . import planner_document as planner
 from .errors import InvalidArgumentError
 from .specs import TASK_OPTIONS, task_spec
 
@@ -49,17 +50,29 @@ STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *RULE_KEYS, "task
 
 def plan_document(plan: PlanLike) -> Document:
     """The PlanDocument that ``plan`` means. Raises InvalidArgumentError with the path of what it does not know."""
+    head, steps = _split(plan)
+    if planner.is_from_planner(head, steps):
+        head, steps = planner.converted_head(head), [planner.converted_step(one, head, STEP_KEYS) for one in steps]
+    return {**head, "steps": [_step(step, f"steps[{place}]") for place, step in enumerate(steps)]}
+
+
+def planner_fields(plan: PlanLike) -> Dict[str, Any]:
+    """The fields of a planner's document that :func:`plan_document` has no place for."""
+    head, steps = _split(plan)
+    return planner.other_fields(head) if planner.is_from_planner(head, steps) else {}
+
+
+def _split(plan: PlanLike) -> Tuple[Dict[str, Any], List[Any]]:
     if isinstance(plan, Mapping):
-        document = {key: value for key, value in plan.items() if key not in _STEP_LISTS}
+        head = {key: value for key, value in plan.items() if key not in _STEP_LISTS}
         steps = next((plan[key] for key in _STEP_LISTS if key in plan), None)
     else:
-        document, steps = {}, plan
+        head, steps = {}, plan
     if not isinstance(steps, Sequence) or isinstance(steps, (str, bytes)) or not steps:
         raise InvalidArgumentError(
             "must be a list with at least one step", field="steps", next_step='write [{"name": ..., "task_type": ...}]'
         )
-    document["steps"] = [_step(step, f"steps[{place}]") for place, step in enumerate(steps)]
-    return document
+    return head, [step.model_dump(exclude_none=True) if hasattr(step, "model_dump") else step for step in steps]
 
 
 def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:

@@ -8,6 +8,7 @@ when run.
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, Dict, Generator, Iterable, List, TypeVar
 
 Self = TypeVar("Self", bound="Awaited")
@@ -28,6 +29,14 @@ class Id(str, Awaited):
     """The id of a task, worker or plan: a text, such as ``task-0000000000g5m``."""
 
     __slots__ = ()
+
+
+_TASK_ID = re.compile("task-(?!0{13})[0-9a-f][0-9a-hjkmnp-tv-z]{12}")
+
+
+def is_task_id(value: object) -> bool:
+    """Whether the value has the form of the id of a task or plan."""
+    return isinstance(value, str) and _TASK_ID.fullmatch(value) is not None
 
 
 class Items(List[Item], Awaited):

@@ -12,6 +12,7 @@ from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Union
 from .errors import InvalidArgumentError
 from .exchange import milliseconds
 from .forks import renew_in_children
+from .platform_fields import FIRST_PHASE, annotations_of
 from .step_refs import StepRef, StepResult
 
 Spec = Dict[str, Any]
@@ -53,8 +54,16 @@ def task_spec(
     queue_timeout: float = 0.0,
     content_type: str = "",
     trace_parent: str = "",
+    trace_state: str = "",
     exclude: Any = None,
     include: Any = None,
+    description: str = "",
+    stage: str = "",
+    annotations: Optional[Mapping[str, Any]] = None,
+    tags: Optional[Sequence[str]] = None,
+    workflow: Any = None,
+    current_phase: str = "",
+    max_retries: Optional[int] = None,
 ) -> Spec:
     """A TaskSpec. Times are seconds; what is 0 or empty takes the node's default."""
     if not isinstance(task_type, str) or not task_type:
@@ -70,6 +79,14 @@ def task_spec(
         spec["content_type"] = content_type
     if title:
         spec["title"] = title
+    if description:
+        spec["description"] = description
+    if stage:
+        spec["stage"] = stage
+    if annotations or tags or workflow is not None or current_phase not in ("", None, FIRST_PHASE):
+        spec["annotations"] = _annotations(annotations, tags, workflow, current_phase)
+    if max_retries is not None:
+        max_attempts = _attempts_of(max_retries, max_attempts)
     if priority:
         spec["priority"] = priority
     if required_capabilities:
@@ -84,6 +101,8 @@ def task_spec(
         spec["not_before_at"] = _time_text(start_at, "start_at")
     if trace_parent:
         spec["trace_parent"] = trace_parent
+    if trace_state:
+        spec["trace_state"] = trace_state
     if delay:
         spec["delay_ms"] = milliseconds(delay, "delay")
     if run_timeout or total_timeout:
@@ -114,6 +133,25 @@ def task_spec(
 
 TASK_OPTIONS = frozenset(list(inspect.signature(task_spec).parameters)[2:])
 """The keywords of :func:`task_spec`."""
+
+
+def _annotations(given: Optional[Mapping[str, Any]], tags: Any, workflow: Any, phase: str) -> Dict[str, str]:
+    annotations = annotations_of(given or {}, "annotations")
+    if tags:
+        annotations.update(annotations_of({"tags": _names(tags, "tags")}, "tags"))
+    if workflow is not None:
+        annotations.update(annotations_of({"workflow": workflow}, "workflow"))
+    if phase:
+        annotations["current_phase"] = phase
+    return annotations
+
+
+def _attempts_of(max_retries: int, max_attempts: int) -> int:
+    if not isinstance(max_retries, int) or not 0 <= max_retries < 1000:
+        raise InvalidArgumentError(f"must be 0 to 999, got {max_retries!r}", field="max_retries")
+    if max_attempts:
+        raise InvalidArgumentError("cannot be combined with max_attempts", field="max_retries")
+    return max_retries + 1
 
 
 def _retry(max_attempts: int, backoff: float, multiplier: float, backoff_max: float, jitter: float) -> Dict[str, int]:

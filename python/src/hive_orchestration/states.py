@@ -22,6 +22,8 @@ _STATES_BY_WORD: Dict[str, Tuple[str, ...]] = {
     "pending": ("scheduled", "blocked", "queued"),
     "queued": ("queued",),
     "running": ("leased", "running"),
+    "in_progress": ("leased", "running"),
+    "assigned": ("leased", "running"),
     "completed": ("completed",),
     "failed": ("failed",),
     "canceled": ("canceled", "skipped"),
@@ -53,4 +55,6 @@ def state_to_set(status: str) -> str:
     """The state that a client asks for by ``status``: one of those that a task can be put into by hand."""
     states_of(status)
     word = status.lower()
-    return {"cancelled": "canceled", "pending": "queued"}.get(word, word)
+    return {"cancelled": "canceled", "pending": "queued", "in_progress": "running", "assigned": "running"}.get(
+        word, word
+    )

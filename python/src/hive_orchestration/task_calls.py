@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
+import re
 from datetime import datetime
 from typing import Any, Dict, Iterable, Mapping, Optional, Sequence, Union
+from uuid import UUID
 
-from .answers import Explanation, Task, TaskChange, TaskCounts
+from .answers import Explanation, Task, TaskChange, TaskCounts, by_priority
 from .calls import Calls
 from .creating import create_all
 from .errors import FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
 from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, seconds_text, texts_of
 from .list_filters import Time, life_query
+from .platform_fields import annotations_of, with_title_first
 from .records import Id, Items
 from .specs import ArrayItems, Limits, Spec, task_spec
 from .states import state_to_set, states_of
 
 _PAGE_MAX = 1000
+_UUID = re.compile("[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}", re.IGNORECASE)
 _MARKS_OF_CLIENTS = ("driven_by_client", "updated_by_client", "canceled_by_client")
 
 
 class TaskCalls(Calls):
     """The part of :class:`Client` that deals with tasks."""
 
+    @with_title_first(("description", "payload", "priority"), skip=1)
     def create_task(
         self,
         task_type: str,
@@ -53,8 +58,16 @@ class TaskCalls(Calls):
         queue_timeout: float = 0.0,
         content_type: str = "",
         trace_parent: str = "",
+        trace_state: str = "",
         exclude: Any = None,
         include: Any = None,
+        description: str = "",
+        stage: str = "",
+        annotations: Optional[Mapping[str, Any]] = None,
+        tags: Optional[Sequence[str]] = None,
+        workflow: Any = None,
+        current_phase: str = "",
+        max_retries: Optional[int] = None,
     ) -> Id:
         """Creates a task and returns its id once it is on disk.
 
@@ -67,7 +80,8 @@ class TaskCalls(Calls):
         ``start_at`` is the earliest start; a ``datetime`` without a zone is local time. ``queue_timeout`` bounds each
         wait in the queue. The first retry waits ``backoff`` seconds, and each later one ``backoff_multiplier`` times
         as long, up to ``backoff_max``; ``backoff_jitter`` (0 to 1) takes up to that share off. ``content_type`` is the
-        media type of a payload that is not JSON. ``trace_parent`` is a W3C trace context; default: the current one.
+        media type of a payload that is not JSON. ``trace_parent`` and ``trace_state`` are a W3C trace context;
+        default: the current one.
 
         It waits in ``queue``, and for each of ``limits``: names, ``"name:key"``, or dicts of name, key and units. It
         starts when all of them have room. Tasks of a ``fair_key`` take turns with those of others in the queue; a key of
@@ -78,6 +92,10 @@ class TaskCalls(Calls):
         combinations are the items; ``ctx.item`` is the one at hand. At most ``max_parallel`` run at a time. Once more
         than ``max_failures`` have failed, a number or a text such as ``"5%"``, nothing more is started. ``exclude``
         removes combinations, and ``include`` adds items.
+
+        ``description`` is free text. ``stage`` and ``annotations`` can be changed later, with :meth:`annotate_task`.
+        The platform's ``tags``, ``workflow`` and ``current_phase`` become annotations, and its ``max_retries`` is one
+        less than ``max_attempts``. Two strings before a third position or ``payload=`` are the title and the type.
         """
         options = dict(locals())
         del options["self"]
@@ -96,6 +114,8 @@ class TaskCalls(Calls):
 
         With ``wait`` it answers when the task has ended, or after so many seconds as it is then.
         """
+        if isinstance(task_id, UUID) or (isinstance(task_id, str) and _UUID.fullmatch(task_id)):
+            return self.run(_nothing())  # the platform's form of an id
         query: Dict[str, QueryValue] = {"wait": seconds_text(wait, "wait")} if wait else {}
         return self.run(_get_or_none(f"/tasks/{in_path(task_id, 'task_id')}", query, wait))
 
@@ -107,13 +127,16 @@ class TaskCalls(Calls):
         """
         return self.list_tasks(status=status, task_type=task_type, limit=limit)
 
-    def get_queued_tasks(self, *, task_type: str = "", limit: int = 1000) -> Items[Task]:
-        """Tasks that are ready and wait for a worker."""
-        return self.list_tasks(status="queued", task_type=task_type, limit=limit)
+    def get_queued_tasks(self, limit: int = 1000, task_type: Optional[str] = None) -> Items[Task]:
+        """Tasks that are ready and wait for a worker, with payloads. Highest priority first, then oldest."""
+        return self.list_tasks(status="queued", task_type=task_type or "", limit=limit, with_payload=True)
 
-    def get_pending_tasks(self, *, task_type: str = "", limit: int = 1000) -> Items[Task]:
-        """Tasks that have not begun: queued, or waiting for a time or for other steps."""
-        return self.list_tasks(status="pending", task_type=task_type, limit=limit)
+    def get_pending_tasks(self, task_type: Optional[str] = None, limit: int = 1000) -> Items[Task]:
+        """The same for all tasks that have not begun: queued, or waiting for a time or for other steps.
+
+        ``next_page_token`` only tells that there are more. To page through them, use :meth:`list_tasks`.
+        """
+        return self.run(_first_pending(task_type or "", limit))
 
     def list_tasks(
         self,
@@ -134,9 +157,13 @@ class TaskCalls(Calls):
         with_counts: bool = False,
         limit: int = 1000,
         page_token: str = "",
+        stage: str = "",
+        annotations: Optional[Mapping[str, str]] = None,
+        with_payload: bool = False,
+        with_result: bool = False,
     ) -> Items[Task]:
-        """Tasks that match all that is given, without payload and result. ``worker_id``: those that it has now;
-        ``page_token``: that of the list before.
+        """Tasks that match all that is given, with payload and result only on request. ``worker_id``: those that it has
+        now; ``page_token``: that of the list before.
 
         ``created_after`` and the like: a ``datetime``, a ``timedelta`` before now, or a text such as ``1h``.
         ``with_counts``: the list's ``counts`` say how many match, whatever ``limit`` is.
@@ -151,6 +178,10 @@ class TaskCalls(Calls):
             "worker_id": worker_id,
             "title_contains": title_contains,
             "newest_first": newest_first,
+            "stage": stage,
+            "annotation": [f"{key}={value}" for key, value in (annotations or {}).items()],
+            "with_payload": with_payload,
+            "with_result": with_result,
             **life_query(
                 created_after=created_after,
                 created_before=created_before,
@@ -158,7 +189,7 @@ class TaskCalls(Calls):
                 finished_before=finished_before,
             ),
         }
-        return self.run(_list_tasks(query, limit, page_token, with_counts))
+        return self.run(list_tasks(query, limit, page_token, with_counts))
 
     def update_task_status(
         self,
@@ -170,22 +201,53 @@ class TaskCalls(Calls):
         progress: Optional[float] = None,
         attempt: int = 0,
         expected_revision: str = "",
+        force: bool = False,
+        stage: Optional[str] = None,
+        annotations: Optional[Mapping[str, Any]] = None,
     ) -> TaskChange:
         """Drives a task by hand: ``running`` takes it, ``completed``, ``failed`` or ``canceled`` end it.
 
         ``metadata``: its result. ``progress``: 0 to 1. ``message``: why, or with ``progress`` alone how far it is. With
         ``attempt`` it is refused unless that is the current one, with ``expected_revision`` if the task has changed
         since it had that ``revision``. FailedPreconditionError names both states when the task cannot change so.
+
+        Only ``completed`` and ``failed`` have a result; with any other status, ``metadata`` is added to the annotations.
+        ``force`` sets the status from any other one, also from an end. ``stage`` and ``annotations`` are as in
+        :meth:`annotate_task`, and change together with the status.
         """
         body = texts_of(state=state_to_set(status) if status else "", expected_revision=expected_revision)
         body.update(texts_of(**{"message" if status else "progress_message": message}))
-        if metadata is not None:
+        if metadata is not None and body.get("state") in ("completed", "failed"):
             body["result"] = metadata
+        elif metadata is not None:
+            fields = metadata if isinstance(metadata, Mapping) else {"metadata": metadata}
+            body.update(_annotation_changes(fields, None, "metadata"))
+        for key, value in _annotation_changes(annotations or {}, stage, "annotations").items():
+            body[key] = {**body.get(key, {}), **value} if key == "annotations" else value
+        if force:
+            body["force"] = True
         if progress is not None:
             body["progress_ppm"] = round(min(max(progress, 0.0), 1.0) * 1_000_000)
         if attempt:
             body["attempt"] = attempt
         return self.run(_update(f"/tasks/{in_path(task_id, 'task_id')}", body))
+
+    def annotate_task(
+        self,
+        task_id: str,
+        annotations: Optional[Mapping[str, Any]] = None,
+        *,
+        stage: Optional[str] = None,
+        expected_revision: str = "",
+    ) -> TaskChange:
+        """Changes the annotations and the stage of a task in any state.
+
+        A value of None removes its key, and one that is no string is stored as JSON. An empty ``stage`` removes the
+        stage. A task has at most 64 annotations, with 64 KiB in all.
+        """
+        return self.update_task_status(
+            task_id, stage=stage, annotations=annotations, expected_revision=expected_revision
+        )
 
     def cancel_task(
         self, task_id: str, message: str = "", *, grace: Optional[float] = None, expected_revision: str = ""
@@ -241,6 +303,32 @@ def _id_of(created: TaskChange) -> Id:
     return created.task_id
 
 
+def _annotation_changes(values: Mapping[str, Any], stage: Optional[str], field: str) -> Dict[str, Any]:
+    changes = {
+        "annotations": annotations_of({key: value for key, value in values.items() if value is not None}, field),
+        "remove_annotations": [key for key, value in values.items() if value is None],
+    }
+    return {**{key: value for key, value in changes.items() if value}, **({} if stage is None else {"stage": stage})}
+
+
+def _nothing() -> Steps[None]:
+    yield from ()
+
+
+def _first_pending(task_type: str, limit: int) -> Steps[Items[Task]]:
+    """The node orders only queued tasks by priority, so all the others are read, a page at a time."""
+    query: Dict[str, QueryValue] = {"type": task_type, "with_payload": True}
+    first = yield from list_tasks({**query, "state": "queued"}, limit)
+    more, token = first.next_page_token, ""
+    while True:
+        page = yield from list_tasks({**query, "state": ("scheduled", "blocked")}, _PAGE_MAX, token)
+        known = by_priority({task.id: task for task in (*first, *page)}.values())
+        more = more or (known[limit].id if len(known) > limit else "")
+        first, token = Items(known[:limit], more), page.next_page_token
+        if not token:
+            return first
+
+
 def _create_tasks(specs: Sequence[Spec]) -> Steps[Items[Id]]:
     outcomes = yield from create_all(specs)
     ids: Items[Id] = Items()
@@ -259,7 +347,10 @@ def _get_or_none(path: str, query: Mapping[str, QueryValue], wait: float) -> Ste
         return None
 
 
-def _list_tasks(query: Mapping[str, QueryValue], limit: int, page_token: str, with_counts: bool) -> Steps[Items[Task]]:
+def list_tasks(
+    query: Mapping[str, QueryValue], limit: int, page_token: str = "", with_counts: bool = False
+) -> Steps[Items[Task]]:
+    """The tasks that match a query of the API, from as many pages as ``limit`` needs."""
     if limit < 1:
         raise InvalidArgumentError("must be at least 1", field="limit", next_step="omit it for the default of 1,000")
     found: Items[Task] = Items(next_page_token=page_token)

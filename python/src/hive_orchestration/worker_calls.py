@@ -22,9 +22,11 @@ class WorkerCalls(Calls):
     def register_worker(
         self,
         name: str = "",
-        role: str = "",
-        capabilities: Sequence[str] = (),
+        role: Optional[str] = None,
+        capabilities: Optional[Sequence[str]] = None,
+        metadata: Optional[Mapping[str, Any]] = None,
         *,
+        worker_id: str = "",
         worker_type: str = "",
         labels: Optional[Mapping[str, str]] = None,
         slots: int = 0,
@@ -32,24 +34,27 @@ class WorkerCalls(Calls):
         """Registers a worker that picks its tasks by hand, and returns its id. Nothing is pushed to it, and it counts
         as active as long as its heartbeats come.
 
-        The same ``name`` is the same worker; default: this machine and process. ``worker_type`` is another word for
-        ``role``. ``slots``: for people to see.
+        The same ``name`` is the same worker; default: this machine and process. ``worker_id`` is another word for
+        ``name``, and ``worker_type`` for ``role``. ``slots`` and ``metadata``, any JSON object, are for people to see.
         """
-        if isinstance(capabilities, str) or not isinstance(role, str):
+        if isinstance(capabilities, str) or not isinstance(role or "", str):
             raise InvalidArgumentError("must be a list of strings", field="capabilities", next_step='write ["python"]')
-        spec: Dict[str, Any] = {"name": name or own_name(), "role": role or worker_type, "slots": slots}
-        spec["capabilities"] = list(capabilities)
+        spec: Dict[str, Any] = {"name": name or worker_id or own_name(), "role": role or worker_type, "slots": slots}
+        spec["capabilities"] = list(capabilities or ())
         spec["labels"] = dict(labels or {})
+        if metadata:
+            spec["metadata"] = dict(metadata)
         return self.ask(
             change("POST", "/workers", spec, is_repeatable=True), lambda answer: WorkerInfo.of(answer["worker"]).id
         )
 
-    def update_worker_heartbeat(self, worker_id: str, status: str = "") -> WorkerChange:
+    def update_worker_heartbeat(self, worker_id: str, status: Optional[str] = None) -> WorkerChange:
         """Says that a worker, by id or name, is alive.
 
         ``status``: draining also says that it takes nothing new, and active that it does again. Without one, or with
         idle or busy, that stays as it is.
         """
+        status = status or ""
         if status not in _STATUSES:
             raise InvalidArgumentError(
                 f"invalid heartbeat status {status!r}",
@@ -58,13 +63,13 @@ class WorkerCalls(Calls):
             )
         return self.run(_beat(f"/workers/{in_path(worker_id, 'worker_id')}", status))
 
-    def heartbeat(self, worker_id: str, status: str = "") -> WorkerChange:
+    def heartbeat(self, worker_id: str, status: Optional[str] = None) -> WorkerChange:
         """The same as :meth:`update_worker_heartbeat`."""
         return self.update_worker_heartbeat(worker_id, status)
 
-    def get_active_workers(self, role: str = "") -> Items[WorkerInfo]:
+    def get_active_workers(self, role: Optional[str] = None) -> Items[WorkerInfo]:
         """All workers that are alive, or those of one role."""
-        return self.run(_list_workers(role))
+        return self.run(_list_workers(role or ""))
 
     def get_worker(self, worker_id: str) -> WorkerInfo:
         """One worker, by id or name. Raises NotFoundError."""

@@ -1,0 +1,38 @@
+"""Blocking reads that the platform's functions share."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Optional
+
+from ..answers import Task
+from ..records import is_task_id
+
+if TYPE_CHECKING:
+    from ..client import Client
+
+
+def blocking(client: Optional[Client]) -> Client:
+    """A view of the client, or of the default one, that blocks even while an event loop runs."""
+    from ..client import get_client  # That module imports this package.
+
+    view = copy.copy(client or get_client())
+    view.is_blocking = True
+    return view
+
+
+def find_task(client: Client, task_id: object) -> Optional[Task]:
+    """The task, or None for an unknown id of any form."""
+    return client.get_task(str(task_id)) if is_task_id(task_id) else None
+
+
+def each_task(client: Client, **filters: Any) -> Iterator[Task]:
+    """All tasks that match, with payloads, a page at a time."""
+    token = ""
+    while True:
+        page = client.list_tasks(with_payload=True, page_token=token, **filters)
+        yield from page
+        token = page.next_page_token
+        if not token:
+            return
