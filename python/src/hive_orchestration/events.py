@@ -112,7 +112,8 @@ def _publish(request: Request, event: OwnEvent) -> Steps[Record]:
     try:
         return Record((yield from once(request)))
     except (FailedPreconditionError, InvalidArgumentError) as refusal:
-        if not refusal.field.endswith("metadata") or event.source or event.metadata or event.correlation_id:
+        is_too_old = isinstance(refusal, FailedPreconditionError) or refusal.field.endswith("metadata")
+        if not is_too_old or event.source or event.metadata or event.correlation_id:
             raise
     # A cluster that is not fully upgraded has no metadata, and this event needs none.
     return Record((yield from once(change("POST", "/events", published(event, has_envelope=False)))))

@@ -14,7 +14,7 @@ from .plan_results import PlanCreated, steps_of
 from .records import Id, Items, Record
 from .specs import Limits, limit_uses, unique_key
 from .states import status_of
-from .task_calls import list_tasks
+from .task_calls import list_with_payloads
 
 if TYPE_CHECKING:
     from .client import Client
@@ -202,7 +202,7 @@ def _next_step(plan_id: str) -> Steps[Optional[Step]]:
 
 def _steps_with_payloads(plan_id: str) -> Steps[Items[Step]]:
     steps = yield from steps_of(plan_id)
-    tasks = yield from list_tasks({"plan_id": plan_id, "with_payload": True}, sys.maxsize)
+    tasks = yield from list_with_payloads({"plan_id": plan_id}, sys.maxsize)
     payloads = {task.id: task.payload for task in tasks}
     for step in steps:
         step["payload"] = payloads.get(step.id)

@@ -129,7 +129,7 @@ class TaskCalls(Calls):
 
     def get_queued_tasks(self, limit: int = 1000, task_type: Optional[str] = None) -> Items[Task]:
         """Tasks that are ready and wait for a worker, with payloads. Highest priority first, then oldest."""
-        return self.list_tasks(status="queued", task_type=task_type or "", limit=limit, with_payload=True)
+        return self.run(list_with_payloads({"state": "queued", "type": task_type or ""}, limit))
 
     def get_pending_tasks(self, task_type: Optional[str] = None, limit: int = 1000) -> Items[Task]:
         """The same for all tasks that have not begun: queued, or waiting for a time or for other steps.
@@ -189,7 +189,7 @@ class TaskCalls(Calls):
                 finished_before=finished_before,
             ),
         }
-        return self.run(list_tasks(query, limit, page_token, with_counts))
+        return self.run(_list_tasks(query, limit, page_token, with_counts))
 
     def update_task_status(
         self,
@@ -317,11 +317,10 @@ def _nothing() -> Steps[None]:
 
 def _first_pending(task_type: str, limit: int) -> Steps[Items[Task]]:
     """The node orders only queued tasks by priority, so all the others are read, a page at a time."""
-    query: Dict[str, QueryValue] = {"type": task_type, "with_payload": True}
-    first = yield from list_tasks({**query, "state": "queued"}, limit)
+    first = yield from list_with_payloads({"type": task_type, "state": "queued"}, limit)
     more, token = first.next_page_token, ""
     while True:
-        page = yield from list_tasks({**query, "state": ("scheduled", "blocked")}, _PAGE_MAX, token)
+        page = yield from list_with_payloads({"type": task_type, "state": ("scheduled", "blocked")}, _PAGE_MAX, token)
         known = by_priority({task.id: task for task in (*first, *page)}.values())
         more = more or (known[limit].id if len(known) > limit else "")
         first, token = Items(known[:limit], more), page.next_page_token
@@ -347,10 +346,17 @@ def _get_or_none(path: str, query: Mapping[str, QueryValue], wait: float) -> Ste
         return None
 
 
-def list_tasks(
-    query: Mapping[str, QueryValue], limit: int, page_token: str = "", with_counts: bool = False
-) -> Steps[Items[Task]]:
-    """The tasks that match a query of the API, from as many pages as ``limit`` needs."""
+def list_with_payloads(query: Mapping[str, QueryValue], limit: int, page_token: str = "") -> Steps[Items[Task]]:
+    """The tasks that match a query of the API. A node of release 1.0.0 lists them without payloads."""
+    try:
+        return (yield from _list_tasks({**query, "with_payload": True}, limit, page_token, False))
+    except (InvalidArgumentError, FailedPreconditionError) as refusal:
+        if isinstance(refusal, InvalidArgumentError) and refusal.field != "with_payload":
+            raise
+    return (yield from _list_tasks(query, limit, page_token, False))
+
+
+def _list_tasks(query: Mapping[str, QueryValue], limit: int, page_token: str, with_counts: bool) -> Steps[Items[Task]]:
     if limit < 1:
         raise InvalidArgumentError("must be at least 1", field="limit", next_step="omit it for the default of 1,000")
     found: Items[Task] = Items(next_page_token=page_token)

@@ -124,7 +124,8 @@ def get_queued_tasks(
     if limit == 0:
         return []
     count = sys.maxsize if limit is None or limit < 0 else limit
-    return [as_dict(task) for task in blocking(client).get_queued_tasks(count, task_type)]
+    tasks = blocking(client).list_tasks(status="queued", task_type=task_type or "", limit=count, with_payload=True)
+    return [as_dict(task) for task in tasks]
 
 
 def delete_task(task_id: str, *, client: Optional[Client] = None) -> bool:
