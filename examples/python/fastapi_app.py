@@ -8,7 +8,7 @@ With a node running, start the app and a worker in this folder:
     curl localhost:8000/exports/TASK_ID
 """
 
-# mypy: disable-error-code="import, misc"
+# mypy: disable-error-code="import, misc, var-annotated"
 
 from datetime import date
 from decimal import Decimal

@@ -57,6 +57,12 @@ class Box(Generic[T]):
     content: T
 
 
+@dataclass
+class Marker:
+    place: Union[Point, NamedPoint]
+    icon: Union[Path, int]
+
+
 class Color(enum.Enum):
     RED = "red"
 
@@ -127,6 +133,8 @@ VALUES = [
         [NamedPoint(1, 2, "n"), Point(3)],
         [{"x": 1, "y": 2, "name": "n"}, {"x": 3, "y": 0}],
     ),
+    (bytes, b"", ""),
+    (Marker, Marker(NamedPoint(1, 2, "n"), Path("a")), {"place": {"x": 1, "y": 2, "name": "n"}, "icon": "a"}),
     (Union[Path, str], "stays text", "stays text"),
 ]
 
@@ -189,6 +197,8 @@ def test_a_whole_payload_and_extra_keywords_are_typed(hive_server):
         (Login, Login(password="secret"), "payload.value.password"),
         (Tree, Tree(Path("a"), note=NOON), "payload.value.note"),
         (Tree, Tree(Path("a"), note=object()), "payload.value"),
+        (Union[str, bytes], b"would arrive as base64", "payload.value"),
+        (list[Marker], [Marker(Point(1), 1.5)], "payload.value[0].icon"),
         (Union[Point, Tree], 5, "payload.value"),
     ],
 )

@@ -75,7 +75,7 @@ class Codec:
 
     def decode_result(self, data: Any) -> Any:
         """Rebuilds a result. Unless the task is strict, one that does not fit stays plain JSON, with a warning."""
-        if data is None and not self._is_strict:
+        if data is None and not self._is_strict and not self.is_binary:
             return None
         try:
             return self._from_plain(self.from_content(data))
@@ -88,6 +88,8 @@ class Codec:
 
     def from_content(self, content: Any) -> Any:
         """Restores a whole payload or result that is bytes. The node returns those as text if they are UTF-8."""
+        if content is None and self._hint in (bytes, bytearray):  # The node does not store empty content.
+            return b""
         return content.encode() if self.is_binary and isinstance(content, str) else content
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -95,7 +97,7 @@ class Codec:
 
     @cached_property
     def _may_become_plain(self) -> bool:
-        return has_plain_alternative(self._hint)
+        return has_plain_alternative(self._hint) and not self._unsupported
 
     @cached_property
     def _adapted(self) -> Any:
@@ -149,11 +151,13 @@ def _changes(given: Any, rebuilt: Any, field: str, may_become_plain: bool) -> It
 
 
 def _is_acceptable(given: Any, rebuilt: Any, may_become_plain: bool) -> bool:
+    if isinstance(given, (bytes, bytearray)):  # As a string, they would be base64.
+        return bool(given == rebuilt)
     if isinstance(given, _PLAIN) or (may_become_plain and isinstance(rebuilt, _PLAIN)):
         return True
     if isinstance(given, os.PathLike):
         return isinstance(rebuilt, (str, os.PathLike))
-    return bool(given == rebuilt)  # a frozenset for a set, or a bytearray for bytes
+    return bool(given == rebuilt)  # a frozenset for a set
 
 
 def _is_aligned(given: Any, rebuilt: Any) -> bool:

@@ -7,11 +7,13 @@ and the unions that msgspec rejects because it cannot tell their members apart b
 from __future__ import annotations
 
 import contextlib
+import dataclasses
+import functools
 import json
 import re
 from collections import abc
 from pathlib import PurePath
-from typing import Annotated, Any, Literal, get_args, get_origin
+from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
 
 import msgspec
 
@@ -51,22 +53,23 @@ def adapted(hint: Any) -> Any:
     try:
         msgspec.json.Decoder(hint)
     except TypeError:
+        if dataclasses.is_dataclass(hint) and origin is None:
+            return _Custom("Fields", (), {"build": functools.partial(_from_fields, hint)})
         if not members or origin in (Annotated, Literal):
             raise
     else:
         return hint
     members = tuple(member if member is ... else adapted(member) for member in members)
     if is_union(hint):
-        return _AnyOf("AnyOf", (), {"members": sorted(members, key=is_typed)})  # in doubt, a value stays plain
+        in_order = sorted(members, key=lambda member: isinstance(member, _Custom) or is_typed(member))  # plain first
+        return _Custom("AnyOf", (), {"build": functools.partial(_choose, in_order)})
     hint = origin[members]  # type: ignore[index]
     msgspec.json.Decoder(hint)
     return hint
 
 
-class _AnyOf(type):
-    """A class that stands for a union, so that msgspec leaves the choice to :func:`_choose`."""
-
-    members: list[Any]
+class _Custom(type):
+    """A class that stands for an annotation which msgspec rejects, so that msgspec leaves its values to ``build``."""
 
     def __instancecheck__(cls, instance: object) -> bool:
         return True
@@ -85,6 +88,18 @@ def _choose(members: list[Any], plain: Any) -> Any:
     return candidates[0]
 
 
+def _from_fields(kind: Any, plain: Any) -> Any:
+    """Builds a dataclass that has such a union in a field."""
+    given = from_plain(plain, dict, "")
+    return kind(**{name: from_plain(given[name], hint, f".{name}") for name, hint in _fields_of(kind) if name in given})
+
+
+@functools.lru_cache(maxsize=1024)
+def _fields_of(kind: Any) -> list[tuple[str, Any]]:
+    hints = get_type_hints(kind, include_extras=True)
+    return [(field.name, adapted(hints[field.name])) for field in dataclasses.fields(kind) if field.init]
+
+
 def _other_to_plain(value: Any) -> Any:
     if isinstance(value, (StepRef, StepResult)):
         return marker_of(value)
@@ -99,8 +114,8 @@ def _other_to_plain(value: Any) -> Any:
 
 
 def _other_from_plain(kind: Any, plain: Any) -> Any:
-    if isinstance(kind, _AnyOf):
-        return _choose(kind.members, plain)
+    if isinstance(kind, _Custom):
+        return vars(kind)["build"](plain)
     if is_model(kind):
         return _model_from_plain(kind, plain)
     if isinstance(kind, type) and issubclass(kind, (PurePath, str)) and isinstance(plain, str):
