@@ -1,3 +1,3 @@
 # hive::http: an HTTP/1.1 server for many connections, with Boost.Beast. Of hive it knows certificates only.
-hive_library(http SOURCES exchange.cpp problem.cpp server.cpp LINKS hive::base
+hive_library(http SOURCES exchange.cpp problem.cpp server.cpp stream_buffer.cpp LINKS hive::base
              PRIVATE_LINKS hive::gate Boost::headers nlohmann_json::nlohmann_json Threads::Threads)

@@ -9,14 +9,21 @@
 
 namespace hive::http {
 
+bool equals_in_any_case(std::string_view left, std::string_view right) {
+  return std::equal(left.begin(), left.end(), right.begin(), right.end(),
+                    [](unsigned char one, unsigned char other) { return std::tolower(one) == std::tolower(other); });
+}
+
 std::string_view find_header(const std::vector<header>& headers, std::string_view name) {
-  const auto is_same = [](char left, char right) {
-    return std::tolower(static_cast<unsigned char>(left)) == std::tolower(static_cast<unsigned char>(right));
-  };
   for (const auto& one : headers) {
-    if (std::equal(one.name.begin(), one.name.end(), name.begin(), name.end(), is_same)) return one.value;
+    if (equals_in_any_case(one.name, name)) return one.value;
   }
   return {};
+}
+
+std::size_t request::count_headers(std::string_view name) const {
+  return static_cast<std::size_t>(std::count_if(
+      headers.begin(), headers.end(), [&](const http::header& one) { return equals_in_any_case(one.name, name); }));
 }
 
 void serve(const handler& answered_by, request asked, const exchange_ptr& exchange) {

@@ -13,6 +13,7 @@
 
 #include "base/result.hpp"
 #include "wire/gate/access/identity.hpp"
+#include "wire/http/stream_buffer.hpp"
 
 namespace hive::http {
 
@@ -24,14 +25,19 @@ struct header {
 /// The first value of the header, whatever the case of its name; empty: there is none.
 std::string_view find_header(const std::vector<header>& headers, std::string_view name);
 
+/// Compares ASCII letters without regard to case, as HTTP does for names and schemes.
+bool equals_in_any_case(std::string_view left, std::string_view right);
+
 struct request {
   std::string method;  // "GET"
   std::string path;    // "/api/v1/tasks", as it was sent
   std::string query;   // what stands behind the "?", as it was sent
   std::vector<http::header> headers;
   std::string body;
+  bool is_http_1_0 = false;
 
   [[nodiscard]] std::string_view header(std::string_view name) const { return find_header(headers, name); }
+  [[nodiscard]] std::size_t count_headers(std::string_view name) const;
 };
 
 struct answer {
@@ -59,7 +65,9 @@ class exchange {
   /// Status, headers and perhaps a first piece of an answer whose length is not known.
   virtual void begin(http::answer head) = 0;
   /// False if the client is gone, or so far behind that it was given up: stop writing.
-  virtual bool write(std::string piece) = 0;
+  virtual bool write(std::string text) = 0;
+  /// The same for a piece that several responses share.
+  virtual bool write(piece_ptr shared) = 0;
   /// Bytes that were written and have not left yet.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
   virtual void end() = 0;

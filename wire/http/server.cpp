@@ -1,13 +1,16 @@
 // The only source that includes Boost: its templates take long to compile.
 #include "wire/http/server.hpp"
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <ctime>
 #include <sstream>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -44,6 +47,17 @@ void probe_peers(int listening_socket) {
   set(IPPROTO_TCP, TCP_KEEPCNT, probes_max);
 }
 
+/// RFC 9112, section 3.2.2: a target such as http://HOST/PATH overrides the Host header.
+void take_host_from_path(request& asked) {
+  const auto scheme_end = asked.path.find("://");
+  if (asked.path.starts_with('/') || scheme_end == std::string::npos) return;
+  const auto host_at = scheme_end + 3;
+  const auto path_at = std::min(asked.path.find('/', host_at), asked.path.size());
+  std::erase_if(asked.headers, [](const header& one) { return equals_in_any_case(one.name, "Host"); });
+  asked.headers.push_back({"Host", asked.path.substr(host_at, path_at - host_at)});
+  asked.path = path_at == asked.path.size() ? "/" : asked.path.substr(path_at);
+}
+
 request head_of(const wire::request<wire::string_body>& message) {
   request request;
   request.method = text_of(message.method_string());
@@ -52,6 +66,8 @@ request head_of(const wire::request<wire::string_body>& message) {
   request.path = target.substr(0, query_at);
   if (query_at != std::string::npos) request.query = target.substr(query_at + 1);
   for (const auto& field : message) request.headers.push_back({text_of(field.name_string()), text_of(field.value())});
+  request.is_http_1_0 = message.version() == 10;
+  take_host_from_path(request);
   return request;
 }
 
@@ -78,8 +94,8 @@ void turn_away(tcp::socket& socket) {
 class answering final : public exchange, public std::enable_shared_from_this<answering> {
  public:
   answering(std::shared_ptr<server_core> core, const session_ptr& from, std::uint64_t number,
-            std::shared_ptr<progress> state)
-      : core_(std::move(core)), session_(from), number_(number), progress_(std::move(state)) {}
+            std::shared_ptr<stream_buffer> state)
+      : core_(std::move(core)), session_(from), number_(number), buffer_(std::move(state)) {}
   ~answering() override {
     if (!is_ended_) cut_off(problem_answer(500, {errc::internal, "the request was dropped", {}}));
   }
@@ -106,19 +122,20 @@ class answering final : public exchange, public std::enable_shared_from_this<ans
     write(std::move(first));
   }
 
-  bool write(std::string piece) override {
-    if (progress_->is_gone()) return false;
-    if (piece.empty()) return true;
-    if (progress_->waiting_bytes.fetch_add(piece.size()) > core_->limits.waiting_bytes_max) {
-      tell([number = number_](session& at) { at.give_up(number); });
-      return false;
-    }
-    tell(
-        [piece = std::move(piece), number = number_](session& at) mutable { at.send_piece(number, std::move(piece)); });
-    return true;
+  bool write(std::string text) override {
+    return write(std::make_shared<const piece>(std::move(text), core_->limits.streams));
   }
 
-  [[nodiscard]] std::size_t waiting_bytes() const override { return progress_->waiting_bytes; }
+  bool write(piece_ptr shared) override {
+    if (is_ended_) return false;
+    const auto outcome = buffer_->push(std::move(shared));
+    if (outcome == stream_buffer::pushed::first) tell([number = number_](session& at) { at.send_pieces(number); });
+    if (outcome == stream_buffer::pushed::overflow) tell([number = number_](session& at) { at.give_up(number); });
+    core_->relieve_streams();
+    return outcome == stream_buffer::pushed::first || outcome == stream_buffer::pushed::behind;
+  }
+
+  [[nodiscard]] std::size_t waiting_bytes() const override { return buffer_->waiting_bytes(); }
   void end() override {
     is_ended_ = true;
     tell([number = number_](session& at) { at.send_end(number); });
@@ -127,7 +144,7 @@ class answering final : public exchange, public std::enable_shared_from_this<ans
     if (is_begun_) return tell([number = number_](session& at) { at.give_up(number); });
     answer(std::move(refusal));
   }
-  void on_gone(std::function<void()> callback) override { progress_->on_gone(std::move(callback)); }
+  void on_gone(std::function<void()> callback) override { buffer_->on_gone(std::move(callback)); }
   std::optional<uid_t> owner() override {
     const auto at = session_.lock();
     return at ? at->owner() : std::nullopt;
@@ -152,16 +169,57 @@ class answering final : public exchange, public std::enable_shared_from_this<ans
   const std::shared_ptr<server_core> core_;
   const std::weak_ptr<session> session_;
   const std::uint64_t number_;
-  const std::shared_ptr<progress> progress_;
+  const std::shared_ptr<stream_buffer> buffer_;
   std::atomic<bool> is_begun_{false};
   std::atomic<bool> is_ended_{false};
 };
 
 }  // namespace
 
+void server_core::relieve_streams() {
+  if (!limits.streams->is_tight() || is_relieving_.exchange(true)) return;
+  asio::post(io, [this] {
+    std::vector<std::pair<std::size_t, session_ptr>> behind;
+    for (const auto& one : sessions) {
+      if (const auto bytes = one->waiting_bytes(); bytes > 0) behind.emplace_back(bytes, one);
+    }
+    std::sort(behind.begin(), behind.end());
+    std::vector<std::weak_ptr<session>> slowest;
+    slowest.reserve(behind.size());
+    for (const auto& one : behind) slowest.emplace_back(one.second);
+    drop_streams(std::move(slowest), 0);
+  });
+}
+
+void server_core::drop_streams(std::vector<std::weak_ptr<session>> slowest, std::size_t dropped) {
+  if (slowest.empty() || !limits.streams->is_tight()) {
+    is_relieving_ = false;
+    if (dropped > 0 && peers.on_streams_dropped) peers.on_streams_dropped(dropped);
+    return;
+  }
+  if (const auto one = slowest.back().lock(); one && one->waiting_bytes() > 0) {
+    one->close();
+    ++dropped;
+  }
+  slowest.pop_back();
+  asio::post(io, [this, rest = std::move(slowest), dropped]() mutable { drop_streams(std::move(rest), dropped); });
+}
+
+const std::string& session::date_now() {
+  thread_local std::time_t second = 0;
+  thread_local std::string text;
+  const std::time_t now = std::time(nullptr);
+  if (std::exchange(second, now) == now) return text;
+  std::tm parts{};
+  ::gmtime_r(&now, &parts);
+  std::array<char, 64> room{};
+  text.assign(room.data(), std::strftime(room.data(), room.size(), "%a, %d %b %Y %H:%M:%S GMT", &parts));
+  return text;
+}
+
 exchange_ptr session::begin_exchange() {
   is_begun_ = false;
-  current_ = std::make_shared<progress>();
+  current_ = std::make_shared<stream_buffer>(core_.limits.waiting_bytes_max, core_.limits.streams);
   return std::make_shared<answering>(core_.shared_from_this(), shared_from_this(), number_, current_);
 }
 
@@ -179,7 +237,6 @@ void session::handle() {
   expect_nothing();
   auto message = parser_->release();
   is_kept_ = message.keep_alive();
-  is_head_ = message.method() == wire::verb::head;
   const exchange_ptr answered_by = begin_exchange();
   watch();
   auto request = head_of(message);
@@ -189,7 +246,7 @@ void session::handle() {
 
 struct server::state {
   state(http::handler handle_with, http::limits limits, peer_rules peers)
-      : core(std::make_shared<server_core>(std::move(handle_with), limits, std::move(peers))),
+      : core(std::make_shared<server_core>(std::move(handle_with), std::move(limits), std::move(peers))),
         acceptor(core->io),
         pause(core->io),
         next_sweep(core->io) {}
@@ -289,7 +346,7 @@ std::uint16_t server::port() const { return state_->taken_port; }
 
 result<std::unique_ptr<server>> server::open(const std::string& host, std::uint16_t port, http::handler handle_with,
                                              http::limits limits, peer_rules peers) {
-  auto made = std::make_unique<state>(std::move(handle_with), limits, std::move(peers));
+  auto made = std::make_unique<state>(std::move(handle_with), std::move(limits), std::move(peers));
   if (auto listening = made->listen(host, port); !listening) return listening.failure();
   made->accept();
   made->sweep();

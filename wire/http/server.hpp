@@ -24,6 +24,8 @@ struct limits {
   std::uint32_t header_bytes_max = 16U << 10U;
   std::uint64_t body_bytes_max = 64ULL << 20U;
   std::size_t waiting_bytes_max = 4UL << 20U;  // of an answer in pieces, not read by the client yet
+  /// Limits the unread pieces of all answers together.
+  stream_budget_ptr streams = std::make_shared<stream_budget>(64UL << 20U);
   std::chrono::milliseconds idle{75'000};      // between an answer and the next request
   std::chrono::milliseconds handshake{5'000};  // with TLS: from the connection to the end of the handshake
   std::chrono::milliseconds header{10'000};    // from there to the end of the first header
@@ -44,6 +46,8 @@ struct peer_rules {
   /// Told of those that speak no TLS, or fail at it, or show a certificate that does not hold: where they come from,
   /// the certificate's subject, and why.
   std::function<void(const std::string& address, const std::string& subject, const gate::ending&)> on_refused;
+  /// Told how many streams were disconnected because `limits::streams` was tight.
+  std::function<void(std::size_t count)> on_streams_dropped{};
 };
 
 /// An HTTP/1.1 server for many connections with few threads: one thread of its own, which waits for nobody. Requests of

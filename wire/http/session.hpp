@@ -21,6 +21,9 @@
 #include <sstream>
 #include <string>
 #include <utility>
+#include <vector>
+
+#include <netinet/tcp.h>
 
 #include "wire/http/problem.hpp"
 #include "wire/http/server.hpp"
@@ -42,7 +45,7 @@ using session_ptr = std::shared_ptr<session>;
 class server_core : public std::enable_shared_from_this<server_core> {
  public:
   server_core(http::handler handle_with, http::limits limits_set, peer_rules rules)
-      : handler(std::move(handle_with)), limits(limits_set), peers(std::move(rules)) {}
+      : handler(std::move(handle_with)), limits(std::move(limits_set)), peers(std::move(rules)) {}
 
   const http::handler handler;
   const http::limits limits;
@@ -58,7 +61,13 @@ class server_core : public std::enable_shared_from_this<server_core> {
     if (steps_.size() == 1) post_step();
   }
 
+  /// If the stream budget is tight, disconnects the clients that are furthest behind until it is not. Thread-safe.
+  void relieve_streams();
+
  private:
+  /// Disconnects the last of `slowest` and continues in a later turn, when the memory of its pieces has been freed.
+  void drop_streams(std::vector<std::weak_ptr<session>> slowest, std::size_t dropped);
+
   void post_step() {
     asio::post(io, [this] {
       steps_.front()();
@@ -68,46 +77,7 @@ class server_core : public std::enable_shared_from_this<server_core> {
   }
 
   std::deque<std::function<void()>> steps_;
-};
-
-/// What an answer under way and its connection tell each other. Thread-safe.
-class progress {
- public:
-  std::atomic<std::size_t> waiting_bytes{0};
-
-  [[nodiscard]] bool is_gone() const { return is_gone_; }
-
-  void set_gone() {
-    std::function<void()> callback;
-    {
-      const std::lock_guard lock(mutex_);
-      is_gone_ = true;
-      callback.swap(callback_);
-    }
-    if (callback) callback();
-  }
-
-  void on_gone(std::function<void()> callback) {
-    {
-      const std::lock_guard lock(mutex_);
-      if (!is_gone_) {
-        callback_ = std::move(callback);
-        return;
-      }
-    }
-    callback();
-  }
-
-  /// The answer has ended: nobody cares any more whether the client goes.
-  void settle() {
-    const std::lock_guard lock(mutex_);
-    callback_ = nullptr;
-  }
-
- private:
-  std::mutex mutex_;
-  std::atomic<bool> is_gone_{false};
-  std::function<void()> callback_;
+  std::atomic<bool> is_relieving_{false};
 };
 
 /// One connection: request, answer, request... All on the server's thread.
@@ -119,6 +89,9 @@ class session : public std::enable_shared_from_this<session> {
   /// answer away together with it. So much and so long at most.
   static constexpr std::size_t farewell_bytes_max = 64UL << 20U;
   static constexpr std::chrono::milliseconds farewell_max{1000};
+
+  /// The kernel would otherwise take megabytes of a stream that nobody reads, outside the stream budget.
+  static constexpr int kernel_unsent_bytes_max = 128 << 10;
 
   session(server_core& core, tcp::socket socket) : core_(core), stream_(std::move(socket)) {}
 
@@ -189,19 +162,21 @@ class session : public std::enable_shared_from_this<session> {
     if (is_old_) is_kept_ = false;  // only its end tells such a client where the answer ends
     fill(*response, answer);
     response->chunked(!is_old_);
+    response->set("X-Accel-Buffering", "no");  // or nginx holds pieces back
+    ::setsockopt(stream_.socket().native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kernel_unsent_bytes_max,
+                 sizeof kernel_unsent_bytes_max);
     auto serializer = std::make_shared<wire::response_serializer<wire::empty_body>>(*response);
     expect_within(core_.limits.transfer);
     wire::async_write_header(stream_, *serializer,
                              [self = shared_from_this(), response, serializer](const error_code& problem, std::size_t) {
-                               problem ? self->close() : self->write_next();
+                               if (problem) return self->close();
+                               self->is_head_ ? self->finish() : self->write_next();
                              });
   }
 
-  /// What comes before the header waits for it; what comes behind the end is nobody's.
-  void send_piece(std::uint64_t number, std::string&& piece) {
-    if (number != number_ || !current_ || is_ending_) return;
-    pieces_.push_back(std::move(piece));
-    if (is_begun_ && !is_writing_) write_next();
+  /// Pieces that come before the header wait for it.
+  void send_pieces(std::uint64_t number) {
+    if (number == number_ && current_ && is_begun_ && !is_writing_) write_next();
   }
 
   void send_end(std::uint64_t number) {
@@ -213,6 +188,8 @@ class session : public std::enable_shared_from_this<session> {
   void give_up(std::uint64_t number) {
     if (number == number_ && current_) close();
   }
+
+  [[nodiscard]] std::size_t waiting_bytes() const { return current_ ? current_->waiting_bytes() : 0; }
 
   std::optional<uid_t> owner() {
     const auto& find = core_.peers.find_owner;
@@ -312,9 +289,10 @@ class session : public std::enable_shared_from_this<session> {
   void on_header(const error_code& problem) {
     leave_idle();
     is_kept_ = false;
-    is_head_ = false;
+    is_head_ = parser_->get().method() == wire::verb::head;
     is_old_ = parser_->get().version() == 10;
     if (is_late_) return refuse_late();
+    if (problem == wire::error::bad_method && skip_empty_line()) return read(core_.limits.header);
     if (problem == wire::error::header_limit || problem == wire::error::buffer_overflow)
       return refuse(431, "the header is longer than " + std::to_string(core_.limits.header_bytes_max) + " bytes");
     if (problem == wire::error::body_limit) return refuse_body();
@@ -326,8 +304,16 @@ class session : public std::enable_shared_from_this<session> {
       return refuse(400, "the only supported Transfer-Encoding is chunked");
     expect_within(core_.limits.body);
     if (!may_send_body()) return;
-    if (beast::iequals(parser_->get()[wire::field::expect], "100-continue")) return invite_body();
+    if (!is_old_ && beast::iequals(parser_->get()[wire::field::expect], "100-continue")) return invite_body();
     read_body();
+  }
+
+  /// RFC 9112, section 2.2: some clients send an empty line before a request.
+  bool skip_empty_line() {
+    const std::string_view unread(static_cast<const char*>(buffer_.data().data()), buffer_.size());
+    if (!unread.starts_with("\r\n") || std::exchange(has_skipped_line_, true)) return false;
+    buffer_.consume(2);
+    return true;
   }
 
   /// Not the connection's trouble, but what came over it.
@@ -345,7 +331,7 @@ class session : public std::enable_shared_from_this<session> {
 
   /// Ends the connection: where the next request begins is not known.
   void refuse(unsigned status, const std::string& why, errc code = errc::invalid_argument) {
-    current_ = std::make_shared<progress>();
+    current_ = std::make_shared<stream_buffer>(0, core_.limits.streams);
     is_begun_ = false;
     send_whole(number_, problem_answer(status, {code, why, {}}));
   }
@@ -387,9 +373,17 @@ class session : public std::enable_shared_from_this<session> {
                                       self->is_next_here_ = true;
                                       return;
                                     case transport::news::end:
-                                      return self->close();
+                                      return self->on_end_of_input();
                                   }
                                 });
+  }
+
+  /// A client that has only shut down its sending side still gets a prompt answer. A long poll must assume that the
+  /// client has gone.
+  void on_end_of_input() {
+    if (current_->is_watched()) return close();
+    is_next_here_ = true;
+    if (!is_begun_) expect_within(core_.limits.header);
   }
 
   /// A value may be what somebody else has said. RFC 9110: what would end its line becomes a space.
@@ -399,41 +393,44 @@ class session : public std::enable_shared_from_this<session> {
     return text;
   }
 
+  /// In the format of the Date header.
+  static const std::string& date_now();
+
   template <class Response>
   void fill(Response& response, const http::answer& answer) const {
     response.result(answer.status);
     response.version(is_old_ ? 10 : 11);
     response.keep_alive(is_kept_);
+    response.set(wire::field::date, date_now());
+    // A page of another origin must not load a payload as a script or an image.
+    response.set("Cross-Origin-Resource-Policy", "same-origin");
     if (!answer.content_type.empty()) response.set(wire::field::content_type, header_text(answer.content_type));
     for (const auto& one : answer.headers) response.set(one.name, header_text(one.value));
   }
 
   void write_next() {
     is_writing_ = false;
-    if (pieces_.empty()) {
+    const piece_ptr next = current_ ? current_->front() : nullptr;
+    if (!next) {
       expect_nothing();
       if (is_ending_) write_end();
       return;
     }
     is_writing_ = true;
-    auto piece = std::make_shared<std::string>(std::move(pieces_.front()));
-    pieces_.pop_front();
-    const auto done = [self = shared_from_this(), piece](const error_code& problem, std::size_t) {
-      if (self->current_) self->current_->waiting_bytes -= piece->size();
+    const auto done = [self = shared_from_this(), next](const error_code& problem, std::size_t) {
+      if (self->current_) self->current_->pop();
       problem ? self->close() : self->write_next();
     };
     expect_within(core_.limits.transfer);
-    if (is_head_)
-      asio::post(core_.io, [done] { done({}, 0); });
-    else if (is_old_)
-      asio::async_write(stream_, asio::buffer(*piece), done);
+    if (is_old_)
+      asio::async_write(stream_, asio::buffer(next->text()), done);
     else
-      asio::async_write(stream_, wire::make_chunk(asio::buffer(*piece)), done);
+      asio::async_write(stream_, wire::make_chunk(asio::buffer(next->text())), done);
   }
 
   void write_end() {
     is_writing_ = true;
-    if (is_old_ || is_head_) return finish();
+    if (is_old_) return finish();
     expect_within(core_.limits.transfer);
     asio::async_write(stream_, wire::make_chunk_last(),
                       [self = shared_from_this()](const error_code& problem, std::size_t) {
@@ -442,10 +439,9 @@ class session : public std::enable_shared_from_this<session> {
   }
 
   void finish() {
-    if (const auto current = std::exchange(current_, nullptr)) current->settle();
+    if (const auto current = std::exchange(current_, nullptr)) current->close();
     ++number_;
-    is_writing_ = is_ending_ = is_next_here_ = false;
-    pieces_.clear();
+    is_writing_ = is_ending_ = is_next_here_ = has_skipped_line_ = false;
     parser_.reset();
     if (buffer_.size() == 0) buffer_ = beast::flat_buffer{};  // thousands of idle connections keep none
     is_kept_ ? read(core_.limits.idle) : say_farewell();
@@ -471,13 +467,13 @@ class session : public std::enable_shared_from_this<session> {
   beast::flat_buffer buffer_;
   std::optional<wire::request_parser<wire::string_body>> parser_;
   std::optional<std::list<session*>::iterator> place_;  // among the idle ones
-  std::shared_ptr<progress> current_;                   // of the request that is being answered
+  std::shared_ptr<stream_buffer> current_;              // of the request that is being answered
   std::uint64_t number_ = 1;                            // of that request
-  std::deque<std::string> pieces_;
   bool is_begun_ = false;
   bool is_writing_ = false;
   bool is_ending_ = false;
   bool is_next_here_ = false;  // unread, so that no end can be read behind it
+  bool has_skipped_line_ = false;
   bool is_kept_ = false;
   bool is_head_ = false;
   bool is_old_ = false;     // HTTP/1.0

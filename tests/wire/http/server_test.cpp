@@ -1,7 +1,9 @@
 #include "wire/http/server.hpp"
 
+#include <array>
 #include <atomic>
 #include <catch2/catch.hpp>
+#include <deque>
 #include <future>
 #include <nlohmann/json.hpp>
 #include <thread>
@@ -268,4 +270,59 @@ TEST_CASE("silent connections end, and lock out nobody") {
     crowd.push_back(std::make_unique<http_connection>(sample.port()));
     if (i % 10 == 0) REQUIRE(http_connection(sample.port()).get("/fine").status == 200);
   }
+}
+
+TEST_CASE("a piece that many streams share counts once, and everything is refunded") {
+  const auto budget = std::make_shared<stream_budget>(1'000'000);
+  {
+    std::deque<stream_buffer> streams;
+    const auto shared = std::make_shared<const piece>(std::string(100'000, 'x'), budget);
+    for (int i = 0; i < 100; ++i)
+      CHECK(streams.emplace_back(4'000'000, budget).push(shared) == stream_buffer::pushed::first);
+    CHECK(budget->used_bytes() > 100'000);
+    CHECK(budget->used_bytes() < 110'000);
+    streams[0].pop();
+    streams[1].set_gone();
+    CHECK(streams[1].push(shared) == stream_buffer::pushed::closed);
+  }
+  CHECK(budget->used_bytes() == 0);
+}
+
+TEST_CASE("when the stream budget is spent, only a client that has read everything gets more") {
+  const auto budget = std::make_shared<stream_budget>(1'000);
+  const auto make = [&](std::size_t bytes) { return std::make_shared<const piece>(std::string(bytes, 'x'), budget); };
+  stream_buffer slow(4'000'000, budget);
+  stream_buffer fast(4'000'000, budget);
+  CHECK(slow.push(make(1'000)) == stream_buffer::pushed::first);
+  CHECK(fast.push(make(1)) == stream_buffer::pushed::first);
+  CHECK(slow.push(make(1)) == stream_buffer::pushed::overflow);
+  slow.pop();
+  CHECK(slow.push(make(1)) == stream_buffer::pushed::closed);  // it would follow a gap
+}
+
+TEST_CASE("when the stream budget is tight, the client that is furthest behind is disconnected") {
+  http::limits limits;
+  limits.streams = std::make_shared<stream_budget>(20'000'000);
+  std::promise<void> slow_is_gone;
+  std::array<std::promise<exchange_ptr>, 2> begun;
+  const auto opened = http::server::open(
+      "127.0.0.1", 0,
+      [&](const http::request& request, const exchange_ptr& exchange) {
+        exchange->begin({200, "text/plain", {}, {}});
+        begun.at(request.path == "/slow" ? 0 : 1).set_value(exchange);
+      },
+      limits);
+  REQUIRE(opened.has_value());
+  http_connection slow((*opened)->port());
+  http_connection other((*opened)->port());
+  REQUIRE(slow.send("GET /slow HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+  REQUIRE(other.send("GET /other HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+  const auto to_slow = begun[0].get_future().get();
+  const auto to_other = begun[1].get_future().get();
+  to_slow->on_gone([&] { slow_is_gone.set_value(); });
+  CHECK(to_slow->write(std::string(12'000'000, 'x')));
+  CHECK(to_other->write(std::string(4'000'000, 'y')));
+  REQUIRE(slow_is_gone.get_future().wait_for(20s) == std::future_status::ready);
+  to_other->end();
+  CHECK(other.receive().body.size() == 4'000'000);
 }
