@@ -34,28 +34,18 @@ std::shared_ptr<channel> reach_own_node(const config::client_config& client, caf
   return made;
 }
 
-std::string bearer_token(const http::request& request) {
+/// Empty without an Authorization header. A header that is not understood must not be ignored: a local caller would get
+/// its user's rights instead of the token's.
+result<std::string> bearer_token(const http::request& request) {
+  const std::size_t count = request.count_headers("Authorization");
+  if (count == 0) return std::string{};
   constexpr std::string_view scheme = "Bearer ";
   const auto shown = request.header("Authorization");
-  return std::string(shown.starts_with(scheme) ? shown.substr(scheme.size()) : std::string_view{});
-}
-
-/// Without the port.
-std::string_view host_of(std::string_view address) {
-  const auto end = address.starts_with('[') ? address.find(']') + 1 : address.find(':');
-  return address.substr(0, end);
-}
-
-/// A browser runs as one of our users and shows pages of strangers: a page may neither send requests here nor pass its
-/// own name off as this machine's. With TLS the browser has checked the name.
-result<void> check_site(const http::request& request, bool has_tls) {
-  const auto host = request.header("Host");
-  if (!has_tls && !host.empty() && !config::is_loopback(std::string(host_of(host))))
-    return error{errc::permission_denied,
-                 "this API only accepts requests addressed to localhost, not to " + std::string(host), "Host"};
-  const auto origin = request.header("Origin");
-  if (origin.empty() || origin == (has_tls ? "https://" : "http://") + std::string(host)) return {};
-  return error{errc::permission_denied, "cross-origin requests are not allowed", "Origin"};
+  const auto token_at = shown.find_first_not_of(' ', scheme.size());
+  if (count == 1 && http::equals_in_any_case(shown.substr(0, scheme.size()), scheme) &&
+      token_at != std::string_view::npos)
+    return std::string(shown.substr(token_at));
+  return error{errc::permission_denied, "must be given once, as Bearer TOKEN", "Authorization"};
 }
 
 error too_fast(const gate::identity& who, std::uint32_t per_second_max) {
@@ -85,9 +75,21 @@ auto log_refusals() {
   };
 }
 
+auto log_dropped_streams() {
+  return [lines = gate::log_limit(1, log_window), unlogged = std::size_t{0}](std::size_t count) mutable {
+    unlogged += count;
+    if (lines.allows(std::chrono::steady_clock::now()))
+      config::logger("gate")->warn("disconnected slow HTTP streams count={}: http.stream_bytes_max is nearly used up",
+                                   std::exchange(unlogged, 0));
+  };
+}
+
 }  // namespace
 
-gateway::gateway(gateway_options options) : options_(std::move(options)), rate_(options_.requests_per_second_max) {}
+gateway::gateway(gateway_options options)
+    : options_(std::move(options)),
+      site_(options_.public_url, options_.tls != nullptr),
+      rate_(options_.requests_per_second_max) {}
 
 gateway::~gateway() {
   if (tokens_) tokens_->stop();
@@ -99,12 +101,12 @@ result<std::unique_ptr<gateway>> gateway::open(gateway_options options) {
   if (!node) return node.failure();
   made->node_ = *node;
   const auto own = reach_own_node(made->options_.client, made->options_.node);
-  made->api_ = std::make_shared<api>(*node, own);
+  made->api_ = std::make_shared<api>(*node, own, made->options_.requests);
   add_contents(*made->api_);
   add_waits(*made->api_);
   add_whoami(*made->api_);
-  add_documents(*made->api_, made->options_.version);
-  made->events_ = std::make_shared<event_streams>(*node, own);
+  add_documents(*made->api_, made->options_.version, made->site_.prefix());
+  made->events_ = std::make_shared<event_streams>(*node, own, made->options_.limits.streams);
   made->events_->start();
   made->api_->add("GET /events", [events = made->events_](api_call call) { events->answer(std::move(call)); });
   made->workers_ = std::make_shared<worker_routes>(*node);
@@ -112,7 +114,7 @@ result<std::unique_ptr<gateway>> gateway::open(gateway_options options) {
   made->workers_->add_to(*made->api_);
   made->tokens_ = std::make_shared<token_watch>(made->options_.find_token, (*node)->timers());
   made->tokens_->start();
-  http::peer_rules peers{gate::owner_of_peer, made->options_.tls, {}, log_refusals()};
+  http::peer_rules peers{gate::owner_of_peer, made->options_.tls, {}, log_refusals(), log_dropped_streams()};
   peers.may_send_body = [self = made.get()](const http::request& head, const http::exchange_ptr& exchange) {
     return self->admit_or_refuse(head, exchange).has_value();
   };
@@ -138,12 +140,19 @@ result<gate::identity> gateway::admit(const http::request& request, const http::
                  "your certificate was rejected: " + certificate.failure().message +
                      ". Get a new one with hivectl tls issue or hivectl tls rotate",
                  {}};
+  const auto bearer = bearer_token(request);
+  if (!bearer) return bearer.failure();
   if (*certificate) return **certificate;
-  const std::string shown = bearer_token(request);
+  const std::string& shown = *bearer;
   if (!gate::is_access_token(shown)) {
     const auto owner = exchange->owner();
     const bool is_remote = !owner && !exchange->is_local();
-    return is_remote ? options_.access.admit_remote(shown) : options_.access.admit(owner, shown);
+    if (is_remote) return options_.access.admit_remote(shown);
+    // A wrong token is refused even if the caller's user needs none.
+    if (!shown.empty()) {
+      if (auto known = options_.access.admit_remote(shown); !known) return known;
+    }
+    return options_.access.admit(owner, shown);
   }
   const std::string hash = gate::hash_of_token(shown);
   const auto token = options_.find_token(hash);
@@ -158,7 +167,7 @@ result<gate::identity> gateway::admit(const http::request& request, const http::
 
 std::optional<gate::identity> gateway::admit_or_refuse(const http::request& request,
                                                        const http::exchange_ptr& exchange) const {
-  if (auto checked = check_site(request, options_.tls != nullptr); !checked) {
+  if (auto checked = site_.check(request); !checked) {
     refuse(exchange, checked.failure());
     return {};
   }
@@ -170,9 +179,9 @@ std::optional<gate::identity> gateway::admit_or_refuse(const http::request& requ
 }
 
 void gateway::handle(http::request request, const http::exchange_ptr& exchange) {
-  if (auto page = answer_dashboard(request)) {
-    if (auto checked = check_site(request, options_.tls != nullptr); !checked)
-      return refuse(exchange, checked.failure());
+  site_.strip_prefix(request.path);
+  if (auto page = answer_dashboard(request, site_.prefix())) {
+    if (auto checked = site_.check(request); !checked) return refuse(exchange, checked.failure());
     return exchange->answer(std::move(*page));
   }
   auto who = admit_or_refuse(request, exchange);

@@ -14,6 +14,7 @@
 #include "http_api/events/event_streams.hpp"
 #include "http_api/request_rate.hpp"
 #include "http_api/requests/api.hpp"
+#include "http_api/site.hpp"
 #include "http_api/token_watch.hpp"
 #include "http_api/workers/worker_routes.hpp"
 #include "wire/gate/access/plain_access.hpp"
@@ -25,8 +26,10 @@ namespace hive::gateway {
 struct gateway_options {
   std::string host;  // to listen at
   std::uint16_t port = 0;
-  std::string version;  // of the program
+  std::string version;     // of the program
+  std::string public_url;  // the setting http.public_url
   http::limits limits;
+  request_limits requests;
   http::handler pages;        // of what is not below /api/; empty: nothing is
   gate::plain_access access;  // who is served without a token or a certificate
   token_finder find_token;
@@ -61,6 +64,7 @@ class gateway {
                                                               const http::exchange_ptr& exchange) const;
 
   const gateway_options options_;
+  const site site_;
   std::shared_ptr<channel> node_;
   std::shared_ptr<api> api_;  // answers under way ask whether it is still there
   std::shared_ptr<event_streams> events_;

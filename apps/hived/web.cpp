@@ -57,6 +57,7 @@ http::limits limits_of(const config::node_config& settings) {
         "(LimitNOFILE, ulimit -n)",
         file_limit(), limits.connections_max, settings.http.connections_max);
   limits.body_bytes_max = settings.http.body_bytes_max;
+  limits.streams = std::make_shared<http::stream_budget>(settings.http.stream_bytes_max);
   limits.handshake = std::chrono::milliseconds(settings.node.handshake_ms);
   return limits;
 }
@@ -97,7 +98,9 @@ result<std::unique_ptr<gateway::gateway>> open_gateway(const config::node_config
   options.requests_per_second_max = settings.http.requests_per_second_max;
   if (clients.is_tls()) options.tls = [&clients] { return clients.tls(); };
   options.client = reach_own_node(settings, clients.port());
+  options.public_url = settings.http.public_url;
   options.limits = limits_of(settings);
+  options.requests = {settings.tasks.payload_bytes_max + message_overhead_bytes, settings.plans.steps_max};
   options.node = caf::actor_cast<caf::strong_actor_ptr>(node);
   if (settings.http.listen != "auto") {
     const auto address = config::parse_endpoint(settings.http.listen, "http.listen");

@@ -31,6 +31,7 @@ struct get_item {
   std::uint64_t id = 0;
   bool with_payload = false;
   bool with_result = false;
+  bool with_item_states = false;
 };
 struct get_policy {
   using item = get_item;
@@ -45,14 +46,19 @@ struct get_policy {
     batch.add_task_ids(body.id);
     batch.set_with_payload(body.with_payload);
     batch.set_with_result(body.with_result);
+    batch.set_with_item_states(body.with_item_states);
   }
   static item item_of(const request& batch, int i) {
-    return {batch.task_ids(i), batch.with_payload(), batch.with_result()};
+    return {batch.task_ids(i), batch.with_payload(), batch.with_result(), batch.with_item_states()};
   }
   // Payloads and results come back: a guess keeps usual answers at a message's size.
-  static std::size_t bytes(const item& body) { return body.with_payload || body.with_result ? 8 * 1024 : 16; }
+  static std::size_t bytes(const item& body) {
+    if (body.with_item_states) return 1'000'000;  // a byte for each item of the largest array
+    return body.with_payload || body.with_result ? 8 * 1024 : 16;
+  }
   static bool is_compatible(const request& batch, const item& body) {
-    return batch.with_payload() == body.with_payload && batch.with_result() == body.with_result;
+    return batch.with_payload() == body.with_payload && batch.with_result() == body.with_result &&
+           batch.with_item_states() == body.with_item_states;
   }
 };
 

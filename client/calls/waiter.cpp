@@ -177,7 +177,8 @@ v1::GetTasksResponse ended_of(const v1::GetTasksRequest& asked, const v1::GetTas
 /// Payloads and results make messages too large for so many at once: they are read task by task.
 void read_whole(const std::shared_ptr<channel>& owner, const v1::GetTasksRequest& asked, v1::GetTasksResponse ended,
                 std::function<void(result<v1::GetTasksResponse>)> done) {
-  if ((!asked.with_payload() && !asked.with_result()) || ended.items_size() == 0) return done(std::move(ended));
+  const bool wants_more = asked.with_payload() || asked.with_result() || asked.with_item_states();
+  if (!wants_more || ended.items_size() == 0) return done(std::move(ended));
   struct gathering {
     std::mutex mutex;
     v1::GetTasksResponse ended;
@@ -190,16 +191,17 @@ void read_whole(const std::shared_ptr<channel>& owner, const v1::GetTasksRequest
   all->done = std::move(done);
   std::vector<batcher<get_policy>::entry> entries;
   for (int i = 0; i < all->ended.items_size(); ++i) {
-    entries.push_back({{all->ended.items(i).task().id(), asked.with_payload(), asked.with_result()},
-                       [all, i](result<v1::GetTaskItem> item) {
-                         {
-                           const std::lock_guard lock(all->mutex);
-                           if (item) *all->ended.mutable_items(i)->mutable_task() = std::move(*item->mutable_task());
-                           if (--all->left > 0) return;
-                         }
-                         all->done(std::move(all->ended));
-                       },
-                       owner->total_deadline()});
+    entries.push_back(
+        {{all->ended.items(i).task().id(), asked.with_payload(), asked.with_result(), asked.with_item_states()},
+         [all, i](result<v1::GetTaskItem> item) {
+           {
+             const std::lock_guard lock(all->mutex);
+             if (item) *all->ended.mutable_items(i)->mutable_task() = std::move(*item->mutable_task());
+             if (--all->left > 0) return;
+           }
+           all->done(std::move(all->ended));
+         },
+         owner->total_deadline()});
   }
   owner->batched().get->add(std::move(entries));
 }

@@ -9,6 +9,7 @@ namespace hive::gateway {
 namespace {
 
 constexpr std::size_t recent_max = 1'000;
+constexpr std::size_t recent_bytes_max = 1UL << 20U;
 /// The node says how far it has looked after so many events that do not pass the filter, so that a subscription that
 /// has caught up is no further behind. A client is not made to wait for one that has not.
 constexpr std::uint64_t lag_max = 10'000;
@@ -18,7 +19,7 @@ std::string end_text(const error& why) {
 }
 
 /// An event without data changes nothing but the id from which a client goes on.
-std::string beat_text(std::uint64_t seen) { return seen == 0 ? ": alive\n\n" : "id: " + cursor_text(seen) + "\n\n"; }
+std::string id_text(std::uint64_t seen) { return "id: " + cursor_text(seen) + "\n\n"; }
 
 }  // namespace
 
@@ -37,20 +38,30 @@ void event_feed::start(const std::shared_ptr<channel>& node, subscribe_options o
     const auto self = weak.lock();
     if (!self) return;
     if (!done) return static_cast<void>(self->beat());
-    const std::lock_guard lock(self->mutex_);
-    if (!self->known_after_) self->known_after_ = self->told_ = self->events_->cursor().value;
+    self->on_subscribed();
   });
+}
+
+void event_feed::on_subscribed() {
+  const std::lock_guard lock(mutex_);
+  if (known_after_) return;
+  known_after_ = told_ = events_->cursor().value;
+  for (const auto& one : readers_) one.client->write(id_text(told_));
 }
 
 void event_feed::on_event(const v1::Event& event) {
   const std::lock_guard lock(mutex_);
-  std::string text = write_(event);
+  const auto text = std::make_shared<const http::piece>(write_(event), budget_);
   told_ = event.seq();
   std::erase_if(readers_, [&](const reader& one) { return one.after < told_ && !one.client->write(text); });
-  recent_.emplace_back(told_, std::move(text));
-  if (recent_.size() <= recent_max) return;
-  known_after_ = recent_.front().first;
-  recent_.pop_front();
+  recent_.emplace_back(told_, text);
+  recent_bytes_ += text->text().size();
+  while (!recent_.empty() &&
+         (recent_.size() > recent_max || recent_bytes_ > recent_bytes_max || !budget_->has_spare_room())) {
+    known_after_ = recent_.front().first;
+    recent_bytes_ -= recent_.front().second->text().size();
+    recent_.pop_front();
+  }
 }
 
 std::optional<error> event_feed::ending() const {
@@ -69,8 +80,10 @@ bool event_feed::can_serve(std::optional<std::uint64_t> after) const {
 bool event_feed::join(const http::exchange_ptr& client, std::optional<std::uint64_t> after) {
   const std::lock_guard lock(mutex_);
   if (!can_serve(after)) return false;
-  client->begin(
-      {200, "text/event-stream", "retry: 1000\n\n", {{"Cache-Control", "no-store"}, {"X-Accel-Buffering", "no"}}});
+  // With an id from the start, a client that is cut off before its first event misses none. A new subscription sends
+  // the id when it knows it.
+  const std::string id = after || known_after_ ? id_text(after.value_or(told_)) : std::string{};
+  client->begin({200, "text/event-stream", "retry: 1000\n\n" + id, {{"Cache-Control", "no-store"}}});
   for (const auto& [seq, text] : recent_) {
     if (after && seq > *after) client->write(text);
   }
@@ -97,7 +110,9 @@ bool event_feed::beat() {
   }
   // What was on its way at the last beat has come since: only then it may count as seen.
   told_ = std::max(told_, std::exchange(arriving_, events_->cursor().value));
-  std::erase_if(readers_, [&](const reader& one) { return !one.client->write(beat_text(std::max(told_, one.after))); });
+  std::erase_if(readers_, [&](const reader& one) {
+    return !one.client->write(known_after_ ? id_text(std::max(told_, one.after)) : ": alive\n\n");
+  });
   return !readers_.empty();
 }
 

@@ -21,7 +21,7 @@ class event_feed : public std::enable_shared_from_this<event_feed> {
   /// `write`: an event as the clients get it.
   using writer = std::string (*)(const v1::Event&);
 
-  explicit event_feed(writer write) : write_(write) {}
+  event_feed(writer write, http::stream_budget_ptr budget) : write_(write), budget_(std::move(budget)) {}
   ~event_feed();
   event_feed(const event_feed&) = delete;
   event_feed& operator=(const event_feed&) = delete;
@@ -43,15 +43,18 @@ class event_feed : public std::enable_shared_from_this<event_feed> {
     std::uint64_t after = 0;  // gets nothing up to this one
   };
 
+  void on_subscribed();
   void on_event(const v1::Event& event);
   /// Why the subscription has ended; nothing while it lives.
   [[nodiscard]] std::optional<error> ending() const;
   [[nodiscard]] bool can_serve(std::optional<std::uint64_t> after) const;
 
   const writer write_;
+  const http::stream_budget_ptr budget_;
   std::mutex mutex_;
   std::vector<reader> readers_;
-  std::deque<std::pair<std::uint64_t, std::string>> recent_;
+  std::deque<std::pair<std::uint64_t, http::piece_ptr>> recent_;
+  std::size_t recent_bytes_ = 0;
   std::optional<std::uint64_t> known_after_;  // all events after this one are in recent_; none: not subscribed yet
   bool is_live_ = false;                      // began with what was new then
   std::uint64_t told_ = 0;                    // the readers have all events up to this one; 0: not known yet

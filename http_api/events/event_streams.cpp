@@ -32,8 +32,14 @@ nlohmann::ordered_json event_json(const v1::Event& event) {
   return value;
 }
 
+/// The stream has events of its own, which a published event must not pass for. No event name contains a colon.
+std::string stream_name_of(const v1::Event& event) {
+  const std::string name = name_of(event);
+  return name == "end" || name == "status" ? "published:" + name : name;
+}
+
 std::string event_text(const v1::Event& event) {
-  return "id: " + cursor_text(event.seq()) + "\nevent: " + name_of(event) +
+  return "id: " + cursor_text(event.seq()) + "\nevent: " + stream_name_of(event) +
          "\ndata: " + schema::json_text(event_json(event)) + "\n\n";
 }
 
@@ -108,7 +114,7 @@ void event_streams::open_stream(const http::exchange_ptr& to, v1::EventFilter fi
   const std::lock_guard lock(mutex_);
   const auto [first, last] = feeds_.equal_range(key);
   if (std::any_of(first, last, [&](const auto& one) { return one.second->join(to, after); })) return;
-  const auto feed = std::make_shared<event_feed>(event_text);
+  const auto feed = std::make_shared<event_feed>(event_text, budget_);
   static_cast<void>(feed->join(to, after));
   feed->start(node_, std::move(options));
   feeds_.emplace_hint(after ? last : first, key, feed);

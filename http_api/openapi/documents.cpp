@@ -23,8 +23,10 @@ constexpr std::string_view everybody = "Ping";
 
 }  // namespace
 
-void add_documents(api& to, const std::string& version) {
-  to.add("GET /openapi.json", file_answer("application/json", describe_api(version).dump() + "\n"), everybody);
+void add_documents(api& to, const std::string& version, const std::string& prefix) {
+  auto description = describe_api(version);
+  description["servers"][0]["url"] = prefix + "/api/v1";
+  to.add("GET /openapi.json", file_answer("application/json", description.dump() + "\n"), everybody);
   to.add("GET /", file_answer("text/html; charset=utf-8", std::string(page_html)), everybody);
   to.add("GET /page.css", file_answer("text/css; charset=utf-8", std::string(page_css)), everybody);
   to.add("GET /page.js", file_answer("text/javascript; charset=utf-8", std::string(page_js)), everybody);

@@ -45,6 +45,11 @@ std::vector<std::string> names_in_braces(const std::string& path) {
   return names;
 }
 
+/// The path takes a worker's name in place of its id, so the field for the name has no effect.
+bool is_named_by_path(const google::protobuf::FieldDescriptor& field) {
+  return field.containing_type() == v1::GetWorkerRequest::descriptor() && field.name() == "name";
+}
+
 /// What every request takes, and what follows from the fields of a message.
 void add_common_parameters(const schema::operation& what, bool has_body, json& list) {
   const auto& subject = subject_of(what);
@@ -72,8 +77,10 @@ json parameters_of(const schema::operation& what, const std::string& path, bool 
   for (int i = 0; i < subject.field_count() && !has_body; ++i) {
     const auto& field = *subject.field(i);
     if (std::find(named.begin(), named.end(), field.name()) != named.end() || schema::is_hidden(field)) continue;
+    if (is_named_by_path(field)) continue;
     if (schema::is_labels(field))
-      list.push_back(describe_parameter("label", "query", {{"type", "string"}}, "KEY=VALUE, may be repeated"));
+      list.push_back(describe_parameter(shown_name(field.name(), field), "query", {{"type", "string"}},
+                                        "KEY=VALUE, may be repeated"));
     else
       list.push_back(describe_parameter(schema::json_name(field), "query", types.field(field)));
   }

@@ -74,6 +74,8 @@ json type_describer::single(const FieldDescriptor& one) {
       return words_of(*one.enum_type());
     case FieldDescriptor::CPPTYPE_BOOL:
       return {{"type", "boolean"}};
+    case FieldDescriptor::CPPTYPE_DOUBLE:
+      return {{"type", "number"}};
     case FieldDescriptor::CPPTYPE_STRING:
       if (one.type() == FieldDescriptor::TYPE_BYTES)
         return {{"description", "JSON, text or {\"base64\": ...}, depending on the content type"}};

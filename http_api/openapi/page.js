@@ -29,7 +29,7 @@ const requestOf = (form, method, path) => {
   }
   const body = form.querySelector("textarea");
   const text = query.toString();
-  return ["/api/v1" + path + (text ? "?" + text : ""), { method, headers, body: body && body.value.trim() ? body.value : undefined }];
+  return [new URL(".", location.href).pathname.slice(0, -1) + path + (text ? "?" + text : ""), { method, headers, body: body && body.value.trim() ? body.value : undefined }];
 };
 
 const formOf = (method, path, operation, schemas) => {

@@ -6,11 +6,14 @@
 #include <nlohmann/json.hpp>
 
 #include "base/ids.hpp"
+#include "hive/v1/webhook.pb.h"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
 #include "http_api/requests/problem.hpp"
+#include "http_api/requests/sending.hpp"
 #include "wire/schema/access.hpp"
 #include "wire/schema/message_json.hpp"
+#include "wire/schema/release_json.hpp"
 
 namespace hive::gateway {
 namespace {
@@ -25,8 +28,9 @@ std::string joined(std::vector<std::string> names) {
   return list;
 }
 
-void refuse_method(const http::exchange_ptr& exchange, const std::vector<std::string>& methods) {
-  const std::string allowed = joined(methods);
+void refuse_method(const http::exchange_ptr& exchange, std::vector<std::string> methods) {
+  if (std::find(methods.begin(), methods.end(), "GET") != methods.end()) methods.emplace_back("HEAD");
+  const std::string allowed = joined(std::move(methods));
   auto answer = problem_answer(405, {errc::invalid_argument, "this path only allows " + allowed, {}});
   answer.headers.push_back({"Allow", allowed});
   exchange->answer(std::move(answer));
@@ -52,6 +56,29 @@ result<void> read_fields(api_call& call) {
 void set_asker(google::protobuf::Message& request, const std::string& who) {
   const auto* const field = request.GetDescriptor()->FindFieldByName("on_behalf_of");
   if (field != nullptr) request.GetReflection()->AddString(&request, field, who);
+}
+
+/// Webhook URLs often contain secrets, and the node sees only the API's own role.
+void hide_secrets(google::protobuf::Message& request, role_set roles) {
+  auto* const list = dynamic_cast<v1::ListWebhooksRequest*>(&request);
+  if (list != nullptr && !roles.has_any_of(role::operator_ | role::admin | role::node)) list->set_mask_urls(true);
+}
+
+/// Keeps the call, with its body, until the node has answered.
+former_reader former_reader_of(const schema::operation& what, api_call asked, const request_limits& limits) {
+  return [&what, kept = std::make_shared<const api_call>(std::move(asked)), limits]() -> result<operation_request> {
+    bool differs = false;
+    schema::read_options options;
+    options.normalize = [&differs](std::string_view value) {
+      std::string former = schema::as_stored_by_release_1(value);
+      differs = differs || former != compact_json(value);
+      return former;
+    };
+    auto request = make_request(what, *kept, limits, std::move(options));
+    if (!differs) return error{errc::already_exists, "release 1.0.0 read this request in the same way", {}};
+    if (request) set_asker(*request->message, kept->who.subject());
+    return request;
+  };
 }
 
 /// What a node says, with the field as JSON has it: times are called otherwise there.
@@ -95,7 +122,8 @@ void answer_json(const http::exchange_ptr& exchange, const google::protobuf::Mes
   exchange->answer({status, "application/json", schema::to_json_text(message) + "\n", {}});
 }
 
-api::api(std::shared_ptr<channel> node, std::shared_ptr<channel> own) : node_(std::move(node)), own_(std::move(own)) {
+api::api(std::shared_ptr<channel> node, std::shared_ptr<channel> own, request_limits limits)
+    : node_(std::move(node)), own_(std::move(own)), limits_(limits) {
   for (const auto& one : schema::operations()) {
     if (one.rules.http().empty()) continue;
     add(one.rules.http(), [this, &one](api_call asked) { call(one, std::move(asked)); });
@@ -112,16 +140,22 @@ void api::add(std::string_view route, handler answer, std::string_view like) {
 
 void api::call(const schema::operation& what, api_call asked) const {
   if (find_worker_name(asked) != nullptr) return find_worker(what, std::move(asked));
-  auto request = make_request(what, asked);
+  auto request = make_request(what, asked, limits_);
   if (!request) return refuse_call(asked.exchange, what, request.failure());
   set_asker(*request->message, asked.who.subject());
+  hide_secrets(*request->message, asked.who.roles);
   const auto& asked_node = what.rules.kind() == v1::Operation::NODE ? own_ : node_;
-  call_operation(asked_node, what, *request->message, asked.timeout,
-                 [&what, exchange = asked.exchange, is_list = request->is_list,
-                  known = std::string(asked.request.header("If-None-Match"))](const result<message_ptr>& response) {
-                   if (!response) return refuse_call(exchange, what, named_as_in_json(response.failure()));
-                   answer_response(exchange, what, **response, is_list, known);
-                 });
+  response_callback done =
+      [&what, exchange = asked.exchange, is_list = request->is_list,
+       known = std::string(asked.request.header("If-None-Match"))](const result<message_ptr>& response) {
+        if (!response) return refuse_call(exchange, what, named_as_in_json(response.failure()));
+        answer_response(exchange, what, **response, is_list, known);
+      };
+  const auto timeout = asked.timeout;
+  if (what.request != v1::CreateTasksRequest::descriptor() && what.request != v1::CreatePlanRequest::descriptor())
+    return send_request(asked_node, what, std::move(*request), timeout, std::move(done));
+  send_create(asked_node, what, std::move(*request), former_reader_of(what, std::move(asked), limits_), timeout,
+              std::move(done));
 }
 
 void api::find_worker(const schema::operation& what, api_call asked) const {

@@ -29,6 +29,12 @@ struct api_call {
   gate::identity who;
 };
 
+/// What the node accepts. Checked while a body is read, so that a request that is too large costs little.
+struct request_limits {
+  std::size_t message_bytes_max = 2UL << 20U;
+  std::size_t plan_steps_max = 1'000'000;
+};
+
 /// Every operation of the schema that has an HTTP route, below /api/v1. What HTTP has besides is added by others
 /// (extra_routes.hpp) before the first request; from then on thread-safe.
 class api : public std::enable_shared_from_this<api> {
@@ -36,7 +42,7 @@ class api : public std::enable_shared_from_this<api> {
   using handler = std::function<void(api_call)>;
 
   /// `node`: the one that leads. `own`: the one that this API is a part of, for what is asked about it.
-  api(std::shared_ptr<channel> node, std::shared_ptr<channel> own);
+  api(std::shared_ptr<channel> node, std::shared_ptr<channel> own, request_limits limits);
 
   /// Replaces or adds a route: "GET /events". Who may do `like`, an operation of the schema, may use it; without a name
   /// that is the one with the same route.
@@ -58,6 +64,7 @@ class api : public std::enable_shared_from_this<api> {
   };
   const std::shared_ptr<channel> node_;
   const std::shared_ptr<channel> own_;
+  const request_limits limits_;
   route_table<way> routes_;
 };
 

@@ -4,11 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "base/packed_plan.hpp"
 #include "client/calls/call_batchers.hpp"
-#include "client/calls/plan_upload.hpp"
 #include "client/calls/text_rules.hpp"
-#include "client/network/runtime.hpp"
 #include "wire/messages/any_message.hpp"
 
 namespace hive::gateway {
@@ -64,7 +61,7 @@ bool join_others(call_batchers& with, const Message& request, const response_cal
   }
   if (const auto* const get = dynamic_cast<const v1::GetTasksRequest*>(&request)) {
     if (get->task_ids_size() != 1) return false;
-    with.get->add({get->task_ids(0), get->with_payload(), get->with_result()},
+    with.get->add({get->task_ids(0), get->with_payload(), get->with_result(), get->with_item_states()},
                   one_item<v1::GetTasksResponse, v1::GetTaskItem>(done));
     return true;
   }
@@ -87,35 +84,6 @@ bool join_others(call_batchers& with, const Message& request, const response_cal
     return true;
   }
   return false;
-}
-
-/// A repeated request must create once.
-void set_keys(v1::CreateTasksRequest& request) {
-  for (auto& spec : *request.mutable_specs()) {
-    if (spec.idempotency_key().empty()) spec.set_idempotency_key(unique_key());
-  }
-}
-
-/// The same connection with another total timeout.
-result<std::shared_ptr<channel>> limited(channel& owner, std::chrono::milliseconds timeout) {
-  auto settings = owner.settings();
-  settings.total_timeout_ms = timeout.count();
-  return channel::open(settings, owner.connection().shared_ptr());
-}
-
-void create_plan(const std::shared_ptr<channel>& owner, const v1::CreatePlanRequest& request,
-                 std::chrono::milliseconds timeout, response_callback done) {
-  const auto through = timeout.count() > 0 ? limited(*owner, timeout) : owner;
-  if (!through) return done(through.failure());
-  auto head = request;
-  packed_plan plan{std::move(*head.mutable_document())};
-  head.clear_document();
-  if (head.idempotency_key().empty()) head.set_idempotency_key(unique_key());
-  upload_plan(*through, std::move(head), std::move(plan),
-              [through, done = std::move(done)](result<v1::CreatePlanResponse> reply) {
-                if (!reply) return done(reply.failure());
-                done(message_ptr(std::make_unique<v1::CreatePlanResponse>(std::move(*reply))));
-              });
 }
 
 /// That the answer to something was lost is said as its timeout where that is the cause.
@@ -158,13 +126,6 @@ void join_or_send(channel& owner, const schema::operation& what, const Message& 
 void call_operation(const std::shared_ptr<channel>& owner, const schema::operation& what, const Message& request,
                     std::chrono::milliseconds timeout, response_callback done) {
   if (auto checked = check_texts(request); !checked) return done(checked.failure());
-  if (const auto* const create = dynamic_cast<const v1::CreateTasksRequest*>(&request)) {
-    auto with_keys = *create;
-    set_keys(with_keys);
-    return join_or_send(*owner, what, with_keys, timeout, std::move(done));
-  }
-  if (const auto* const plan = dynamic_cast<const v1::CreatePlanRequest*>(&request))
-    return create_plan(owner, *plan, timeout, std::move(done));
   join_or_send(*owner, what, request, timeout, std::move(done));
 }
 

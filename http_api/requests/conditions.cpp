@@ -4,7 +4,6 @@
 #include <string>
 
 #include <google/protobuf/descriptor.h>
-#include <nlohmann/json.hpp>
 
 #include "hive/v1/api.pb.h"
 
@@ -25,17 +24,18 @@ std::string revision_of(const Message& thing) {
 
 }  // namespace
 
-result<void> add_condition(const http::request& request, const Message& target, nlohmann::ordered_json& body) {
+result<void> add_condition(const http::request& request, Message& target) {
   const std::string_view wanted = request.header("If-Match");
   if (wanted.empty() || wanted == "*") return {};
-  if (target.GetDescriptor()->FindFieldByName(revision_name) == nullptr)
-    return error{errc::invalid_argument, "is not supported for this request", "If-Match"};
+  const auto* const field = target.GetDescriptor()->FindFieldByName(revision_name);
+  if (field == nullptr) return error{errc::invalid_argument, "is not supported for this request", "If-Match"};
   const bool is_quoted = wanted.size() > 2 && wanted.starts_with('"') && wanted.find('"', 1) == wanted.size() - 1 &&
                          wanted[1] != '-';  // before it stands the revision
   if (!is_quoted)
     return error{errc::invalid_argument, "must be an ETag from a response, including its quotation marks", "If-Match"};
   const std::string_view tag = wanted.substr(1, wanted.size() - 2);
-  if (!body.contains(revision_name)) body[revision_name] = std::string(tag.substr(0, tag.find('-')));
+  if (target.GetReflection()->GetString(target, field).empty())
+    target.GetReflection()->SetString(&target, field, std::string(tag.substr(0, tag.find('-'))));
   return {};
 }
 

@@ -3,7 +3,6 @@
 #include <string_view>
 
 #include <google/protobuf/message.h>
-#include <nlohmann/json_fwd.hpp>
 
 #include "base/result.hpp"
 #include "wire/http/exchange.hpp"
@@ -14,10 +13,9 @@ namespace hive::gateway {
 // Conditional requests of RFC 9110. An ETag is "REVISION-HASH": a change asks for the revision of the thing, whoever
 // polls for the whole answer, which also has what is not part of the thing itself, such as a worker's last heartbeat.
 
-/// Puts what If-Match asks for into the body, as `expected_revision`. invalid_argument if that is no ETag, or `target`
-/// has no such field.
-result<void> add_condition(const http::request& request, const google::protobuf::Message& target,
-                           nlohmann::ordered_json& body);
+/// Sets `expected_revision` to what If-Match asks for, unless the body has set it. invalid_argument if that is no ETag,
+/// or `target` has no such field.
+result<void> add_condition(const http::request& request, google::protobuf::Message& target);
 
 /// Whether the operation shows a task, plan or worker, which has a revision.
 bool has_tag(const schema::operation& what);

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <charconv>
+#include <limits>
 #include <utility>
 
 #include "base/ids.hpp"
@@ -24,20 +25,21 @@ std::uint64_t task_of(const api_call& call) {
 /// pass.
 std::optional<std::pair<std::uint64_t, std::uint64_t>> read_range(std::string_view header, std::uint64_t size) {
   constexpr std::string_view unit = "bytes=";
-  if (!header.starts_with(unit)) return std::nullopt;
+  if (!http::equals_in_any_case(header.substr(0, unit.size()), unit)) return std::nullopt;
   header.remove_prefix(unit.size());
   const auto dash = header.find('-');
   if (dash == std::string_view::npos || header.find(',') != std::string_view::npos) return std::nullopt;
   const auto number = [](std::string_view text) -> std::optional<std::uint64_t> {
     std::uint64_t value = 0;
     const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return code == std::errc{} && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+    if (text.empty() || end != text.data() + text.size()) return std::nullopt;
+    return code == std::errc{} ? value : std::numeric_limits<std::uint64_t>::max();
   };
   const auto first = number(header.substr(0, dash));
   const auto last = number(header.substr(dash + 1));
-  if (!first && !last) return std::nullopt;
-  if (!first) return std::pair{size - std::min(*last, size), size};
-  return std::pair{*first, last ? std::min(*last + 1, size) : size};
+  if (dash == 0 && last) return std::pair{size - std::min(*last, size), size};
+  if (!first || (!last && dash + 1 < header.size())) return std::nullopt;
+  return std::pair{*first, last && *last < size ? *last + 1 : size};
 }
 
 /// Whoever made the bytes chose their type: a browser must not run a script among them as one of ours.
@@ -85,38 +87,47 @@ void answer_result(const std::shared_ptr<channel>& node, const api_call& call) {
 /// Sends a log piece by piece, no faster than the client takes it.
 class log_copy : public std::enable_shared_from_this<log_copy> {
  public:
-  log_copy(std::shared_ptr<channel> node, api_call call, std::uint64_t offset, bool is_following)
+  log_copy(std::shared_ptr<channel> node, api_call call, const v1::GetTaskLogsRequest& asked, bool is_following)
       : node_(std::move(node)), call_(std::move(call)), is_following_(is_following) {
+    if (asked.limit_bytes() > 0) bytes_left_ = asked.limit_bytes();
     request_.set_task_id(task_of(call_));
-    request_.set_offset(offset);
+    request_.set_offset(asked.offset());
   }
 
   void fetch() {
+    if (call_.exchange->waiting_bytes() >= log_ahead_bytes_max) return fetch_later();
     node_->start<v1::GetTaskLogsResponse>(
         front::task_manager, request_, repeat::always,
-        [self = shared_from_this()](const result<v1::GetTaskLogsResponse>& page) { self->on_page(page); });
+        [self = shared_from_this()](const result<v1::GetTaskLogsResponse>& page) { self->on_page(page); },
+        call_.timeout);
   }
 
  private:
+  void fetch_later() {
+    node_->timers().after(log_pause, [self = shared_from_this()] { self->fetch(); });
+  }
+
   void on_page(const result<v1::GetTaskLogsResponse>& page) {
     if (!page && !is_begun_) return refuse(call_.exchange, page.failure());
     if (!page) return call_.exchange->cut_off({});  // a proper end would make it look whole
     std::string text;
     for (const auto& chunk : page->chunks()) text += chunk.data();
+    text.resize(std::min<std::uint64_t>(text.size(), bytes_left_));
+    bytes_left_ -= text.size();
     const bool has_more = page->next_offset() > request_.offset();
     request_.set_offset(page->next_offset());
     if (!is_begun_) call_.exchange->begin({200, log_type, {}, {{"Cache-Control", "no-store"}}});
     is_begun_ = true;
     if (!call_.exchange->write(std::move(text))) return;
-    if (!has_more && (page->is_final() || !is_following_)) return call_.exchange->end();
-    if (has_more && call_.exchange->waiting_bytes() < log_ahead_bytes_max) return fetch();
-    node_->timers().after(log_pause, [self = shared_from_this()] { self->fetch(); });
+    if (bytes_left_ == 0 || (!has_more && (page->is_final() || !is_following_))) return call_.exchange->end();
+    has_more ? fetch() : fetch_later();
   }
 
   const std::shared_ptr<channel> node_;
   const api_call call_;
   v1::GetTaskLogsRequest request_;
   const bool is_following_;
+  std::uint64_t bytes_left_ = std::numeric_limits<std::uint64_t>::max();
   bool is_begun_ = false;
 };
 
@@ -128,7 +139,7 @@ void answer_logs(const api& through, api_call call) {
     return refuse(call.exchange, {errc::invalid_argument, "must be true or false, got '" + follow + "'", "follow"});
   v1::GetTaskLogsRequest asked;
   if (auto read = set_fields(call.query, asked); !read) return refuse(call.exchange, read.failure());
-  std::make_shared<log_copy>(through.node(), std::move(call), asked.offset(), follow == "true")->fetch();
+  std::make_shared<log_copy>(through.node(), std::move(call), asked, follow == "true")->fetch();
 }
 
 /// Refuses what is no id before anything is asked.

@@ -17,8 +17,8 @@ void add_waits(api& to);
 /// GET /whoami: the caller's name, and the operations that it may do.
 void add_whoami(api& to);
 
-/// GET /openapi.json, and GET / with a page to browse and try the API.
-void add_documents(api& to, const std::string& version);
+/// GET /openapi.json, and GET / with a page to browse and try the API. `prefix` is the path of the public URL.
+void add_documents(api& to, const std::string& version, const std::string& prefix);
 
 /// The value of a duration in the query, taken out; nothing if it is not there. invalid_argument if it is none or above
 /// ten minutes.

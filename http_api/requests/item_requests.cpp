@@ -9,6 +9,7 @@
 #include "hive/v1/status.pb.h"
 #include "http_api/requests/conditions.hpp"
 #include "http_api/requests/problem.hpp"
+#include "wire/schema/json_fields.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::gateway {
@@ -48,29 +49,46 @@ result<void> add_key(const http::request& from, Message& to, const std::string& 
 /// Of who asks, for a task, and for a plan the task that it is under. What is no trace context is passed over, as the
 /// standard has it.
 void add_trace(const http::request& from, Message& to) {
-  const std::string trace(from.header("traceparent"));
-  if (trace.empty() || !parse_trace_parent(trace)) return;
+  const std::string trace = accept_trace_parent(from.header("traceparent"));
+  if (trace.empty()) return;
   Message* target = &to;
   const auto* const parent = to.GetDescriptor()->FindFieldByName("parent_spec");
   if (parent != nullptr) target = to.GetReflection()->MutableMessage(&to, parent);
   const auto* const field = target->GetDescriptor()->FindFieldByName("trace_parent");
   if (field == nullptr || !target->GetReflection()->GetString(*target, field).empty()) return;
   target->GetReflection()->SetString(target, field, trace);
+  target->GetReflection()->SetString(target, target->GetDescriptor()->FindFieldByName("trace_state"),
+                                     accept_trace_state(from.header("tracestate")));
 }
 
-result<void> read_list(const json& list, const http::request& from, Message& request, const FieldDescriptor& item) {
-  if (list.size() > items_max)
-    return error{errc::invalid_argument, "a batch can have at most " + std::to_string(items_max) + " items", {}};
-  std::size_t index = 0;
-  for (const auto& one : list) {
-    Message& part = add_part(request, item);
-    if (auto read = schema::from_json(one, part); !read)
-      return schema::error_within("[" + std::to_string(index) + "]", read.failure());
-    if (auto added = add_key(from, part, "/" + std::to_string(index)); !added) return added;
+result<void> read_list(const http::request& from, Message& request, const FieldDescriptor& item,
+                       const schema::read_options& options) {
+  if (auto read = schema::read_json_list(from.body, request, item, items_max, options); !read) return read;
+  const auto& reflection = *request.GetReflection();
+  for (int i = 0; i < reflection.FieldSize(request, &item); ++i) {
+    Message& part = *reflection.MutableRepeatedMessage(&request, &item, i);
+    if (auto added = add_key(from, part, "/" + std::to_string(i)); !added) return added;
     add_trace(from, part);
-    ++index;
   }
   return {};
+}
+
+bool begins_list(std::string_view body) {
+  return json_scanner(schema::without_byte_order_mark(body)).next() == json_token::begin_list;
+}
+
+/// Steps are packed as they are read, because a message takes ten times the memory. A step without a name is refused
+/// here already: it is shorter than its entry in the pack.
+schema::streamed_list steps_into(packed_plan& plan, std::size_t steps_max) {
+  return {
+      v1::PlanDocument::descriptor()->FindFieldByName("steps"), steps_max,
+      [&plan](const Message& read) -> result<void> {
+        const auto& step = static_cast<const v1::PlanStepSpec&>(read);
+        if (step.name().empty())
+          return error{errc::invalid_argument, "must not be empty", "steps[" + std::to_string(plan.size()) + "].name"};
+        plan.add(step);
+        return {};
+      }};
 }
 
 /// What is asked for in full unless it says otherwise.
@@ -90,6 +108,7 @@ const v1::Status& status_of(const Message& item) {
 error one_of_path(error failure) {
   constexpr std::string_view ending = "s[0]";
   if (failure.field.ends_with(ending)) failure.field.resize(failure.field.size() - ending.size());
+  if (failure.field == "task_ids") failure.field.pop_back();
   return failure;
 }
 
@@ -135,27 +154,29 @@ bool is_created(const schema::operation& what) {
          what.rules.kind() == v1::Operation::CHANGE;
 }
 
-result<json> read_body(const http::request& request) {
+std::string_view body_of(const http::request& request) {
   // Whatever it is called: curl calls JSON a form unless told otherwise.
-  return request.body.empty() ? json::object() : schema::parse_json(request.body);
+  return request.body.empty() ? std::string_view{"{}"} : std::string_view{request.body};
 }
 
-result<operation_request> make_request(const schema::operation& what, const api_call& call) {
-  operation_request made{new_message(*what.request), false};
+result<operation_request> make_request(const schema::operation& what, const api_call& call,
+                                       const request_limits& limits, schema::read_options options) {
+  operation_request made{new_message(*what.request), false, nullptr};
   set_defaults(*made.message);
+  options.bytes_max = limits.message_bytes_max;
   const auto* const item = message_item(what);
-  auto body = read_body(call.request);
-  if (!body) return body.failure();
-  if (body->is_array() && takes_list(what)) {
+  if (takes_list(what) && begins_list(call.request.body)) {
     made.is_list = true;
-    if (auto read = read_list(*body, call.request, *made.message, *item); !read) return read.failure();
+    if (auto read = read_list(call.request, *made.message, *item, options); !read) return read.failure();
     return made;
   }
-  Message& target = item == nullptr ? *made.message : add_part(*made.message, *item);
-  if (body->is_object()) {
-    if (auto added = add_condition(call.request, target, *body); !added) return added.failure();
+  if (what.request == v1::CreatePlanRequest::descriptor()) {
+    made.steps = std::make_unique<packed_plan>();
+    options.streamed = steps_into(*made.steps, limits.plan_steps_max);
   }
-  if (auto read = schema::from_json(*body, target); !read) return read.failure();
+  Message& target = item == nullptr ? *made.message : add_part(*made.message, *item);
+  if (auto read = schema::read_json(body_of(call.request), target, options); !read) return read.failure();
+  if (auto added = add_condition(call.request, target); !added) return added.failure();
   if (auto added = add_key(call.request, target); !added) return added.failure();
   add_trace(call.request, target);
   if (auto read = set_fields(call.query, target); !read) return read.failure();

@@ -1,8 +1,11 @@
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
+#include <memory>
+#include <string_view>
 
+#include "base/packed_plan.hpp"
 #include "http_api/requests/api.hpp"
+#include "wire/schema/json_reader.hpp"
 
 namespace hive::gateway {
 
@@ -21,15 +24,17 @@ bool takes_list(const schema::operation& what);
 bool is_created(const schema::operation& what);
 
 /// The JSON of the body; an empty object if there is none.
-result<nlohmann::ordered_json> read_body(const http::request& request);
+std::string_view body_of(const http::request& request);
 
 struct operation_request {
   message_ptr message;
-  bool is_list = false;  // the body was a list: the answer tells of each item
+  bool is_list = false;                // the body was a list: the answer tells of each item
+  std::unique_ptr<packed_plan> steps;  // of a plan, whose message has none
 };
 
 /// The request message from path, query and body. invalid_argument names the field.
-result<operation_request> make_request(const schema::operation& what, const api_call& call);
+result<operation_request> make_request(const schema::operation& what, const api_call& call,
+                                       const request_limits& limits, schema::read_options options = {});
 
 /// The response as JSON; of one about a single item that item alone, or its failure. `if_none_match`: as set_tag.
 void answer_response(const http::exchange_ptr& exchange, const schema::operation& what,

@@ -7,7 +7,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/nearest_name.hpp"
+#include "base/utf8.hpp"
 #include "wire/schema/json_fields.hpp"
+#include "wire/schema/json_reader.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::gateway {
@@ -151,13 +153,15 @@ std::string take_field(query_fields& fields, std::string_view name) {
 }
 
 result<void> set_fields(const query_fields& fields, Message& message) {
+  if (fields.empty()) return {};
   json object = json::object();
   for (const auto& [name, text] : fields) {
     const auto added = add_field(object, *message.GetDescriptor(), name, text);
     if (!added) return added.failure();
     if (!*added) return unknown_field(*message.GetDescriptor(), name);
+    if (!is_utf8(text)) return error{errc::invalid_argument, "must be UTF-8 text", name};
   }
-  return schema::from_json(object, message);
+  return schema::read_json(schema::json_text(object), message);
 }
 
 }  // namespace hive::gateway

@@ -10,8 +10,10 @@
 #include "base/ids.hpp"
 #include "client/calls/subscriber.hpp"
 #include "client/calls/waiter.hpp"
+#include "client/network/runtime.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/problem.hpp"
+#include "wire/schema/json_reader.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::gateway {
@@ -22,6 +24,8 @@ using std::chrono::milliseconds;
 constexpr std::int64_t wait_ms_max = 600'000;
 constexpr milliseconds wait_default{30'000};
 constexpr int tasks_max = 1'000;
+/// Writing more than this as JSON on the client library's thread would delay the heartbeats of HTTP workers.
+constexpr std::size_t short_answer_bytes_max = 1UL << 20U;
 
 /// To read what has ended, once that is known.
 constexpr milliseconds read_time{5'000};
@@ -209,21 +213,25 @@ nlohmann::ordered_json item_json(const v1::GetTaskItem& item) {
   return {{"task_id", to_string(task_id{item.task().id()})}, {"status", schema::to_json(item.status())}};
 }
 
+void answer_ended(const http::exchange_ptr& exchange, const v1::GetTasksResponse& ended) {
+  nlohmann::ordered_json answer{{"items", nlohmann::ordered_json::array()}};
+  for (const auto& item : ended.items()) answer["items"].push_back(item_json(item));
+  answer_json(exchange, answer);
+}
+
 void wait_any(const api& through, api_call call) {
   const auto wait = take_duration(call.query, "wait");
   if (!wait) return refuse(call.exchange, wait.failure());
-  const auto body = schema::parse_json(call.request.body);
-  if (!body) return refuse(call.exchange, body.failure());
   v1::GetTasksRequest asked;
-  if (auto read = schema::from_json(*body, asked); !read) return refuse(call.exchange, read.failure());
+  if (auto read = schema::read_json(call.request.body, asked); !read) return refuse(call.exchange, read.failure());
   if (asked.task_ids_size() < 1 || asked.task_ids_size() > tasks_max)
     return refuse(call.exchange,
                   {errc::invalid_argument, "must name 1 to " + std::to_string(tasks_max) + " tasks", "task_ids"});
-  const auto answer = [exchange = call.exchange](const result<v1::GetTasksResponse>& ended) {
+  const auto answer = [node = through.node(), exchange = call.exchange](result<v1::GetTasksResponse> ended) {
     if (!ended) return refuse(exchange, ended.failure());
-    auto items = nlohmann::ordered_json::array();
-    for (const auto& item : ended->items()) items.push_back(item_json(item));
-    answer_json(exchange, nlohmann::ordered_json{{"items", std::move(items)}});
+    if (ended->ByteSizeLong() <= short_answer_bytes_max) return answer_ended(exchange, *ended);
+    node->connection().shared().background().after(
+        milliseconds{0}, [exchange, tasks = std::move(*ended)] { answer_ended(exchange, tasks); });
   };
   auto look = std::make_unique<v1::GetTasksRequest>();
   auto ends = ends_of_tasks();

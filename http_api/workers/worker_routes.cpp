@@ -1,10 +1,13 @@
 #include "http_api/workers/worker_routes.hpp"
 
 #include <algorithm>
+#include <charconv>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include <google/protobuf/empty.pb.h>
 #include <spdlog/logger.h>
 #include <nlohmann/json.hpp>
 
@@ -39,41 +42,40 @@ std::string new_session_id() {
   return id;
 }
 
-/// Takes a member out of the object.
-json take(json& object, const char* name) {
-  if (!object.is_object() || !object.contains(name)) return nullptr;
-  json value = std::move(object[name]);
-  object.erase(name);
-  return value;
+/// Reads a body that has no members other than these.
+result<void> read_members(const api_call& call, decltype(schema::read_options::extras) members) {
+  schema::read_options options;
+  options.extras = std::move(members);
+  google::protobuf::Empty rest;
+  return schema::read_json(body_of(call.request), rest, options);
 }
 
-/// The messages of a list; nothing if there is none.
-template <class Message>
-result<std::optional<std::vector<Message>>> read_messages(const json& list, const std::string& field,
-                                                          std::size_t most) {
-  using read_list = std::optional<std::vector<Message>>;
-  if (list.is_null()) return read_list{};
-  if (!list.is_array() || list.size() > most)
-    return error{errc::invalid_argument, "must be a list of at most " + std::to_string(most), field};
-  std::vector<Message> messages;
-  for (const auto& one : list) {
-    Message message;
-    if (auto read = schema::from_json(one, message); !read)
-      return schema::error_within(field + "[" + std::to_string(messages.size()) + "]", read.failure());
-    messages.push_back(std::move(message));
-  }
-  return read_list(std::move(messages));
+/// An integer from its JSON text; nothing if the text is empty.
+result<std::optional<std::uint64_t>> read_integer(std::string_view text, const char* field, std::uint64_t least,
+                                                  std::uint64_t most) {
+  if (text.empty()) return std::optional<std::uint64_t>{};
+  std::uint64_t number = 0;
+  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (code == std::errc{} && end == text.data() + text.size() && number >= least && number <= most)
+    return std::optional(number);
+  return error{errc::invalid_argument,
+               "must be an integer from " + std::to_string(least) + " to " + std::to_string(most), field};
 }
 
-result<void> check_rest(const json& rest) {
-  if (!rest.is_object()) return error{errc::invalid_argument, "must be an object", {}};
-  if (rest.empty()) return {};
-  return error{errc::invalid_argument, "unknown field", rest.begin().key()};
+/// Reads JSON text, unless it is empty, into the list `field` of `message`.
+result<void> read_member_list(std::string_view text, google::protobuf::Message& message, const char* field,
+                              std::size_t most) {
+  if (text.empty()) return {};
+  const auto read = schema::read_json_list(text, message, *message.GetDescriptor()->FindFieldByName(field), most);
+  return read ? read : schema::error_within(field, read.failure());
 }
 
-/// What the worker says that it holds, taken out of the body.
-result<std::optional<held_list>> take_running(json& body) {
-  return read_messages<v1::TaskAttempt>(take(body, "running"), "running", claim_tasks_max);
+/// What the worker says that it holds; nothing if the text is empty.
+result<std::optional<held_list>> read_running(std::string_view text) {
+  if (text.empty()) return std::optional<held_list>{};
+  v1::HeartbeatRequest beat;
+  if (auto read = read_member_list(text, beat, "running", claim_tasks_max); !read) return read.failure();
+  return std::optional(held_list(beat.running().begin(), beat.running().end()));
 }
 
 template <class Message>
@@ -92,49 +94,49 @@ void answer_work(const http::exchange_ptr& exchange, const work& taken) {
 void claim(const std::shared_ptr<remote_worker>& worker, api_call call) {
   const auto wait = take_duration(call.query, "wait");
   if (!wait) return refuse(call.exchange, wait.failure());
-  auto body = read_body(call.request);
-  if (!body) return refuse(call.exchange, body.failure());
-  const json most = take(*body, "max");
-  if (!most.is_null() && (!most.is_number_unsigned() || most > claim_tasks_max || most == 0))
-    return refuse(call.exchange, {errc::invalid_argument,
-                                  "must be 1 to " + std::to_string(claim_tasks_max) + ", got " + most.dump(), "max"});
-  const auto held = take_running(*body);
+  std::string_view most_text;
+  std::string_view running;
+  if (auto read = read_members(call, {{"max", &most_text}, {"running", &running}}); !read)
+    return refuse(call.exchange, read.failure());
+  const auto most = read_integer(most_text, "max", 1, claim_tasks_max);
+  if (!most) return refuse(call.exchange, most.failure());
+  const auto held = read_running(running);
   if (!held) return refuse(call.exchange, held.failure());
-  if (auto checked = check_rest(*body); !checked) return refuse(call.exchange, checked.failure());
-  const auto number = worker->claim(*held, most.is_null() ? claim_tasks_max : most.get<std::size_t>(),
-                                    std::min(wait->value_or(claim_wait_max), claim_wait_max),
-                                    [exchange = call.exchange](const work& taken) { answer_work(exchange, taken); });
+  const auto number =
+      worker->claim(*held, most->value_or(claim_tasks_max), std::min(wait->value_or(claim_wait_max), claim_wait_max),
+                    [exchange = call.exchange](const work& taken) { answer_work(exchange, taken); });
   call.exchange->on_gone([weak = std::weak_ptr(worker), number] {
     if (const auto asked = weak.lock()) asked->forget_claim(number);
   });
 }
 
 void beat(const std::shared_ptr<remote_worker>& worker, api_call call) {
-  auto body = read_body(call.request);
-  if (!body) return refuse(call.exchange, body.failure());
-  const auto held = take_running(*body);
+  std::string_view running;
+  if (auto read = read_members(call, {{"running", &running}}); !read) return refuse(call.exchange, read.failure());
+  const auto held = read_running(running);
   if (!held) return refuse(call.exchange, held.failure());
-  if (auto checked = check_rest(*body); !checked) return refuse(call.exchange, checked.failure());
   const auto taken = worker->beat(*held);
   answer_json(call.exchange, json{{"cancel", list_json(taken.canceled)}, {"is_draining", taken.is_draining}});
 }
 
 void report(const std::shared_ptr<remote_worker>& worker, api_call call) {
-  auto body = read_body(call.request);
-  if (!body) return refuse(call.exchange, body.failure());
-  const json prefetch = take(*body, "prefetch");
-  if (!prefetch.is_null() && (!prefetch.is_number_unsigned() || prefetch > claim_tasks_max))
-    return refuse(call.exchange,
-                  {errc::invalid_argument, "must be 0 to " + std::to_string(claim_tasks_max), "prefetch"});
-  auto reports = read_messages<v1::TaskReport>(take(*body, "reports"), "reports", reports_max);
-  if (!reports) return refuse(call.exchange, reports.failure());
-  if (auto checked = check_rest(*body); !checked) return refuse(call.exchange, checked.failure());
-  worker->report(reports->value_or(std::vector<v1::TaskReport>{}),
-                 prefetch.is_null() ? 0 : prefetch.get<std::uint32_t>(),
-                 [exchange = call.exchange](const result<v1::ReportTasksResponse>& reply) {
-                   if (!reply) return refuse(exchange, reply.failure());
-                   answer_json(exchange, *reply);
-                 });
+  std::string_view prefetch_text;
+  std::string_view list;
+  if (auto read = read_members(call, {{"prefetch", &prefetch_text}, {"reports", &list}}); !read)
+    return refuse(call.exchange, read.failure());
+  const auto prefetch = read_integer(prefetch_text, "prefetch", 0, claim_tasks_max);
+  if (!prefetch) return refuse(call.exchange, prefetch.failure());
+  v1::ReportTasksRequest asked;
+  if (auto read = read_member_list(list, asked, "reports", reports_max); !read)
+    return refuse(call.exchange, read.failure());
+  auto& reports = *asked.mutable_reports();
+  worker->report(
+      std::vector<v1::TaskReport>(std::make_move_iterator(reports.begin()), std::make_move_iterator(reports.end())),
+      static_cast<std::uint32_t>(prefetch->value_or(0)),
+      [exchange = call.exchange](const result<v1::ReportTasksResponse>& reply) {
+        if (!reply) return refuse(exchange, reply.failure());
+        answer_json(exchange, *reply);
+      });
 }
 
 void drain(const std::shared_ptr<remote_worker>& worker, api_call call) {
@@ -160,19 +162,22 @@ void worker_routes::add_to(api& routes) {
 }
 
 void worker_routes::open(const api_call& call) {
-  auto body = read_body(call.request);
-  if (!body) return refuse(call.exchange, body.failure());
-  const auto running = take_running(*body);
-  if (!running) return refuse(call.exchange, running.failure());
-  const json incarnation = take(*body, "incarnation");
-  if (!incarnation.is_null() && !incarnation.is_number_unsigned())
-    return refuse(call.exchange, {errc::invalid_argument, "must be a non-negative integer", "incarnation"});
+  std::string_view running_text;
+  std::string_view incarnation_text;
+  schema::read_options options;
+  options.bytes_max = request_limits{}.message_bytes_max;
+  options.extras = {{"running", &running_text}, {"incarnation", &incarnation_text}};
   v1::WorkerSpec spec;
-  if (auto read = schema::from_json(*body, spec); !read) return refuse(call.exchange, read.failure());
+  if (auto read = schema::read_json(body_of(call.request), spec, options); !read)
+    return refuse(call.exchange, read.failure());
+  const auto running = read_running(running_text);
+  if (!running) return refuse(call.exchange, running.failure());
+  const auto incarnation = read_integer(incarnation_text, "incarnation", 0, ~std::uint64_t{0});
+  if (!incarnation) return refuse(call.exchange, incarnation.failure());
   if (auto checked = check_texts(spec); !checked) return refuse(call.exchange, checked.failure());
   if (spec.slots() == 0) spec.set_slots(1);
   // By it the node tells a worker that comes back from one that was started anew and has nothing of what it held.
-  spec.set_incarnation(incarnation.is_null() ? system_random() : incarnation.get<std::uint64_t>());
+  spec.set_incarnation(*incarnation ? **incarnation : system_random());
   const auto worker =
       std::make_shared<remote_worker>(node_, std::move(spec), running->value_or(held_list{}), call.who.subject());
   const std::string id = new_session_id();

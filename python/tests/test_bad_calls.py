@@ -143,7 +143,7 @@ CASES: Dict[str, Case] = {
     "update: result too large": (
         lambda c: c.update_task_status(running(c), "completed", "x" * 2**21),
         InvalidArgumentError,
-        "",
+        "result",
     ),
     "update: result is a set": (
         lambda c: c.update_task_status(running(c), "completed", {1}),

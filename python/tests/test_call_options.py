@@ -10,6 +10,7 @@ from typing import Any, Callable, List
 
 import pytest
 from lossy_proxy import LossyProxy
+from raw_http import ask
 
 from hive_orchestration import (
     Client,
@@ -42,7 +43,10 @@ SECONDS = 10.0
 def test_the_token_is_shown_with_every_call(
     hive_server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    (tmp_path / "token").write_text("from-the-file\n")
+    given, in_file, in_variable = (
+        ask(hive_server, "POST", "/tokens", {"name": name, "role": "submitter"}).json()["secret"] for name in "abc"
+    )
+    (tmp_path / "token").write_text(in_file + "\n")
 
     def heard_from(make: Callable[[str], Client]) -> bytes:
         with LossyProxy(hive_server.url) as proxy:
@@ -54,11 +58,11 @@ def test_the_token_is_shown_with_every_call(
             return proxy.heard
 
     assert b"uthorization" not in heard_from(Client)
-    assert heard_from(lambda url: Client(url, token="given")).count(b"Authorization: Bearer given\r\n") == 2
+    assert heard_from(lambda url: Client(url, token=given)).count(f"Authorization: Bearer {given}\r\n".encode()) == 2
     monkeypatch.setenv("HIVE_CLIENT_TOKEN_FILE", str(tmp_path / "token"))
-    assert heard_from(Client).count(b"Authorization: Bearer from-the-file\r\n") == 2
-    monkeypatch.setenv("HIVE_TOKEN", "from-the-variable")
-    assert heard_from(Client).count(b"Authorization: Bearer from-the-variable\r\n") == 2
+    assert heard_from(Client).count(f"Authorization: Bearer {in_file}\r\n".encode()) == 2
+    monkeypatch.setenv("HIVE_TOKEN", in_variable)
+    assert heard_from(Client).count(f"Authorization: Bearer {in_variable}\r\n".encode()) == 2
     monkeypatch.delenv("HIVE_TOKEN")
     monkeypatch.setenv("HIVE_CLIENT_TOKEN_FILE", str(tmp_path / "missing"))
     with pytest.raises(ValueError, match=r"HIVE_CLIENT_TOKEN_FILE"):

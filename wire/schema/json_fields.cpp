@@ -7,7 +7,6 @@
 #include "hive/v1/command.pb.h"
 #include "hive/v1/plan.pb.h"
 #include "hive/v1/task.pb.h"
-#include "wire/schema/message_json.hpp"
 
 namespace hive::schema {
 namespace {
@@ -73,7 +72,8 @@ std::string json_name(const FieldDescriptor& field) {
 const FieldDescriptor* find_json_field(const google::protobuf::Descriptor& descriptor, std::string_view name) {
   for (int i = 0; i < descriptor.field_count(); ++i) {
     const auto& field = *descriptor.field(i);
-    if (json_name(field) == name && !is_hidden(field)) return &field;
+    const bool is_named = is_time(field) ? json_name(field) == name : field.name() == name;
+    if (is_named && !is_hidden(field)) return &field;
   }
   return nullptr;
 }
@@ -127,22 +127,5 @@ std::optional<std::string> content_type_of(const google::protobuf::Message& mess
 }
 
 bool is_json(std::string_view content_type) { return content_type.find("json") != std::string_view::npos; }
-
-bool is_flat_enough(std::string_view text) {
-  int depth = 0;
-  bool is_in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char letter = text[i];
-    if (is_in_string && letter == '\\')
-      ++i;
-    else if (letter == '"')
-      is_in_string = !is_in_string;
-    else if (!is_in_string && (letter == '[' || letter == '{') && ++depth > json_depth_max)
-      return false;
-    else if (!is_in_string && (letter == ']' || letter == '}'))
-      --depth;
-  }
-  return true;
-}
 
 }  // namespace hive::schema

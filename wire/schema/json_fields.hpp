@@ -44,7 +44,10 @@ std::string enum_word(const google::protobuf::EnumValueDescriptor& value);
 std::optional<std::string> content_type_of(const google::protobuf::Message& message);
 
 bool is_json(std::string_view content_type);
-/// Whether JSON text is nested no deeper than json_depth_max.
-bool is_flat_enough(std::string_view text);
+
+/// RFC 8259 lets a parser ignore the mark.
+inline std::string_view without_byte_order_mark(std::string_view text) {
+  return text.starts_with("\xEF\xBB\xBF") ? text.substr(3) : text;
+}
 
 }  // namespace hive::schema

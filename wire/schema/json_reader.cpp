@@ -1,306 +1,361 @@
-#include <array>
-#include <limits>
-#include <string>
-#include <utility>
-#include <vector>
+#include "wire/schema/json_reader.hpp"
 
-#include <google/protobuf/descriptor.h>
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
 
-#include "base/ids.hpp"
-#include "base/nearest_name.hpp"
-#include "base/time_text.hpp"
-#include "base/utf8.hpp"
+#include <nlohmann/json.hpp>
+
 #include "hive/v1/task.pb.h"
 #include "wire/schema/json_fields.hpp"
-#include "wire/schema/message_json.hpp"
+#include "wire/schema/json_input.hpp"
+#include "wire/schema/json_values.hpp"
 
 namespace hive::schema {
 namespace {
 
 using json = nlohmann::ordered_json;
-using google::protobuf::EnumDescriptor;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
-constexpr std::size_t shown_bytes_max = 64;
+/// Messages take many times the memory of their JSON. Before more items than this are kept, a dry run that keeps
+/// nothing validates the whole text.
+constexpr std::size_t unchecked_items_max = 5'000;
 
-error refusal(std::string message, const std::string& path) {
-  return {errc::invalid_argument, std::move(message), path};
-}
+error invalid_input(std::string message) { return {errc::invalid_argument, std::move(message), {}}; }
 
-/// "is the text 'abc'": what was found instead.
-std::string found(const json& value) {
-  if (value.is_object()) return "got an object";
-  if (value.is_array()) return "got a list";
-  if (value.is_string())
-    return "got the string '" + std::string(cut_utf8(value.get_ref<const std::string&>(), shown_bytes_max)) + "'";
-  return "got " + value.dump();
-}
+/// An object or list that is open.
+struct open_value {
+  enum class shape : std::uint8_t { message, list, labels };
 
-/// -1 for what is no digit.
-int base64_digit(char letter) {
-  if (letter >= 'A' && letter <= 'Z') return letter - 'A';
-  if (letter >= 'a' && letter <= 'z') return letter - 'a' + 26;
-  if (letter >= '0' && letter <= '9') return letter - '0' + 52;
-  if (letter == '+' || letter == '-') return 62;
-  return letter == '/' || letter == '_' ? 63 : -1;
-}
+  open_value(shape is, Message& of, const FieldDescriptor* at, std::size_t most)
+      : kind(is), message(&of), field(at), items_max(most) {}
 
-/// Padding may be missing; both alphabets of RFC 4648 are read.
-result<std::string> from_base64(std::string_view text, const std::string& path) {
-  while (text.ends_with('=')) text.remove_suffix(1);
-  std::string bytes;
-  unsigned group = 0;
-  unsigned bits = 0;
-  for (const char letter : text) {
-    const int digit = base64_digit(letter);
-    if (digit < 0) return refusal("is not base64", path);
-    group = (group << 6U) | static_cast<unsigned>(digit);
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes += static_cast<char>((group >> bits) & 0xFFU);
-  }
-  if (bits >= 6) return refusal("is not base64", path);
-  return bytes;
-}
+  shape kind;
+  Message* message;              // of a list or labels: their owner
+  const FieldDescriptor* field;  // of a message: the member that is being read, if any
+  std::size_t items_max;
+  std::size_t items = 0;
+  std::string key;         // the member that is being read
+  bool is_inside = false;  // a member or item is being read
+  std::vector<const FieldDescriptor*> fields_seen;
+  std::set<std::string> keys_seen;  // labels and extras
+  /// How bytes are read depends on the content type, which may follow them. They wait for the end of the message.
+  std::vector<std::pair<const FieldDescriptor*, std::string_view>> bytes;
+};
 
-result<std::string> read_text(const json& value, const std::string& path) {
-  if (!value.is_string()) return refusal("must be a string, " + found(value), path);
-  return value.get<std::string>();
-}
+/// What one message has used of its limits.
+struct read_usage {
+  std::size_t items = 0;
+  std::size_t bytes = 0;
+};
 
-bool is_base64_object(const json& value) {
-  return value.is_object() && value.size() == 1 && value.contains("base64") && value["base64"].is_string();
-}
+/// The outermost value: a message, or a list for one of its fields.
+struct read_target {
+  Message* message;
+  const FieldDescriptor* list;
+  std::size_t items_max;
+};
 
-/// JSON content may be anything; other content is text, or bytes in base64.
-result<std::string> read_bytes(const json& value, const std::optional<std::string>& content_type,
-                               const std::string& path) {
-  const bool has_json = content_type && is_json(*content_type);
-  if (has_json) return value.dump();
-  if (value.is_string()) return value.get<std::string>();
-  if (is_base64_object(value)) return from_base64(value["base64"].get_ref<const std::string&>(), path);
-  if (!content_type) return value.dump();
-  return refusal("must be a string or {\"base64\": ...} with the content type " + *content_type + ", " + found(value),
-                 path);
-}
-
-/// The number of an enum's word. "cancelled" is read as well.
-result<int> read_word(const json& value, const EnumDescriptor& words, const std::string& path) {
-  std::vector<std::string> names;
-  for (int i = 0; i < words.value_count(); ++i) {
-    const auto& one = *words.value(i);
-    std::string word = enum_word(one);
-    if (word == "unspecified") continue;
-    if (value == word || (word == "canceled" && value == "cancelled")) return one.number();
-    names.push_back(std::move(word));
-  }
-  std::string list;
-  for (const auto& name : names) list += (list.empty() ? "" : ", ") + name;
-  const std::string hint = value.is_string() ? did_you_mean(value.get_ref<const std::string&>(), names) : std::string{};
-  return refusal("must be one of " + list + ", " + found(value) + hint, path);
-}
-
-template <class Number>
-result<Number> read_number(const json& value, const std::string& path) {
-  const auto refused = [&] {
-    return refusal("must be an integer from " + std::to_string(std::numeric_limits<Number>::min()) + " to " +
-                       std::to_string(std::numeric_limits<Number>::max()) + ", " + found(value),
-                   path);
-  };
-  if (value.is_number_unsigned()) {
-    const auto number = value.get<std::uint64_t>();
-    if (!std::in_range<Number>(number)) return refused();
-    return static_cast<Number>(number);
-  }
-  if (!value.is_number_integer()) return refused();
-  const auto number = value.get<std::int64_t>();
-  if (!std::in_range<Number>(number)) return refused();
-  return static_cast<Number>(number);
-}
-
-result<std::uint64_t> read_id(const json& value, id_kind kind, const std::string& path) {
-  if (value == 0) return refusal("0 is not a valid id", path);
-  if (value.is_number()) return read_number<std::uint64_t>(value, path);
-  const auto text = read_text(value, path);
-  if (!text) return text.failure();
-  if (kind == id_kind::worker) {
-    const auto id = parse_worker_id(*text, path);
-    return id ? result<std::uint64_t>(id->value) : id.failure();
-  }
-  const auto id = text->starts_with("plan-") ? parse_plan_id(*text, path) : parse_task_id(*text, path);
-  return id ? result<std::uint64_t>(id->value) : id.failure();
-}
-
-/// Sets a field, or adds to it, from one value.
-class field_setter {
+/// Receives the events of nlohmann's streaming parser.
+class message_reader {
  public:
-  field_setter(Message& message, const FieldDescriptor& field) : message_(message), field_(field) {}
+  message_reader(std::string_view text, read_target target, const read_options& options, bool is_dry_run)
+      : text_(without_byte_order_mark(text)),
+        token_bytes_max_(std::min(options.bytes_max, json_string_bytes_max)),
+        input_(text_, token_bytes_max_),
+        target_(target),
+        options_(options),
+        is_dry_run_(is_dry_run),
+        is_checked_(is_dry_run) {}
 
-  result<void> set(const json& value, const std::string& path) {
-    switch (field_.cpp_type()) {
-      case FieldDescriptor::CPPTYPE_MESSAGE:
-        return set_message(value, path);
-      case FieldDescriptor::CPPTYPE_ENUM:
-        return put(read_word(value, *field_.enum_type(), path), &reflection::SetEnumValue, &reflection::AddEnumValue);
-      case FieldDescriptor::CPPTYPE_BOOL:
-        if (!value.is_boolean()) return refusal("must be true or false, " + found(value), path);
-        return put(result<bool>(value.get<bool>()), &reflection::SetBool, &reflection::AddBool);
-      case FieldDescriptor::CPPTYPE_STRING:
-        return put_text(field_.type() == FieldDescriptor::TYPE_BYTES
-                            ? read_bytes(value, content_type_of(message_), path)
-                            : read_text(value, path));
-      case FieldDescriptor::CPPTYPE_UINT64:
-        return put(id_kind_of(field_) == id_kind::none ? read_number<std::uint64_t>(value, path)
-                                                       : read_id(value, id_kind_of(field_), path),
-                   &reflection::SetUInt64, &reflection::AddUInt64);
-      case FieldDescriptor::CPPTYPE_UINT32:
-        return put(read_uint32(value, path), &reflection::SetUInt32, &reflection::AddUInt32);
-      case FieldDescriptor::CPPTYPE_INT64:
-        return put(read_int64(value, path), &reflection::SetInt64, &reflection::AddInt64);
-      case FieldDescriptor::CPPTYPE_INT32:
-        return put(read_number<std::int32_t>(value, path), &reflection::SetInt32, &reflection::AddInt32);
-      default:
-        return refusal("cannot be set", path);  // the schema has no floating point
-    }
+  result<void> run() {
+    if (!json::sax_parse(json_input::iterator(&input_), json_input::iterator(), this)) return failure_;
+    return input_.is_token_too_long() ? result<void>(too_long()) : result<void>();
+  }
+
+  // The parser's interface. Each function returns whether to continue.
+
+  bool null() { return std::exchange(is_value_taken_, false) ? end_item() : scalar(nullptr); }
+  bool boolean(bool value) { return scalar(value); }
+  bool number_integer(std::int64_t value) { return scalar(value); }
+  bool number_unsigned(std::uint64_t value) { return scalar(value); }
+  bool number_float(double value, const std::string& /*written*/) { return scalar(value); }
+  bool string(std::string& value) { return scalar(std::move(value)); }
+  bool binary(json::binary_t& /*value*/) { return scalar(nullptr); }  // JSON has none
+  bool start_object(std::size_t /*size*/) { return begin_item() && open_object(); }
+  bool start_array(std::size_t /*size*/) { return begin_item() && open_list(); }
+  bool end_object() { return set_bytes() && close_value(); }
+  bool end_array() { return close_value(); }
+
+  bool key(std::string& name) {
+    input_.end_token();
+    open_value& top = open_.back();
+    top.key = std::move(name);
+    top.is_inside = true;
+    if (top.kind == open_value::shape::labels) return note_key() && count_item() && count_bytes(top.key.size());
+    const auto extra = std::find_if(options_.extras.begin(), options_.extras.end(),
+                                    [&](const auto& one) { return open_.size() == 1 && one.first == top.key; });
+    if (extra != options_.extras.end()) return note_key() && take_extra(*extra->second);
+    top.field = find_json_field(*top.message->GetDescriptor(), top.key);
+    if (top.field == nullptr) return fail(unknown_field(*top.message->GetDescriptor(), top.key));
+    if (has_seen(top.field)) return fail(invalid_input("is given more than once"));
+    top.fields_seen.push_back(top.field);
+    if (top.field->type() != FieldDescriptor::TYPE_BYTES) return true;
+    const auto value = take_value();
+    if (value) top.bytes.emplace_back(top.field, *value);
+    return value.has_value();
+  }
+
+  bool parse_error(std::size_t /*position*/, const std::string& /*token*/, const json::exception& /*problem*/) {
+    if (input_.is_token_too_long()) return fail(too_long());
+    // The parser has not seen users' JSON, so only the scanner knows the line and column.
+    const auto checked = check_json(text_);
+    if (checked) return fail(invalid_input("the number is out of range"));
+    failure_ = invalid_input("the body " + checked.failure().message);
+    return false;
   }
 
  private:
-  using reflection = google::protobuf::Reflection;
-
-  template <class Value, class Argument>
-  result<void> put(const result<Value>& value,
-                   void (reflection::*single)(Message*, const FieldDescriptor*, Argument) const,
-                   void (reflection::*listed)(Message*, const FieldDescriptor*, Argument) const) {
-    if (!value) return value.failure();
-    (message_.GetReflection()->*(field_.is_repeated() ? listed : single))(&message_, &field_, *value);
-    return {};
+  bool scalar(json value) {
+    if (!begin_item()) return false;
+    if (open_.empty()) return refuse_type(value);
+    open_value& top = open_.back();
+    if (value.is_string() && !count_bytes(value.get_ref<const std::string&>().size())) return false;
+    if (top.kind == open_value::shape::labels) {
+      if (!value.is_string()) return refuse_type(value);
+      auto& label = static_cast<v1::Label&>(*top.message->GetReflection()->AddMessage(top.message, top.field));
+      label.set_key(top.key);
+      label.set_value(std::move(value.get_ref<std::string&>()));
+      return end_item();
+    }
+    if (top.kind == open_value::shape::message) {
+      if (value.is_null()) return end_item();
+      if (top.field->is_repeated()) return refuse_type(value);
+      if (!note_given()) return false;
+    }
+    const auto set = set_scalar(std::move(value), *top.message, *top.field);
+    return set ? end_item() : fail(set.failure());
   }
 
-  result<void> put_text(result<std::string> text) {
-    if (!text) return text.failure();
-    if (field_.is_repeated())
-      message_.GetReflection()->AddString(&message_, &field_, std::move(*text));
-    else
-      message_.GetReflection()->SetString(&message_, &field_, std::move(*text));
-    return {};
+  bool open_object() {
+    if (open_.empty()) return target_.list == nullptr ? open_message(*target_.message) : refuse_type(json::object());
+    Message& owner = *open_.back().message;
+    const FieldDescriptor* const field = open_.back().field;
+    const auto kind = open_.back().kind;
+    if (kind == open_value::shape::labels || field->cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE)
+      return refuse_type(json::object());
+    if (kind == open_value::shape::list) return open_message(*owner.GetReflection()->AddMessage(&owner, field));
+    if (!note_given()) return false;
+    if (!field->is_repeated()) return open_message(*owner.GetReflection()->MutableMessage(&owner, field));
+    if (!is_labels(*field)) return refuse_type(json::object());
+    open_.emplace_back(open_value::shape::labels, owner, field, json_objects_max);
+    return true;
   }
 
-  result<void> set_message(const json& value, const std::string& path) {
-    const auto* const how = message_.GetReflection();
-    auto* const part =
-        field_.is_repeated() ? how->AddMessage(&message_, &field_) : how->MutableMessage(&message_, &field_);
-    auto read = from_json(value, *part);
-    if (read) return {};
-    return error_within(path, read.failure());
+  bool open_message(Message& message) {
+    if (open_.size() >= json_depth_max) return fail(invalid_input("is nested too deeply"));
+    open_.emplace_back(open_value::shape::message, message, nullptr, 0);
+    return true;
   }
 
-  [[nodiscard]] result<std::uint32_t> read_uint32(const json& value, const std::string& path) const {
-    const auto* const words = enum_of_number(field_);
-    if (words == nullptr) return read_number<std::uint32_t>(value, path);
-    const auto number = read_word(value, *words, path);
-    return number ? result<std::uint32_t>(static_cast<std::uint32_t>(*number)) : number.failure();
+  bool open_list() {
+    if (open_.empty()) {
+      if (target_.list == nullptr) return refuse_type(json::array());
+      open_.emplace_back(open_value::shape::list, *target_.message, target_.list, target_.items_max);
+      return true;
+    }
+    const FieldDescriptor* const field = open_.back().field;
+    if (open_.back().kind != open_value::shape::message || !field->is_repeated() || is_labels(*field))
+      return refuse_type(json::array());
+    if (!note_given()) return false;
+    std::size_t most = field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE ? json_objects_max : json_items_max;
+    if (field == options_.streamed.field) {
+      most = options_.streamed.items_max;
+      outside_stream_ = usage_;
+    }
+    Message& owner = *open_.back().message;
+    open_.emplace_back(open_value::shape::list, owner, field, most);
+    return true;
   }
 
-  [[nodiscard]] result<std::int64_t> read_int64(const json& value, const std::string& path) const {
-    if (!is_time(field_)) return read_number<std::int64_t>(value, path);
-    const auto text = read_text(value, path);
-    if (!text) return text.failure();
-    auto time = is_time_bound(field_) ? parse_time_bound(*text) : parse_time(*text);
-    return time ? time : refusal(time.failure().message, path);
+  bool close_value() {
+    if (is_streamed(open_.back())) usage_ = *std::exchange(outside_stream_, std::nullopt);
+    open_.pop_back();
+    return end_item();
   }
 
-  Message& message_;
-  const FieldDescriptor& field_;
+  /// Before any value.
+  bool begin_item() {
+    input_.end_token();
+    if (open_.empty() || open_.back().kind != open_value::shape::list) return true;
+    open_.back().is_inside = true;
+    if (is_streamed(open_.back())) usage_ = {};
+    if (open_.size() == 1) usage_.bytes = 0;
+    return count_item();
+  }
+
+  /// After any value.
+  bool end_item() {
+    input_.end_token();
+    if (open_.empty()) return true;
+    open_value& top = open_.back();
+    top.is_inside = false;
+    if (top.kind == open_value::shape::message) return true;
+    const auto& reflection = *top.message->GetReflection();
+    if (is_streamed(top) && !is_dry_run_) {
+      const auto taken = options_.streamed.take(reflection.GetRepeatedMessage(*top.message, top.field, 0));
+      if (!taken) {
+        failure_ = taken.failure();
+        return false;
+      }
+    }
+    if (is_streamed(top) || is_dry_run_) reflection.RemoveLast(top.message, top.field);
+    return true;
+  }
+
+  bool count_item() {
+    open_value& top = open_.back();
+    if (++top.items > top.items_max) {
+      top.is_inside = false;
+      return fail(invalid_input("can have at most " + std::to_string(top.items_max) + " items"));
+    }
+    if (++usage_.items > json_all_items_max)
+      return fail(invalid_input("the request has more than " + std::to_string(json_all_items_max) + " list items"));
+    if (usage_.items <= unchecked_items_max || std::exchange(is_checked_, true)) return true;
+    const std::unique_ptr<Message> scratch(target_.message->New());
+    const auto checked = message_reader(text_, {scratch.get(), target_.list, target_.items_max}, options_, true).run();
+    if (!checked) failure_ = checked.failure();
+    return checked.has_value();
+  }
+
+  bool count_bytes(std::size_t bytes) {
+    // The list of a streamed item may be sent in several messages.
+    const bool is_exempt = outside_stream_ && open_.back().kind == open_value::shape::list;
+    if (!is_exempt) usage_.bytes += bytes;
+    if (usage_.bytes <= options_.bytes_max) return true;
+    return fail(
+        invalid_input("is too large: a message holds at most " + std::to_string(options_.bytes_max) + " bytes"));
+  }
+
+  std::optional<std::string_view> take_value() {
+    const auto value = input_.take_value();
+    is_value_taken_ = true;
+    if (value) return *value;
+    fail(value.failure());
+    return std::nullopt;
+  }
+
+  bool take_extra(std::string_view& into) {
+    const auto value = take_value();
+    if (value && *value != "null") into = *value;
+    return value.has_value();
+  }
+
+  bool set_bytes() {
+    open_value& top = open_.back();
+    for (const auto& [field, value] : top.bytes) {
+      top.field = field;
+      top.key = field->name();
+      top.is_inside = true;
+      auto bytes = read_bytes(value, content_type_of(*top.message), options_.normalize);
+      if (!bytes) return fail(bytes.failure());
+      if (!count_bytes(bytes->size()) || !note_given()) return false;
+      top.message->GetReflection()->SetString(top.message, field, std::move(*bytes));
+    }
+    return true;
+  }
+
+  bool note_key() {
+    return open_.back().keys_seen.insert(open_.back().key).second || fail(invalid_input("is given more than once"));
+  }
+
+  /// Call before the current member of a message is set. Some messages say in a field of its own that another one is
+  /// given: `has_progress` that `progress_ppm` is.
+  bool note_given() {
+    Message& message = *open_.back().message;
+    const auto& reflection = *message.GetReflection();
+    const auto* const group = open_.back().field->real_containing_oneof();
+    if (group != nullptr && reflection.HasOneof(message, group))
+      return fail(
+          invalid_input("cannot be combined with " + json_name(*reflection.GetOneofFieldDescriptor(message, group))));
+    std::string flag = "has_" + open_.back().key;
+    if (constexpr std::string_view unit = "_ppm"; flag.ends_with(unit)) flag.resize(flag.size() - unit.size());
+    const auto* const field = message.GetDescriptor()->FindFieldByName(flag);
+    if (field != nullptr && !has_seen(field)) reflection.SetBool(&message, field, true);
+    return true;
+  }
+
+  [[nodiscard]] bool has_seen(const FieldDescriptor* field) const {
+    const auto& seen = open_.back().fields_seen;
+    return std::find(seen.begin(), seen.end(), field) != seen.end();
+  }
+
+  [[nodiscard]] bool is_streamed(const open_value& value) const {
+    return value.kind == open_value::shape::list && value.field == options_.streamed.field;
+  }
+
+  /// `value` cannot stand in the current place.
+  bool refuse_type(const json& value) {
+    if (open_.empty()) return fail(wrong_type(target_.list == nullptr ? "an object" : "a list", value));
+    const open_value& top = open_.back();
+    if (top.kind == open_value::shape::labels) return fail(wrong_type("a string", value));
+    if (top.kind == open_value::shape::message && top.field->is_repeated())
+      return fail(wrong_type(is_labels(*top.field) ? "an object with string values" : "a list", value));
+    return fail(set_scalar(value, *top.message, *top.field).failure());
+  }
+
+  [[nodiscard]] error too_long() const {
+    return invalid_input("has a string, number or white space longer than " + std::to_string(token_bytes_max_) +
+                         " bytes");
+  }
+
+  /// Records the failure with the path of the current place.
+  bool fail(error failure) {
+    failure_ = std::move(failure);
+    failure_.field.clear();
+    for (const open_value& one : open_) {
+      if (!one.is_inside) break;
+      if (one.kind == open_value::shape::list) {
+        failure_.field += "[" + std::to_string(one.items - 1) + "]";
+      } else {
+        failure_.field += (failure_.field.empty() ? "" : ".") + shown_key(one.key);
+      }
+    }
+    return false;
+  }
+
+  std::string_view text_;
+  std::size_t token_bytes_max_;
+  json_input input_;
+  read_target target_;
+  const read_options& options_;
+  bool is_dry_run_;
+  bool is_checked_;              // a dry run has been made, or this is one
+  bool is_value_taken_ = false;  // the next null stands in for a value that the parser did not see
+  std::vector<open_value> open_;
+  read_usage usage_;
+  std::optional<read_usage> outside_stream_;  // set while the streamed list is read
+  error failure_;
 };
-
-result<void> read_labels(const json& value, Message& message, const FieldDescriptor& field, const std::string& path) {
-  if (!value.is_object()) return refusal("must be an object with string values, " + found(value), path);
-  for (const auto& [key, text] : value.items()) {
-    if (!text.is_string()) return refusal("must be a string, " + found(text), path + "." + key);
-    auto& label = static_cast<v1::Label&>(*message.GetReflection()->AddMessage(&message, &field));
-    label.set_key(key);
-    label.set_value(text.get<std::string>());
-  }
-  return {};
-}
-
-result<void> read_field(const json& value, Message& message, const FieldDescriptor& field) {
-  const std::string path = json_name(field);
-  if (is_labels(field)) return read_labels(value, message, field, path);
-  if (!field.is_repeated()) return field_setter(message, field).set(value, path);
-  if (!value.is_array()) return refusal("must be a list, " + found(value), path);
-  std::size_t index = 0;
-  for (const auto& item : value) {
-    const std::string at = path + "[" + std::to_string(index++) + "]";
-    if (auto set = field_setter(message, field).set(item, at); !set) return set;
-  }
-  return {};
-}
-
-error unknown_field(const Message& message, const std::string& name) {
-  std::vector<std::string> names;
-  const auto& descriptor = *message.GetDescriptor();
-  for (int i = 0; i < descriptor.field_count(); ++i) {
-    if (!is_hidden(*descriptor.field(i))) names.push_back(json_name(*descriptor.field(i)));
-  }
-  return refusal("unknown field" + did_you_mean(name, names), std::string(cut_utf8(name, shown_bytes_max)));
-}
-
-/// Some messages say in a field of its own that another one is given: `has_progress` that `progress_ppm` is.
-void note_given(const json& object, Message& message, std::string name) {
-  constexpr std::string_view unit = "_ppm";
-  if (name.ends_with(unit)) name.resize(name.size() - unit.size());
-  const std::string flag = "has_" + name;
-  const auto* const field = message.GetDescriptor()->FindFieldByName(flag);
-  if (field != nullptr && !object.contains(flag)) message.GetReflection()->SetBool(&message, field, true);
-}
 
 }  // namespace
 
-result<void> from_json(const json& object, Message& message) {
-  if (!object.is_object()) return refusal("must be an object, " + found(object), {});
-  std::vector<std::pair<const FieldDescriptor*, const json*>> bytes;
-  for (const auto& [name, value] : object.items()) {
-    const auto* const field = find_json_field(*message.GetDescriptor(), name);
-    if (field == nullptr) return unknown_field(message, name);
-    if (value.is_null() && field->type() != FieldDescriptor::TYPE_BYTES) continue;
-    note_given(object, message, name);
-    const auto* const group = field->real_containing_oneof();
-    if (group != nullptr && message.GetReflection()->HasOneof(message, group))
-      return refusal(
-          "cannot be combined with " + json_name(*message.GetReflection()->GetOneofFieldDescriptor(message, group)),
-          name);
-    // How bytes are read depends on the content type, which may stand behind them.
-    if (field->type() == FieldDescriptor::TYPE_BYTES) {
-      bytes.emplace_back(field, &value);
-      continue;
-    }
-    if (auto read = read_field(value, message, *field); !read) return read;
-  }
-  for (const auto& [field, value] : bytes) {
-    if (auto read = read_field(*value, message, *field); !read) return read;
-  }
-  return {};
+result<void> read_json(std::string_view text, Message& message, const read_options& options) {
+  return message_reader(text, {&message, nullptr, 0}, options, false).run();
+}
+
+result<void> read_json_list(std::string_view text, Message& message, const FieldDescriptor& field,
+                            std::size_t items_max, const read_options& options) {
+  return message_reader(text, {&message, &field, items_max}, options, false).run();
 }
 
 error error_within(const std::string& part, error failure) {
-  failure.field = failure.field.empty() ? part : part + "." + failure.field;
+  const bool needs_dot = !failure.field.empty() && !failure.field.starts_with('[');
+  failure.field = part + (needs_dot ? "." : "") + failure.field;
   return failure;
-}
-
-result<json> parse_json(std::string_view text) {
-  if (!is_flat_enough(text))
-    return refusal("the JSON is nested deeper than " + std::to_string(json_depth_max) + " levels", {});
-  try {
-    return json::parse(text);
-  } catch (const json::exception& problem) {  // also a number that no double holds
-    // "[json.exception.parse_error.101] parse error at line 1, column 2: ..."
-    const std::string what = problem.what();
-    const auto begin = what.find("] ");
-    return refusal("the body is not valid JSON: " + (begin == std::string::npos ? what : what.substr(begin + 2)), {});
-  }
 }
 
 }  // namespace hive::schema

@@ -10,6 +10,7 @@
 
 #include "base/errc.hpp"
 #include "base/ids.hpp"
+#include "base/json_scanner.hpp"
 #include "base/time_text.hpp"
 #include "base/utf8.hpp"
 #include "hive/v1/task.pb.h"
@@ -38,15 +39,12 @@ std::string base64(const std::string& bytes) {
 
 /// Without a content type the look of the bytes decides: what people publish with events is mostly an object.
 bool is_nested(const std::string& bytes, const std::optional<std::string>& content_type) {
-  if (!is_flat_enough(bytes)) return false;
   return content_type ? is_json(*content_type) : bytes.starts_with('{') || bytes.starts_with('[');
 }
 
 json bytes_value(const std::string& bytes, const std::optional<std::string>& content_type) {
-  if (is_nested(bytes, content_type)) {
-    json parsed = json::parse(bytes, nullptr, false);
-    if (!parsed.is_discarded()) return parsed;
-  }
+  const std::string_view text = without_byte_order_mark(bytes);
+  if (is_nested(bytes, content_type) && check_json(text)) return raw_json(text);
   if (is_utf8(bytes)) return bytes;
   return {{"base64", base64(bytes)}};
 }
@@ -85,7 +83,8 @@ json single_value(const Message& message, const FieldDescriptor& field) {
     case FieldDescriptor::CPPTYPE_BOOL:
       return reflection.GetBool(message, &field);
     case FieldDescriptor::CPPTYPE_STRING: {
-      const std::string text = reflection.GetString(message, &field);
+      std::string scratch;
+      const std::string& text = reflection.GetStringReference(message, &field, &scratch);
       if (field.type() != FieldDescriptor::TYPE_BYTES) return text;
       // Output of a task is text, whatever it looks like.
       const bool is_log = message.GetDescriptor() == v1::TaskLogChunk::descriptor();
@@ -101,8 +100,10 @@ json single_value(const Message& message, const FieldDescriptor& field) {
     }
     case FieldDescriptor::CPPTYPE_INT32:
       return reflection.GetInt32(message, &field);
+    case FieldDescriptor::CPPTYPE_DOUBLE:
+      return reflection.GetDouble(message, &field);
     default:
-      return nullptr;  // the schema has no floating point
+      return nullptr;  // the schema has no float
   }
 }
 
@@ -224,10 +225,6 @@ std::string to_json_text(const Message& message) {
     }
   }
   return text.empty() ? "{}" : text + "}";
-}
-
-std::string json_text(const nlohmann::ordered_json& value) {
-  return value.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
 }  // namespace hive::schema

@@ -1,12 +1,13 @@
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include <google/protobuf/message.h>
 #include <nlohmann/json.hpp>
 
-#include "base/result.hpp"
+#include "base/json_scanner.hpp"
 
 namespace hive::schema {
 
@@ -16,30 +17,23 @@ namespace hive::schema {
 // text, or
 // {"base64": ...} where they are none.
 
-/// Empty texts, unset ids, times and parts are left out, and so is the bookkeeping of the state machine. JSON that is
-/// nested deeper than `json_depth_max` stays text.
+/// Empty texts, unset ids, times and parts are left out, and so is the bookkeeping of the state machine. Users' JSON
+/// becomes a raw_json() leaf, so print the result with json_text() and never with dump(). Invalid JSON stays a string.
 nlohmann::ordered_json to_json(const google::protobuf::Message& message);
 
 /// The same as text on one line. Long lists of numbers cost a tenth of what they do on the way over `to_json`.
 std::string to_json_text(const google::protobuf::Message& message);
 
+/// A leaf that holds the valid JSON `value` as text, so that its numbers stay exact.
+nlohmann::ordered_json raw_json(std::string_view value);
+
 /// On one line; bytes that are no UTF-8 are replaced.
 std::string json_text(const nlohmann::ordered_json& value);
 
-/// Sets what the object names; null is the same as leaving it out. invalid_argument with the path of the field for an
-/// unknown name (and the nearest one), a wrong type, a number out of range, or two of what excludes each other; the
-/// message is half changed then.
-result<void> from_json(const nlohmann::ordered_json& object, google::protobuf::Message& message);
+/// The same with one member or item per line, indented by two spaces.
+std::string indented_json_text(const nlohmann::ordered_json& value);
 
-/// The failure of a part of something, whose field begins with the part: "steps[2]" and "task.type" are
-/// "steps[2].task.type".
-error error_within(const std::string& part, error failure);
-
-/// Writers of JSON go down level by level and would run out of stack.
-constexpr int json_depth_max = 200;
-
-/// JSON of any text, as an object or list if `text` is one. invalid_argument, with the place, if it is none or nested
-/// too deep.
-result<nlohmann::ordered_json> parse_json(std::string_view text);
+/// Visits the tokens of json_text(value), including those inside raw leaves.
+void visit_json(const nlohmann::ordered_json& value, const std::function<void(json_token, std::string_view)>& visit);
 
 }  // namespace hive::schema

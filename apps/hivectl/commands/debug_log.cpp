@@ -100,7 +100,7 @@ std::string line_of(const ordered_json& change) {
   std::string line = (is_erased ? "  erase " : "  put   ") + change["table"].get<std::string>() + "  " +
                      change["key"].get<std::string>();
   if (!is_erased) line += "  " + std::to_string(change["bytes"].get<std::uint64_t>()) + " bytes";
-  if (change.contains("value")) line += "  " + change["value"].dump();
+  if (change.contains("value")) line += "  " + schema::json_text(change["value"]);
   return line;
 }
 

@@ -36,7 +36,7 @@ std::string cell_text(const std::string& text) {
 }
 
 std::string formatted(const nlohmann::ordered_json& value, const std::string& format) {
-  return format == "yaml" ? to_yaml(value) : value.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return format == "yaml" ? to_yaml(value) : schema::indented_json_text(value) + "\n";
 }
 
 std::string local_time(std::int64_t unix_ms, const char* pattern) {

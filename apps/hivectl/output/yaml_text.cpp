@@ -1,14 +1,27 @@
 #include "apps/hivectl/output/yaml_text.hpp"
 
+#include <algorithm>
+#include <array>
+#include <cctype>
 #include <new>
 #include <string_view>
 
 #include <yaml.h>
 
+#include "wire/schema/message_json.hpp"
+
 namespace hive::hivectl {
 namespace {
 
 using json = nlohmann::ordered_json;
+
+/// False for a key that a YAML reader could take for a number, a boolean or null unless it is quoted.
+bool is_read_as_text(std::string key) {
+  constexpr std::array<std::string_view, 7> words{"true", "false", "null", "yes", "no", "on", "off"};
+  std::transform(key.begin(), key.end(), key.begin(), [](unsigned char letter) { return std::tolower(letter); });
+  return !key.empty() && key.front() >= 'a' && key.front() <= 'z' &&
+         std::find(words.begin(), words.end(), key) == words.end();
+}
 
 /// libyaml's emitter, which has nothing to refuse in what comes from JSON: all that can fail is memory.
 class yaml_writer {
@@ -25,22 +38,24 @@ class yaml_writer {
   yaml_writer(const yaml_writer&) = delete;
   yaml_writer& operator=(const yaml_writer&) = delete;
 
-  void add(const json& value) {
-    if (value.is_object()) {
-      emit(yaml_mapping_start_event_initialize(&event_, nullptr, nullptr, 1, YAML_BLOCK_MAPPING_STYLE));
-      for (const auto& [key, item] : value.items()) {
-        add_scalar(key, YAML_ANY_SCALAR_STYLE);
-        add(item);
+  void add(json_token token, std::string_view written) {
+    switch (token) {
+      case json_token::begin_object:
+        return emit(yaml_mapping_start_event_initialize(&event_, nullptr, nullptr, 1, YAML_BLOCK_MAPPING_STYLE));
+      case json_token::end_object:
+        return emit(yaml_mapping_end_event_initialize(&event_));
+      case json_token::begin_list:
+        return emit(yaml_sequence_start_event_initialize(&event_, nullptr, nullptr, 1, YAML_BLOCK_SEQUENCE_STYLE));
+      case json_token::end_list:
+        return emit(yaml_sequence_end_event_initialize(&event_));
+      case json_token::key: {
+        const std::string key = json_string_value(written);
+        return add_scalar(key, is_read_as_text(key) ? YAML_ANY_SCALAR_STYLE : YAML_DOUBLE_QUOTED_SCALAR_STYLE);
       }
-      emit(yaml_mapping_end_event_initialize(&event_));
-    } else if (value.is_array()) {
-      emit(yaml_sequence_start_event_initialize(&event_, nullptr, nullptr, 1, YAML_BLOCK_SEQUENCE_STYLE));
-      for (const json& item : value) add(item);
-      emit(yaml_sequence_end_event_initialize(&event_));
-    } else if (value.is_string()) {
-      add_scalar(value.get_ref<const std::string&>(), YAML_DOUBLE_QUOTED_SCALAR_STYLE);
-    } else {
-      add_scalar(value.is_null() ? "~" : value.dump(), YAML_PLAIN_SCALAR_STYLE);
+      case json_token::string:
+        return add_scalar(json_string_value(written), YAML_DOUBLE_QUOTED_SCALAR_STYLE);
+      default:
+        return add_scalar(written == "null" ? "~" : written, YAML_PLAIN_SCALAR_STYLE);
     }
   }
 
@@ -77,7 +92,7 @@ class yaml_writer {
 
 std::string to_yaml(const json& value) {
   yaml_writer writer;
-  writer.add(value);
+  schema::visit_json(value, [&](json_token token, std::string_view written) { writer.add(token, written); });
   return std::move(writer).text();
 }
 

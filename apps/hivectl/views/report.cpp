@@ -85,7 +85,7 @@ result<json> read_report(client& connection, plan_id id) {
 /// Nothing in it can end the element that it stands in.
 std::string as_script(const json& value) {
   std::string text;
-  for (const char letter : value.dump(-1, ' ', false, json::error_handler_t::replace)) {
+  for (const char letter : schema::json_text(value)) {
     if (letter == '<')
       text += "\\u003c";
     else

@@ -60,7 +60,7 @@ std::vector<bad_request> task_requests() {
       spec("{\"type\": \"t\", \"title\": \"" + std::string(257, 't') + "\"}", "title"),
       spec("{\"type\": \"t\", \"title\": {}}", "title"),
       spec("{\"type\": \"t\", \"payload\": \"" + std::string(1'100'000, 'p') + "\"}", "payload"),
-      spec("{\"type\": \"t\", \"payload\": " + deep + "}", ""),
+      spec("{\"type\": \"t\", \"payload\": " + deep + "}", "payload"),
       spec("{\"type\": \"t\", \"payload\": 5, \"content_type\": \"text/plain\"}", "payload"),
       spec("{\"type\": \"t\", \"payload\": {\"base64\": \"?\"}, \"content_type\": \"image/png\"}", "payload"),
       spec("{\"type\": \"t\", \"priority\": \"high\"}", "priority"),

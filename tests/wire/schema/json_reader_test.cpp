@@ -2,7 +2,9 @@
 #include <catch2/catch.hpp>
 
 #include "hive/v1/api.pb.h"
+#include "wire/schema/json_reader.hpp"
 #include "wire/schema/message_json.hpp"
+#include "wire/schema/release_json.hpp"
 
 using namespace hive;
 using google::protobuf::util::MessageDifferencer;
@@ -12,9 +14,7 @@ namespace {
 template <class Message>
 Message read(const char* text) {
   Message message;
-  const auto object = schema::parse_json(text);
-  REQUIRE(object.has_value());
-  const auto done = schema::from_json(*object, message);
+  const auto done = schema::read_json(text, message);
   INFO(text << ": " << (done ? "" : to_string(done.failure())));
   REQUIRE(done.has_value());
   return message;
@@ -23,9 +23,7 @@ Message read(const char* text) {
 template <class Message>
 error refusal(const std::string& text) {
   Message message;
-  const auto object = schema::parse_json(text);
-  if (!object) return object.failure();
-  const auto done = schema::from_json(*object, message);
+  const auto done = schema::read_json(text, message);
   return done ? error{errc::none, {}, {}} : done.failure();
 }
 
@@ -64,7 +62,7 @@ v1::Task full_task() {
 TEST_CASE("what was written is read as it was") {
   const auto task = full_task();
   v1::Task back;
-  const auto read_back = schema::from_json(schema::to_json(task), back);
+  const auto read_back = schema::read_json(schema::to_json_text(task), back);
   INFO((read_back ? "" : to_string(read_back.failure())));
   REQUIRE(read_back.has_value());
   CHECK(MessageDifferencer::Equals(task, back));
@@ -124,6 +122,18 @@ TEST_CASE("what cannot be read is refused with its field") {
       {R"({"payload": {"a": 1}, "content_type": "text/plain"})", "payload", "must be a string or"},
       {R"({"payload": {"base64": "%"}, "content_type": "image/png"})", "payload", "is not base64"},
       {R"({"payload": {"base64": "A"}, "content_type": "image/png"})", "payload", "is not base64"},
+      {R"({"title": "a", "title": "b"})", "title", "is given more than once"},
+      {R"({"payload": 1, "payload": 1})", "payload", "is given more than once"},
+      {R"({"retry": {"max_attempts": null, "max_attempts": 1}})", "retry.max_attempts", "is given more than once"},
+      {R"({"labels": {"a": "1", "a": "2"}})", "labels.a", "is given more than once"},
+      {R"({"labels": {"a": {}}})", "labels.a", "must be a string, got an object"},
+      {R"({"limits": [{}, []]})", "limits[1]", "must be an object, got a list"},
+      {R"({"delay_ms": 1e999})", "delay_ms", "the number is out of range"},
+      {R"({"delay_ms": 9007199254740993.0})", "delay_ms", "must be an integer"},
+      {R"({"payload": [1,]})", "payload", "expected a value at line 1, column 16"},
+      {R"({"payload" 1})", "payload", "expected ':' at line 1, column 12"},
+      {"{\"payload\": [1,\n2], title}", "", "at line 2, column 5"},
+      {R"({"payload": 1} 2)", "", "unexpected text after the value"},
       {R"({"title": )", "", "the body is not valid JSON"},
       {"{\"title\": \"\xFF\"}", "", "the body is not valid JSON"},
   };
@@ -149,5 +159,43 @@ TEST_CASE("of parts that exclude each other one is taken") {
 }
 
 TEST_CASE("JSON nested without end is refused before it is read") {
-  CHECK_THAT(refusal<v1::TaskSpec>(std::string(1'000'000, '[')).message, Catch::Contains("nested deeper"));
+  CHECK_THAT(refusal<v1::TaskSpec>("{\"payload\": " + std::string(1'000'000, '[')).message,
+             Catch::Contains("nested deeper"));
+  CHECK_THAT(refusal<v1::TaskSpec>(std::string(1'000'000, '[')).message, Catch::Contains("must be an object"));
+}
+
+TEST_CASE("users' JSON keeps its numbers and keys, in whatever field it stands") {
+  const std::string exact = R"({"z":18446744073709551617,"a":[1.10,1E2,-0,1e400],"z":12345678901234567.89})";
+  const auto spec = read<v1::TaskSpec>(
+      (R"({"payload" : )" + exact + R"( , "fan_out": {"items": [)" + exact + R"(]}, "type": "t"})").c_str());
+  CHECK(spec.payload() == exact);
+  CHECK(spec.fan_out().items() == "[" + exact + "]");
+  CHECK(spec.type() == "t");
+  CHECK(read<v1::TaskEvent>((R"({"data": )" + exact + "}").c_str()).data() == exact);
+  CHECK(read<v1::TaskStatusUpdate>(R"({"result":18446744073709551617})").result() == "18446744073709551617");
+  CHECK_THAT(schema::to_json_text(spec), Catch::Contains(R"("payload":)" + exact));
+}
+
+TEST_CASE("an integer field takes a whole number with a fraction or an exponent") {
+  CHECK(read<v1::TaskSpec>(R"({"priority": -2.0})").priority() == -2);
+  CHECK(read<v1::TaskSpec>(R"({"delay_ms": 1e3})").delay_ms() == 1'000);
+}
+
+TEST_CASE("the bounds of a parameter are read and written") {
+  const auto parameter = read<v1::PlanParameter>(R"({"minimum": 0, "maximum": 2.5})");
+  CHECK(parameter.has_minimum());
+  CHECK(parameter.maximum() == 2.5);
+  CHECK(schema::to_json(parameter)["maximum"] == 2.5);
+}
+
+TEST_CASE("a body may begin with a byte order mark") {
+  CHECK(read<v1::TaskSpec>("\xEF\xBB\xBF{\"payload\": [1]}\r\n").payload() == "[1]");
+}
+
+TEST_CASE("the form that release 1.0.0 stored is the one of its JSON library") {
+  const char* const text =
+      GENERATE(R"({"n": 18446744073709551617, "m": -9223372036854775809, "u": 18446744073709551615})",
+               R"([1.10, 1E2, -0, -0.0, 1e-400, 12345678901234567.89, true, null, [], {}])",
+               R"({"b": 1, "a": {"x": 1, "x": [2.50]}, "\u0062": 3})", R"("\u00e4\/\u001F\u007f\b\ud83d\ude00")");
+  CHECK(schema::as_stored_by_release_1(text) == nlohmann::ordered_json::parse(text).dump());
 }

@@ -21,7 +21,7 @@ TEST_CASE("a task in JSON has text ids, ISO times, words for states and nested p
   task.mutable_status()->set_created_unix_ms(1'700'000'000'123);
   const ordered_json root = schema::to_json(task);
   CHECK(root["id"] == "task-00000000000g4");
-  CHECK(root["spec"]["payload"] == ordered_json::parse(R"({"a":[1]})"));
+  CHECK(schema::json_text(root["spec"]["payload"]) == R"({"a":[1]})");
   CHECK(root["spec"]["labels"] == ordered_json::parse(R"({"k":"v"})"));
   CHECK(root["status"]["state"] == "running");
   CHECK(root["status"]["worker_id"] == "worker-0000000000001");
@@ -72,10 +72,33 @@ TEST_CASE("JSON that is nested too deep for its writers stays text") {
 TEST_CASE("what people publish with an event is nested if it is an object, and a log is text whatever it holds") {
   v1::TaskEvent event;
   event.set_data(R"({"a":1})");
-  CHECK(schema::to_json(event)["data"]["a"] == 1);
+  CHECK(schema::json_text(schema::to_json(event)["data"]) == R"({"a":1})");
   event.set_data("42");
   CHECK(schema::to_json(event)["data"] == "42");
   v1::TaskLogChunk chunk;
   chunk.set_data(R"({"a":1})");
   CHECK(schema::to_json(chunk)["data"] == R"({"a":1})");
+}
+
+TEST_CASE("stored JSON is printed on one line, or indented, with its numbers as they were written") {
+  v1::TaskResult result;
+  result.set_payload("\xEF\xBB\xBF{\r\n \"n\": 18446744073709551617, \"e\": [], \"l\": [1.10, {}]\n}\n");
+  const ordered_json tree{{"result", schema::to_json(result)["payload"]}, {"text", "a\n\xFF"}, {"n", -1}};
+  CHECK(schema::json_text(tree) == R"({"result":{"n":18446744073709551617,"e":[],"l":[1.10,{}]},"text":"a\n)"
+                                   "\xEF\xBF\xBD"
+                                   R"(","n":-1})");
+  CHECK(schema::indented_json_text(tree["result"]) == R"({
+  "n": 18446744073709551617,
+  "e": [],
+  "l": [
+    1.10,
+    {}
+  ]
+})");
+}
+
+TEST_CASE("a tree without raw leaves is printed as nlohmann prints it") {
+  const auto tree = ordered_json::parse(R"({"a":[1,-2,2.5,null,true,{"b":{},"c":[[]]}],"\"\u0001":"\u00e4\t"})");
+  CHECK(schema::json_text(tree) == tree.dump());
+  CHECK(schema::indented_json_text(tree) == tree.dump(2));
 }

@@ -1,0 +1,64 @@
+#include "http_api/site.hpp"
+
+#include <algorithm>
+#include <cctype>
+
+#include "config/config.hpp"
+
+namespace hive::gateway {
+namespace {
+
+std::string in_lower_case(std::string_view text) {
+  std::string lower(text);
+  std::transform(lower.begin(), lower.end(), lower.begin(), [](unsigned char letter) { return std::tolower(letter); });
+  return lower;
+}
+
+/// Without the port, and without the brackets of an IPv6 address.
+std::string host_of(std::string_view address) {
+  const bool is_ipv6 = address.starts_with('[');
+  return in_lower_case(is_ipv6 ? address.substr(1, address.find(']') - 1) : address.substr(0, address.find(':')));
+}
+
+bool is_at_or_below(std::string_view path, std::string_view folder) {
+  return path.starts_with(folder) && (path.size() == folder.size() || path[folder.size()] == '/');
+}
+
+}  // namespace
+
+site::site(std::string_view public_url, bool has_tls) : has_tls_(has_tls) {
+  if (public_url.empty()) return;
+  const std::size_t host_at = public_url.find("://") + 3;
+  const std::size_t path_at = std::min(public_url.find('/', host_at), public_url.size());
+  origin_ = in_lower_case(public_url.substr(0, path_at));
+  const std::string_view default_port = origin_.starts_with("https:") ? ":443" : ":80";
+  if (origin_.ends_with(default_port)) origin_.resize(origin_.size() - default_port.size());
+  host_ = host_of(public_url.substr(host_at, path_at - host_at));
+  prefix_ = public_url.substr(path_at);
+  if (prefix_.ends_with('/')) prefix_.pop_back();
+}
+
+result<void> site::check(const http::request& request) const {
+  const std::size_t hosts = request.count_headers("Host");
+  if (hosts > 1 || (hosts == 0 && !request.is_http_1_0))
+    return error{errc::invalid_argument, "a request must have exactly one Host header", "Host"};
+  const std::string address(request.header("Host"));
+  // With TLS the browser has checked the name.
+  const bool is_own = has_tls_ || address.empty() || config::is_loopback(host_of(address));
+  if (!is_own && (host_.empty() || host_of(address) != host_))
+    return error{errc::permission_denied,
+                 "this API only accepts requests addressed to localhost or to http.public_url, not to " + address,
+                 "Host"};
+  const std::string_view origin = request.header("Origin");
+  if (origin.empty() || http::equals_in_any_case(origin, origin_)) return {};
+  if (is_own && http::equals_in_any_case(origin, (has_tls_ ? "https://" : "http://") + address)) return {};
+  return error{errc::permission_denied,
+               "cross-origin requests are not allowed; behind a reverse proxy, set http.public_url", "Origin"};
+}
+
+void site::strip_prefix(std::string& path) const {
+  if (prefix_.empty() || !is_at_or_below(path, prefix_) || is_at_or_below(path, "/api/v1")) return;
+  path = path.size() == prefix_.size() ? "/" : path.substr(prefix_.size());
+}
+
+}  // namespace hive::gateway
