@@ -15,6 +15,7 @@
 #include "actors/context/log_time.hpp"
 #include "actors/context/mailbox_table.hpp"
 #include "actors/context/session_table.hpp"
+#include "actors/context/usage_board.hpp"
 #include "config/config.hpp"
 #include "core/validation/limits.hpp"
 #include "metrics/node_probe.hpp"
@@ -61,6 +62,9 @@ struct service_context {
   };
   /// The time of the log: the writer keeps it.
   std::shared_ptr<log_time> time = std::make_shared<log_time>();
+
+  /// The usage of queues and limits, for status: the writer keeps it.
+  std::shared_ptr<usage_board> usage = std::make_shared<usage_board>();
 
   std::shared_ptr<admission> work_admission;
   std::shared_ptr<session_table> sessions;

@@ -51,6 +51,7 @@ result<void> entry_machine::load() try {
   state_ = summarize(*snapshot);
   told_rules_ = state_.rules_level;
   tell(state_);
+  context_->usage->apply(machine_.take_usage_changes());
   is_loaded_ = true;
   return {};
 } catch (const core::table_error& problem) {
@@ -68,6 +69,7 @@ v1::Outcome entry_machine::execute(const v1::Command& command, core::table_trans
 void entry_machine::finish(core::table_transaction& tables, entry_result& entry) {
   machine_.flush(tables);
   entry.state = summarize(tables);
+  entry.usage = machine_.take_usage_changes();
 }
 
 void entry_machine::apply(std::uint64_t index, std::string_view payload, core::table_transaction& tables) {
@@ -110,6 +112,7 @@ void entry_machine::add(entry_result&& entry) {
 void entry_machine::publish(const entry_result& entry) {
   context_->time->gap_noted(entry.gap_ms);
   tell(entry.state);
+  context_->usage->apply(entry.usage);
 }
 
 state_summary entry_machine::summarize(const core::table_reader& tables) const {

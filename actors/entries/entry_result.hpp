@@ -36,6 +36,7 @@ struct entry_result {
   std::int64_t gap_ms = 0;  // in the log's time, as its commands have noted it
   core::effects effects;
   state_summary state;
+  core::usage_changes usage;
   // On the node that made it:
   std::vector<pending_write> writes;
   std::vector<std::pair<worker_id, credit_book::figures>> slots;  // of the workers that it has touched

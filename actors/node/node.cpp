@@ -60,7 +60,7 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
                                  const v1::StatusRequest& request) {
   const auto snapshot = context.store->read();
   v1::StatusResponse status = core::summarize(*snapshot);
-  core::add_limits(*snapshot, status);
+  core::add_limits(*snapshot, context.usage->report(), status);
   const auto uptime = std::chrono::steady_clock::now() - started_at;
   status.set_version(context.version);
   status.set_uptime_ms(std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count());

@@ -4,6 +4,7 @@
 
 #include "base/level_20_fields.hpp"
 #include "hive/v1/bulk.pb.h"
+#include "hive/v1/limit.pb.h"
 #include "hive/v1/schedule.pb.h"
 #include "hive/v1/webhook.pb.h"
 #include "wire/messages/any_message.hpp"
@@ -32,6 +33,7 @@ bool uses_newer_fields(const caf::message& request) {
   if (const auto* one = dynamic_cast<const v1::PublishEventsRequest*>(any)) return any_uses_level_20(one->items());
   if (const auto* one = dynamic_cast<const v1::ReadEventsRequest*>(any)) return uses_level_20(one->filter());
   if (const auto* one = dynamic_cast<const v1::SetWebhookRequest*>(any)) return uses_level_20(one->webhook().filter());
+  if (const auto* one = dynamic_cast<const v1::SetLimitRequest*>(any)) return one->limit().reserve_after_ms() != 0;
   if (const auto* one = dynamic_cast<const v1::CreatePlanRequest*>(any)) {
     return uses_level_20(one->parent_spec()) || uses_level_20(one->document().steps());
   }

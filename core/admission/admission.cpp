@@ -4,14 +4,18 @@
 #include <map>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "base/wording.hpp"
 #include "core/admission/fairness.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/lines.hpp"
+#include "core/admission/plan_units.hpp"
 #include "core/admission/queue_shares.hpp"
+#include "core/admission/reservations.hpp"
 #include "core/plans/plan_line.hpp"
+#include "core/scope/array_rows.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -24,18 +28,9 @@ ready_place place_of(std::int32_t priority, task_id id) {
   return {read_u32(key{}.inverted_priority(priority), 0), id.value};
 }
 
-/// The first ready task of a signature.
-std::optional<ready_place> find_first(const table_reader& tables, std::uint32_t signature) {
-  std::optional<ready_place> first;
-  tables.scan(table::ready, key{}.u32(signature), [&](std::string_view at, std::string_view) {
-    if (read_u32(at, 0) == signature) first = {read_u32(at, 4), read_u64(at, 8)};
-    return false;
-  });
-  return first;
-}
-
 /// Of one without limits.
 void look_for_room(machine_state& state, entry& one) {
+  state.signatures.note_change(one);
   const bool has_room = one.find_room();
   if (has_room == one.has_room) return;
   one.has_room = has_room;
@@ -46,17 +41,26 @@ void look_for_room(machine_state& state, entry& one) {
 void reconsider(machine_state& state, limited_key& key) {
   if (key.is_fair) return;  // it has no bounds
   for (const std::uint32_t id : key.signatures) look_for_room(state, state.signatures.change(id));
+  if (key.row.front() == '\0') state.signatures.update_turn(key);
   open_lines(state, key);
+}
+
+void count_used(machine_state& state, limited_key& key, std::uint64_t delta) {
+  key.used += delta;
+  limit_table& limits = state.signatures.limits();
+  if (key.row.front() == '\0') limits.note_usage(key);
+  if (is_limit_row(key.row)) limits.count_usage(std::string_view{key.row}.substr(0, key.row.find('\0')), 0, delta);
 }
 
 /// Most changes make no difference to anybody.
 void change_used(machine_state& state, limited_key& key, std::int64_t delta) {
   const auto room = [&key] {
     const std::uint64_t max = key.bounds.max_running;
-    return max == 0 ? key.units_max : std::min<std::uint64_t>(key.units_max, max - std::min(max, key.used));
+    const std::uint64_t wanted_max = std::uint64_t{key.units_max} + key.reserved;
+    return max == 0 ? wanted_max : std::min(wanted_max, max - std::min(max, key.used));
   };
   const std::uint64_t before = room();
-  key.used += static_cast<std::uint64_t>(delta);
+  count_used(state, key, static_cast<std::uint64_t>(delta));
   if (room() != before) reconsider(state, key);
 }
 
@@ -69,36 +73,101 @@ std::span<const signature_table::ask> units_of(const entry& one, const v1::TaskS
   return status.has_limits() ? asks.subspan(1) : asks.first(0);
 }
 
+/// A step begins (1) or ends (-1). What is left of its plan's units decides what the plan's other steps have to take.
+void change_borrowed(machine_state& state, const entry& step, std::int64_t sign) {
+  for (const signature_table::loan& loan : step.loans) {
+    const std::uint64_t before = loan.key->used;
+    loan.key->used += static_cast<std::uint64_t>(sign * step.record.limits(loan.limit).units());
+    if (std::min(before, loan.key->used) >= loan.units) continue;
+    for (const std::uint32_t id : loan.key->signatures) {
+      entry& other = state.signatures.change(id);
+      leave_line(state, other);
+      other.apply_loans();
+      stand_in_line(state, other);
+    }
+  }
+}
+
+/// Counts ready tasks in memory, apart from the signature's line.
+void count_waiting(machine_state& state, entry& one, std::uint64_t delta) {
+  one.queue().waiting += delta;
+  state.signatures.limits().note_usage(one.queue());
+  if (one.fair != nullptr && !one.is_kept) one.fair->waiting += delta;
+  entry& beside = one.has_limits() ? state.signatures.change(one.record.worker_signature_id()) : one;
+  state.signatures.note_change(beside);
+  if (one.has_limits()) {
+    beside.limited_queued += delta;
+    count_limit_waiters(state, one.record, delta);
+  } else if (one.has_room) {
+    state.startable += delta;
+  }
+}
+
+std::uint64_t surplus_of(std::uint32_t items) { return items == 0 ? 0 : items - 1; }
+
+/// Calls `visit` with each array that has items for workers, and their number.
+template <class Visitor>
+void for_each_offering_array(const table_reader& tables, const Visitor& visit) {
+  tables.scan(table::lease, {}, [&](std::string_view at, std::string_view) {
+    if (read_u64(at, 0) != 0) return false;  // no worker holds an array
+    v1::TaskStatus status;
+    v1::Array array;
+    const bool is_array = read_message(tables, table::task_status, at.substr(8), status) && status.is_array() &&
+                          read_message(tables, table::array, array_key(status.array_id()), array);
+    if (is_array && offered_items(array) != 0) visit(array, offered_items(array));
+    return true;
+  });
+}
+
+/// The signature of the plan of a step, if that plan holds limits.
+const v1::Signature* find_holding_plan(const context& on, const v1::TaskSpec& spec) {
+  if (!on.has_level_20() || spec.plan_id() == 0 || spec.limits().empty()) return nullptr;
+  const auto parent = load_status(on, task_id{spec.plan_id()});
+  if (!parent || !parent->has_limits()) return nullptr;
+  const v1::Signature& held = on.state.signatures.at(parent->signature_id()).record;
+  return held.limits().empty() ? nullptr : &held;
+}
+
 }  // namespace
 
 void put_ready(context& on, std::uint32_t signature, std::int32_t priority, task_id id) {
   on.tables.put(table::ready, key{}.u32(signature).inverted_priority(priority).u64(id.value), {});
   entry& one = on.state.signatures.change(signature);
-  if (!one.has_limits()) return;
-  const ready_place place = place_of(priority, id);
-  if (!one.first || place < *one.first) set_first(on.state, one, place);
+  one.rows.add(place_of(priority, id));
+  update_first(on.state, one);
 }
 
 bool erase_ready(context& on, std::uint32_t signature, std::int32_t priority, task_id id) {
   const bool was_there = on.tables.erase(table::ready, key{}.u32(signature).inverted_priority(priority).u64(id.value));
   entry& one = on.state.signatures.change(signature);
-  if (one.has_limits() && one.first == place_of(priority, id))
-    set_first(on.state, one, find_first(on.tables, signature));
+  one.rows.remove(on.tables, signature, place_of(priority, id));
+  update_first(on.state, one);
+  cancel_reservations(on, one, id);
   return was_there;
 }
 
 void count_ready(context& on, std::uint32_t signature, std::int64_t delta) {
   entry& one = on.state.signatures.change(signature);
   on.state.counters.add(*one.ready, delta);
-  one.asks.front().key->waiting += static_cast<std::uint64_t>(delta);
-  if (one.has_limits()) {
-    count_in_line(on.state, one, static_cast<std::uint64_t>(delta));
-  } else if (one.has_room) {
-    on.state.startable += static_cast<std::uint64_t>(delta);
+  // An array that has ended may still name a signature whose number has been given to another.
+  if (delta != 0) count_waiting(on.state, one, static_cast<std::uint64_t>(delta));
+  count_in_line(on.state, one, static_cast<std::uint64_t>(delta));
+  if (one.fair != nullptr && !one.is_kept) note_activity(on, *one.fair);
+}
+
+void count_items(context& on, std::uint32_t signature, std::uint32_t before, std::uint32_t after) {
+  const std::int64_t delta = std::int64_t{after} - std::int64_t{before};
+  count_ready(on, signature, delta);
+  const entry& one = on.state.signatures.at(signature);
+  one.queue().surplus_items += surplus_of(after) - surplus_of(before);
+  if (on.has_level_20() && delta != 0) on.state.counters.add(items_counter(one.record.type()), delta);
+}
+
+void count_limit_waiters(machine_state& state, const v1::Signature& signature, std::uint64_t delta) {
+  std::string_view counted;
+  for (const v1::LimitUse& use : signature.limits()) {  // sorted by name
+    if (std::exchange(counted, use.name()) != use.name()) state.signatures.limits().count_usage(use.name(), delta, 0);
   }
-  if (one.fair == nullptr || one.is_kept) return;
-  one.fair->waiting += static_cast<std::uint64_t>(delta);
-  note_activity(on, *one.fair);
 }
 
 void ask_for_limits(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec* spec) {
@@ -113,8 +182,8 @@ void ask_for_holds(context& on, v1::TaskStatus& status, const v1::TaskSpec& spec
                    const std::vector<std::string>& holds) {
   forget_limits(on, status);
   signature_table& signatures = on.state.signatures;
-  const std::uint32_t limited =
-      signatures.intern_limited(status.signature_id(), spec, holds, on.state.counters, on.tables);
+  const std::uint32_t limited = signatures.intern_limited(status.signature_id(), spec, holds,
+                                                          find_holding_plan(on, spec), on.state.counters, on.tables);
   on.state.meta.next_signature = signatures.size() + 1ULL;
   signatures.count_task(limited, 1, on.state.counters);
   signatures.count_task(status.signature_id(), -1, on.state.counters);
@@ -134,22 +203,32 @@ void forget_limits(context& on, v1::TaskStatus& status) {
 void take_units(context& on, const v1::TaskStatus& status) {
   // Its keys stay where they are while the task has this signature.
   const entry& one = on.state.signatures.at(status.signature_id());
-  for (const auto& [asked, units] : units_of(one, status)) {
-    change_used(on.state, *asked, units);
-    if (asked->bounds.interval_us != 0) spend_rate(on, *asked, units);
+  const auto asks = units_of(one, status);
+  for (const auto& asked : asks) {
+    change_used(on.state, *asked.key, asked.units);
+    const auto index = static_cast<std::size_t>(&asked - one.asks.data());
+    if (asked.key->bounds.interval_us != 0) spend_rate(on, *asked.key, one.full_units(index));
   }
+  if (!asks.empty()) use_reservations(on, one);
   if (status.is_array() || status.is_plan_parent()) return;
-  begin_turn(on, *one.asks.front().key);
+  change_borrowed(on.state, one, 1);
+  begin_turn(on, one.queue());
+  on.state.signatures.update_turn(one.queue());
   charge_in_advance(on, one);
 }
 
 void free_units(context& on, const v1::TaskStatus& status) {
   const entry& one = on.state.signatures.at(status.signature_id());
-  for (const auto& [asked, units] : units_of(one, status)) change_used(on.state, *asked, -std::int64_t{units});
-  if (status.is_array() || status.is_plan_parent()) return;
-  const std::int64_t held_ms = on.now - status.leased_unix_ms();
-  end_turn(on, *one.asks.front().key, held_ms);
-  charge_time(on, one, held_ms);
+  const bool is_run = !status.is_array() && !status.is_plan_parent();
+  if (is_run) change_borrowed(on.state, one, -1);  // first: it frees what a start would take after that
+  for (const auto& [asked, units] : units_of(one, status)) {
+    change_used(on.state, *asked, -std::int64_t{units});
+    if (asked->reserved != 0) note_freed_units(on, *asked);
+  }
+  if (!is_run) return;
+  end_turn(on, one.queue(), status.leased_unix_ms());
+  on.state.signatures.update_turn(one.queue());
+  charge_time(on, one, status.leased_unix_ms());
 }
 
 std::optional<error> check_room(const context& on, task_id id, const v1::TaskStatus& status) {
@@ -158,7 +237,7 @@ std::optional<error> check_room(const context& on, task_id id, const v1::TaskSta
     return error{
         errc::failed_precondition, "the task is on hold; release it with: hivectl hold release " + hold->name(), {}};
   for (const auto& [asked, units] : one.asks) {
-    if (!asked->has_room(units))
+    if (!asked->has_room(units, one.is_exempt()))
       return error{errc::failed_precondition, describe_key(asked->row) + " has no free capacity", {}};
   }
   return std::nullopt;
@@ -172,9 +251,11 @@ std::optional<error> check_queue_room(context& on, const v1::TaskSpec& spec, con
   const v1::Queue* const set = limits.queue(name);
   if (set == nullptr || set->max_queued() == 0) return std::nullopt;
   const limited_key* const queue = limits.find(queue_row(name));
-  if (queue == nullptr || queue->waiting < set->max_queued()) return std::nullopt;
+  if (queue == nullptr) return std::nullopt;
+  const std::uint64_t waiting = queue->waiting - (on.has_level_20() ? queue->surplus_items : 0);
+  if (waiting < set->max_queued()) return std::nullopt;
   return error{errc::resource_exhausted,
-               "queue " + in_quotes(set->name()) + " is full: " + std::to_string(queue->waiting) +
+               "queue " + in_quotes(set->name()) + " is full: " + std::to_string(waiting) +
                    reworded(" tasks are waiting", " tasks wait in it"),
                path + "queue"};
 }
@@ -210,27 +291,28 @@ std::optional<error> check_asks(const context& on, const v1::TaskSpec& spec, con
       return refuse_units(reworded(" allows a burst of only " + std::to_string(bounds.burst),
                                    " lets " + std::to_string(bounds.burst) + " start at once"));
   }
-  return std::nullopt;
+  // A step of a running plan, whose templates have their values now.
+  const v1::Signature* const plan = find_holding_plan(on, spec);
+  return plan == nullptr ? std::nullopt : check_step_units(on, plan->limits(), spec, path);
 }
 
 void reconsider(context& on, limited_key& key) { reconsider(on.state, key); }
 
-void give_new_turns(machine_state& state, const limited_key& key) {
-  for (const std::uint32_t id : key.signatures) stand_anew(state, state.signatures.change(id));
-}
-
 void change_total(context& on, const std::string& limit, bool has_total) {
   signature_table& signatures = on.state.signatures;
+  if (const limited_key* const old = signatures.limits().find(total_row(limit)); old != nullptr && old->reserved != 0)
+    store_reservation(on, total_row(limit), nullptr, 0);
   for (std::uint32_t id = 1; id <= signatures.size(); ++id) {
-    if (!signatures.at(id).has_limits()) continue;
+    entry& one = signatures.change(id);
+    const auto& uses = one.record.limits();
+    if (std::none_of(uses.begin(), uses.end(), [&](const v1::LimitUse& use) { return use.name() == limit; })) continue;
+    leave_line(on.state, one);
     if (has_total) {
       signatures.ask_for_total(id, limit, on.tables);
     } else {
-      const auto first = signatures.at(id).first;
-      set_first(on.state, signatures.change(id), std::nullopt);  // it may stand in line at the total
       signatures.forget_total(id, limit);
-      set_first(on.state, signatures.change(id), first);
     }
+    stand_in_line(on.state, one);
   }
   limited_key* const total = signatures.limits().find(total_row(limit));
   for (const limited_key* const one : signatures.limits().keys_of(key_row(limit, {}))) {
@@ -239,8 +321,8 @@ void change_total(context& on, const std::string& limit, bool has_total) {
       continue;
     }
     total->used += one->used;
-    total->plans.insert(one->plans.begin(), one->plans.end());
   }
+  if (total != nullptr) stand_plans_at_keys(on.state, on.tables);
 }
 
 void pause_type(context& on, const std::string& type, bool is_paused) {
@@ -265,29 +347,40 @@ void look_at_holds(context& on) {
   }
 }
 
+void raise_admission(context& on) {
+  for_each_offering_array(on.tables, [&](const v1::Array& array, std::uint32_t items) {
+    on.state.counters.add(items_counter(on.state.signatures.at(array.signature_id()).record.type()), items);
+  });
+  start_fair_clocks(on);
+  start_queue_clock(on);
+}
+
 void load_admission(machine_state& state, const table_reader& tables) {
+  signature_table& signatures = state.signatures;
   tables.scan(table::lease, {}, [&](std::string_view at, std::string_view) {
     v1::TaskStatus status;
     if (!read_message(tables, table::task_status, at.substr(8), status)) return true;
-    const entry& one = state.signatures.at(status.signature_id());
-    for (const auto& [asked, units] : units_of(one, status)) asked->used += units;
-    const bool is_run = !status.is_array() && !status.is_plan_parent();
-    if (one.fair != nullptr && is_run) one.fair->advance += advance_of(one);
+    const entry& one = signatures.at(status.signature_id());
+    for (const auto& [asked, units] : units_of(one, status)) count_used(state, *asked, units);
+    if (status.is_array() || status.is_plan_parent()) return true;
+    change_borrowed(state, one, 1);
+    fair_key_of(one).advance += advance_of(one);
     return true;
   });
+  for_each_offering_array(tables, [&](const v1::Array& array, std::uint32_t items) {
+    signatures.at(array.signature_id()).queue().surplus_items += surplus_of(items);
+  });
   state.startable = 0;
-  for (std::uint32_t id = 1; id <= state.signatures.size(); ++id) {
-    entry& one = state.signatures.change(id);
-    const auto waiting = static_cast<std::uint64_t>(one.ready->value);
-    one.asks.front().key->waiting += waiting;
-    if (one.fair != nullptr && !one.is_kept) one.fair->waiting += waiting;
-    if (one.has_limits()) continue;
-    one.has_room = one.find_room();
-    if (one.has_room) state.startable += waiting;
+  for (std::uint32_t id = 1; id <= signatures.size(); ++id) {
+    entry& one = signatures.change(id);
+    if (!one.has_limits()) one.has_room = one.find_room();
   }
-  for (std::uint32_t id = 1; id <= state.signatures.size(); ++id) {
-    entry& one = state.signatures.change(id);
-    if (one.has_limits() && one.ready->value != 0) set_first(state, one, find_first(tables, id));
+  for (std::uint32_t id = 1; id <= signatures.size(); ++id) {
+    entry& one = signatures.change(id);
+    if (one.ready->value == 0) continue;
+    count_waiting(state, one, static_cast<std::uint64_t>(one.ready->value));
+    one.rows.load(tables, id);
+    update_first(state, one);
   }
   load_plan_line(state, tables);
   load_fairness(state, tables);

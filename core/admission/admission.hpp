@@ -17,6 +17,11 @@ namespace hive::core {
 void put_ready(context& on, std::uint32_t signature, std::int32_t priority, task_id id);
 bool erase_ready(context& on, std::uint32_t signature, std::int32_t priority, task_id id);
 
+/// The items of an array of this signature that a worker could take were `before`, and are `after` now.
+void count_items(context& on, std::uint32_t signature, std::uint32_t before, std::uint32_t after);
+/// Adds to the waiting tasks, or plans, of each limit that the signature names.
+void count_limit_waiters(machine_state& state, const v1::Signature& signature, std::uint64_t delta);
+
 /// A task is about to become ready: from now on it has the signature that asks for its limits. Does not store.
 void ask_for_limits(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec* spec);
 /// The same for holds that its labels have met.
@@ -32,7 +37,7 @@ void free_units(context& on, const v1::TaskStatus& status);
 /// failed_precondition if a limit, the queue or a hold does not let it start now.
 std::optional<error> check_room(const context& on, task_id id, const v1::TaskStatus& status);
 
-/// resource_exhausted if as many tasks wait in its queue as may.
+/// resource_exhausted if as many tasks wait in its queue as may. From level 20 on an array counts as one.
 std::optional<error> check_queue_room(context& on, const v1::TaskSpec& spec, const std::string& path);
 
 /// invalid_argument for what a spec says of limits, its queue and its keys, and if it asks for more units than a limit
@@ -52,8 +57,8 @@ void pause_type(context& on, const std::string& type, bool is_paused);
 /// nothing for that later.
 void look_at_holds(context& on);
 
-/// What a key of fairness has used is more, or less, than it was.
-void give_new_turns(machine_state& state, const limited_key& key);
+/// Writes what level 20 keeps and level 19 did not. Call when the rules have reached it.
+void raise_admission(context& on);
 
 /// What the caches say of the present, from the tables. After the signatures were loaded.
 void load_admission(machine_state& state, const table_reader& tables);

@@ -2,41 +2,69 @@
 
 #include <algorithm>
 
-#include "core/admission/admission.hpp"
+#include "core/admission/fair_lines.hpp"
+#include "core/admission/share_clock.hpp"
 
 namespace hive::core {
 namespace {
 
-constexpr std::uint64_t fair_us_per_ms = 1'000;
-constexpr std::uint64_t fair_advance_us = 1'000'000;
-
-using fair_queue = limit_table::fair_queue;
-
 bool has_tasks(const limited_key& key) { return key.used > 0 || key.waiting > 0; }
 
-void store_use(context& on, const limited_key& key) {
-  v1::FairKey record;
-  record.set_use(key.use);
-  put_message(on, table::fair_key, key.row, record);
+/// The row of the key that stands for the tasks without one, in the queue of `key`. It is never active or idle.
+std::string unkeyed_row_of(const limited_key& key) { return key_row(limit_part(key.row), {}); }
+
+/// Stores a key whose use was `before`.
+void store_use(context& on, limited_key& key, std::uint64_t before) {
+  if (key.is_active && key.use != before) {
+    auto node = key.rivals->active.extract({before, key.row});
+    node.value().first = key.use;
+    key.rivals->active.insert(std::move(node));
+  }
+  store_share(on, key);
 }
 
-/// An attempt that was held for so long has ended.
-void spend(context& on, limited_key& key, std::int64_t held_ms, std::uint32_t weight) {
-  const std::uint64_t held_us = static_cast<std::uint64_t>(std::max<std::int64_t>(1, held_ms)) * fair_us_per_ms;
-  fair_queue& queue = on.state.signatures.limits().fair_queue_of(key.row);
-  queue.active.erase({key.use, key.row});
-  key.use += held_us / std::max<std::uint32_t>(1, weight);
-  queue.active.emplace(key.use, key.row);
-  store_use(on, key);
+limited_key& unkeyed_beside(context& on, const limited_key& key) {
+  return *on.state.signatures.limits().find(unkeyed_row_of(key));
 }
 
-/// Whoever has used no more than the least active key starts there anyway. With nobody active all begin anew.
-void forget_idle(context& on, fair_queue& queue) {
-  while (!queue.idle.empty() && (queue.active.empty() || queue.idle.begin()->first <= queue.active.begin()->first)) {
-    on.tables.erase(table::fair_key, queue.idle.begin()->second);
-    if (limited_key* const known = on.state.signatures.limits().find(queue.idle.begin()->second)) known->use = 0;
+/// The use with which a key starts that has had no tasks, in the queue of `key`: the least of those that have some,
+/// unless that one is behind the clock. The clock alone would miss the tasks that have ended since the last start.
+std::uint64_t starting_use(context& on, const limited_key& key) {
+  const fair_queue& queue = *key.rivals;
+  if (queue.active.empty()) return 0;
+  std::uint64_t least = queue.active.begin()->first;
+  if (least <= queue.clock.use) return queue.clock.use;
+  const limited_key& unkeyed = unkeyed_beside(on, key);
+  const bool is_unkeyed_busy = unkeyed.advance != 0 || (unkeyed.starts != 0 && unkeyed.starts == queue.clock.starts);
+  if (on.has_level_20() && is_unkeyed_busy) least = std::min(least, unkeyed.use);
+  return std::max(least, queue.clock.use);
+}
+
+/// Whoever has used no more than a new key starts there anyway. With nobody active all begin anew.
+void forget_idle(context& on, const limited_key& key) {
+  fair_queue& queue = *key.rivals;
+  while (!queue.idle.empty() && (queue.active.empty() || queue.idle.begin()->first <= starting_use(on, key))) {
+    forget_share(on, queue.idle.begin()->second);
     queue.idle.erase(queue.idle.begin());
   }
+}
+
+/// `key` is the first one to have tasks in its queue. Tasks without a key do not pay for the time before.
+void begin_sharing(context& on, const limited_key& key) {
+  limited_key& unkeyed = unkeyed_beside(on, key);
+  if (unkeyed.advance == 0) return;
+  catch_up(on, unkeyed, key.rivals->clock);
+  store_share(on, unkeyed);
+}
+
+void end_sharing(context& on, const limited_key& key) {
+  forget_share(on, unkeyed_row_of(key));
+  on.tables.erase(table::fair_key, limit_part(key.row));
+  key.rivals->clock = {};
+}
+
+bool is_charged(const context& on, const signature_table::entry& signature) {
+  return signature.fair != nullptr || (on.has_level_20() && has_fair_keys(signature));
 }
 
 }  // namespace
@@ -45,40 +73,72 @@ void note_activity(context& on, limited_key& key) {
   const bool is_active = has_tasks(key);
   if (is_active == key.is_active) return;
   key.is_active = is_active;
-  fair_queue& queue = on.state.signatures.limits().fair_queue_of(key.row);
+  fair_queue& queue = *key.rivals;
   if (is_active) {
+    if (on.has_level_20() && queue.active.empty()) begin_sharing(on, key);
     queue.idle.erase({key.use, key.row});
-    if (!queue.active.empty()) key.use = std::max(key.use, queue.active.begin()->first);
+    key.use = std::max(key.use, starting_use(on, key));
+    key.starts = queue.clock.starts;
     queue.active.emplace(key.use, key.row);
-    store_use(on, key);
+    store_share(on, key);
     give_new_turns(on.state, key);
   } else {
     queue.active.erase({key.use, key.row});
     queue.idle.emplace(key.use, key.row);
+    if (on.has_level_20() && queue.active.empty()) end_sharing(on, key);
   }
-  forget_idle(on, queue);
+  forget_idle(on, key);
 }
 
 std::uint64_t advance_of(const signature_table::entry& signature) {
-  return fair_advance_us / std::max<std::uint32_t>(1, signature.record.fairness().weight());
+  return advance_us / std::max<std::uint32_t>(1, signature.record.fairness().weight());
 }
 
 void charge_in_advance(context& on, const signature_table::entry& signature) {
-  limited_key* const key = signature.fair;
-  if (key == nullptr) return;
-  key->advance += advance_of(signature);
-  note_activity(on, *key);
-  give_new_turns(on.state, *key);
+  limited_key& key = fair_key_of(signature);
+  if (signature.fair != nullptr) note_activity(on, key);
+  if (on.has_level_20() && is_charged(on, signature)) {
+    const std::uint64_t before = key.use;
+    note_start(on, key, key.next_turn(), key.rivals->clock);
+    store_use(on, key, before);
+    store_clock(on, limit_part(key.row), key.rivals->clock);
+    forget_idle(on, key);
+  }
+  key.advance += advance_of(signature);
+  give_new_turns(on.state, key);
 }
 
-void charge_time(context& on, const signature_table::entry& signature, std::int64_t held_ms) {
-  limited_key* const key = signature.fair;
-  if (key == nullptr) return;
-  key->advance -= advance_of(signature);
-  spend(on, *key, held_ms, signature.record.fairness().weight());
-  give_new_turns(on.state, *key);
-  note_activity(on, *key);
-  forget_idle(on, on.state.signatures.limits().fair_queue_of(key->row));
+void charge_time(context& on, const signature_table::entry& signature, std::int64_t leased_unix_ms) {
+  limited_key& key = fair_key_of(signature);
+  if (is_charged(on, signature)) {
+    const std::uint64_t before = key.use;
+    note_end(on, key, key.next_turn(), key.rivals->clock, leased_unix_ms, signature.record.fairness().weight());
+    store_use(on, key, before);
+  }
+  key.advance -= advance_of(signature);
+  if (signature.fair == nullptr) return;
+  give_new_turns(on.state, key);
+  note_activity(on, key);
+  forget_idle(on, key);
+}
+
+bool catch_up_key(context& on, limited_key& key) {
+  if (!is_passed_over(key, key.next_turn(), key.rivals->clock)) return false;
+  const std::uint64_t before = key.use;
+  catch_up(on, key, key.rivals->clock);
+  store_use(on, key, before);
+  give_new_turns(on.state, key);
+  return true;
+}
+
+void start_fair_clocks(context& on) {
+  for (auto& [row, queue] : on.state.signatures.limits().fair_queues()) {
+    if (queue.active.empty()) continue;
+    // Everybody counts as passed over by the key that has used most, and so starts level with it.
+    const std::uint64_t use = queue.active.rbegin()->first;
+    queue.clock = {use, use + 1, 1};
+    store_clock(on, row, queue.clock);
+  }
 }
 
 void load_fairness(machine_state& state, const table_reader& tables) {
@@ -87,10 +147,14 @@ void load_fairness(machine_state& state, const table_reader& tables) {
     v1::FairKey record;
     if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())))
       throw table_error(errc::data_loss, "a fairness key cannot be read");
-    limited_key* const key = limits.find(row);
     fair_queue& queue = limits.fair_queue_of(row);
-    if (key != nullptr) key->is_active = has_tasks(*key);
-    (key != nullptr && key->is_active ? queue.active : queue.idle).emplace(record.use(), std::string{row});
+    if (row.find('\0') == std::string_view::npos) {
+      queue.clock = {record.use(), record.turn(), record.starts()};
+    } else if (!key_part(row).empty()) {
+      limited_key* const key = limits.find(row);
+      if (key != nullptr) key->is_active = has_tasks(*key);
+      (key != nullptr && key->is_active ? queue.active : queue.idle).emplace(record.use(), std::string{row});
+    }
     return true;
   });
 }

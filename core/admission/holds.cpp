@@ -9,6 +9,7 @@
 #include "core/machine/rules.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/views/limit_usage.hpp"
 
 namespace hive::core {
 namespace {
@@ -44,6 +45,14 @@ void close_or_open(context& on, const hold_name& what) {
   if (known == nullptr) return;
   known->bounds = limits.bounds_of_row(known->row);
   reconsider(on, *known);
+}
+
+/// The names of the label holds that would keep a task: for its own labels and, from level 20 on, those of its plan.
+std::vector<std::string> label_holds_of(const context& on, const v1::TaskSpec& spec) {
+  if (on.has_level_20()) return views::label_holds_of(on.tables, spec);
+  std::vector<std::string> names;
+  for (const v1::Label& label : spec.labels()) names.push_back(label_hold(label));
+  return names;
 }
 
 }  // namespace
@@ -111,11 +120,8 @@ bool stop_at_holds(context& on, task_id id, v1::TaskStatus& status) {
   const limit_table& limits = on.state.signatures.limits();
   if (!limits.has_label_holds()) return false;
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
-  std::vector<std::string> holds;
-  for (const v1::Label& label : spec.labels()) {
-    std::string name = label_hold(label);
-    if (limits.hold(name) != nullptr) holds.push_back(std::move(name));
-  }
+  std::vector<std::string> holds = label_holds_of(on, spec);
+  std::erase_if(holds, [&](const std::string& name) { return limits.hold(name) == nullptr; });
   if (holds.empty()) return false;
   stand_elsewhere(on, id, status, [&] { ask_for_holds(on, status, spec, holds); });
   return true;
@@ -126,8 +132,8 @@ const v1::Hold* find_hold(const context& on, task_id id, const std::string& type
   const v1::Hold* hold = limits.hold(type_hold(type));
   if (hold != nullptr || !limits.has_label_holds()) return hold;
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
-  for (const v1::Label& label : spec.labels()) {
-    if (hold == nullptr) hold = limits.hold(label_hold(label));
+  for (const std::string& name : label_holds_of(on, spec)) {
+    if (hold == nullptr) hold = limits.hold(name);
   }
   return hold;
 }
@@ -145,10 +151,8 @@ std::optional<std::int64_t> waits_since(const context& on, const v1::TaskStatus&
     return hold != nullptr && hold->released_unix_ms() == 0;
   };
   if (is_held("queue:" + queue) || is_held(type_hold(asked.type()))) return std::nullopt;
-  const auto& labels = spec.labels();
-  const bool has_held_label =
-      std::any_of(labels.begin(), labels.end(), [&](const v1::Label& label) { return is_held(label_hold(label)); });
-  return has_held_label ? std::nullopt : std::optional{since};
+  const std::vector<std::string> names = label_holds_of(on, spec);
+  return std::any_of(names.begin(), names.end(), is_held) ? std::nullopt : std::optional{since};
 }
 
 }  // namespace hive::core

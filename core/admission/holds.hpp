@@ -8,7 +8,8 @@
 #include "hive/v1/limit.pb.h"
 
 /// Internal to core: what people hold is not started (v1::Hold). A queue and a type are closed as a whole. A label is
-/// looked for when a worker is about to get the task, which then stands in line at the hold.
+/// looked for when a worker is about to get the task, which then stands in line at the hold. The labels of a plan
+/// count for all of its steps.
 namespace hive::core {
 
 /// [stores] A task, or an array, that is about to start has labels that are held: it waits until all of these holds are

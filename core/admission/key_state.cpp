@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/admission/admission.hpp"
+#include "core/admission/lines.hpp"
+#include "core/admission/reservations.hpp"
 #include "core/tables/content_hash.hpp"
 
 namespace hive::core {
@@ -44,6 +46,19 @@ void end_hold(context& on, const std::string& row, v1::LimitKey& state) {
   state.clear_hold_text();
 }
 
+void apply_state(context& on, limited_key& asked, const v1::LimitKey& state) {
+  const bool was_closed = asked.is_closed;
+  const std::uint32_t reserved_before = asked.reserved_signature;
+  asked.take_state(state);
+  if (was_closed == asked.is_closed && reserved_before == asked.reserved_signature) return;
+  reconsider(on, asked);
+  if (reserved_before == asked.reserved_signature) return;
+  // A signature with a reservation stands in a line of its own.
+  for (const std::uint32_t signature : {reserved_before, asked.reserved_signature}) {
+    if (signature != 0) stand_anew(on.state, on.state.signatures.change(signature));
+  }
+}
+
 /// Stores what of its history still matters, and opens or closes it.
 void settle(context& on, const std::string& row, v1::LimitKey& state) {
   if (state.held_until_unix_ms() <= on.now) end_hold(on, row, state);
@@ -55,18 +70,28 @@ void settle(context& on, const std::string& row, v1::LimitKey& state) {
   if (has_rate && state.next_us() - bounds.ahead_us > now_us)
     opens = std::max(opens, to_ms(state.next_us() - bounds.ahead_us));
   state.set_opens_unix_ms(opens);
+  if (!state.has_reservation() && state.review_unix_ms() <= on.now) state.clear_review_unix_ms();
+  std::int64_t due = opens != 0 || state.next_us() <= now_us ? opens : to_ms(state.next_us());
+  if (state.review_unix_ms() != 0 && (due == 0 || state.review_unix_ms() < due)) due = state.review_unix_ms();
   // The row stays as long as its timer, or the next one would add another.
-  const bool is_past = opens == 0 && state.next_us() <= now_us;
-  if (is_past && state.looked_at_unix_ms() <= on.now) {
+  if (due == 0 && state.looked_at_unix_ms() <= on.now) {
     on.tables.erase(table::limit_key, row);
   } else {
-    if (!is_past) look_again(on, row, state, opens != 0 ? opens : to_ms(state.next_us()));
+    if (due != 0) look_again(on, row, state, due);
     put_message(on, table::limit_key, row, state);
   }
-  limited_key* const asked = on.state.signatures.limits().find(row);
-  if (asked == nullptr || asked->is_closed == (opens != 0)) return;
-  asked->is_closed = opens != 0;
-  reconsider(on, *asked);
+  if (limited_key* const asked = on.state.signatures.limits().find(row)) apply_state(on, *asked, state);
+}
+
+/// The time at which the next unit is due, if the units that were taken in advance are paid off at another rate.
+std::int64_t rescale(std::int64_t next_us, std::int64_t now_us, const limit_bounds& from, const limit_bounds& to) {
+  if (next_us <= now_us || from.interval_us == 0 || to.interval_us == 0) return next_us;
+  if (from.interval_us == to.interval_us && from.burst == to.burst) return next_us;
+  constexpr std::int64_t parts = 128;  // of a unit; an interval times this fits 64 bits
+  const std::int64_t debt_us = next_us - now_us;
+  const std::int64_t rest = (debt_us % from.interval_us * parts + from.interval_us - 1) / from.interval_us;
+  const std::int64_t scaled_us = span_of(to, debt_us / from.interval_us) + to.interval_us * rest / parts;
+  return now_us + std::min(scaled_us, span_of(to, to.burst));
 }
 
 }  // namespace
@@ -89,10 +114,12 @@ void spend_rate(context& on, const limited_key& asked, std::uint32_t units) {
 }
 
 void refund_rate(context& on, const v1::TaskStatus& status) {
-  for (const auto& [asked, units] : on.state.signatures.at(status.signature_id()).asks) {
+  const auto& signature = on.state.signatures.at(status.signature_id());
+  for (std::size_t i = 0; i < signature.asks.size(); ++i) {
+    const limited_key* const asked = signature.asks[i].key;
     if (asked->bounds.interval_us == 0) continue;
     v1::LimitKey state = read_state(on, asked->row);
-    state.set_next_us(std::max<std::int64_t>(0, state.next_us() - span_of(asked->bounds, units)));
+    state.set_next_us(std::max<std::int64_t>(0, state.next_us() - span_of(asked->bounds, signature.full_units(i))));
     settle(on, asked->row, state);
   }
 }
@@ -111,15 +138,31 @@ std::int64_t hold_key(context& on, const std::string& row, std::int64_t until_un
   return state.held_until_unix_ms();
 }
 
-void settle_key(context& on, const std::string& row) {
+void store_reservation(context& on, const std::string& row, const v1::Reservation* reservation,
+                       std::int64_t review_unix_ms) {
+  v1::LimitKey state = read_state(on, row);
+  state.clear_reservation();
+  if (reservation != nullptr) *state.mutable_reservation() = *reservation;
+  state.set_review_unix_ms(review_unix_ms);
+  settle(on, row, state);
+}
+
+void settle_key(context& on, const std::string& row, const limit_bounds& before) {
   v1::LimitKey state;
-  if (read_message(on.tables, table::limit_key, row, state)) settle(on, row, state);
+  if (!read_message(on.tables, table::limit_key, row, state)) return;
+  if (on.has_level_20()) {
+    const limit_bounds bounds = on.state.signatures.limits().bounds_of_row(row);
+    state.set_next_us(rescale(state.next_us(), on.now * us_a_ms, before, bounds));
+    if (bounds.max_running == 0) state.clear_reservation();
+  }
+  settle(on, row, state);
 }
 
 void on_key_timer(context& on, const std::string& row) {
   v1::LimitKey state;
   // Another one was armed since.
   if (!read_message(on.tables, table::limit_key, row, state) || state.looked_at_unix_ms() > on.now) return;
+  if (state.has_reservation() && state.review_unix_ms() <= on.now) review_reservation(on, row, state);
   settle(on, row, state);
 }
 

@@ -20,8 +20,12 @@ std::int64_t hold_key(context& on, const std::string& row, std::int64_t until_un
 /// A timer that is about something with a name, which becomes its value.
 void arm_named_timer(context& on, std::int64_t due_unix_ms, timer_kind kind, std::string_view name);
 
-/// Its settings are others now.
-void settle_key(context& on, const std::string& row);
+/// Stores the key's reservation, or that it has none (nullptr), and LimitKey.review_unix_ms.
+void store_reservation(context& on, const std::string& row, const v1::Reservation* reservation,
+                       std::int64_t review_unix_ms);
+
+/// The key's settings have changed from `before`. Units that were taken in advance are paid off at the new rate.
+void settle_key(context& on, const std::string& row, const limit_bounds& before);
 
 /// Timer limit_key.
 void on_key_timer(context& on, const std::string& row);

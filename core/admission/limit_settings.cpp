@@ -32,8 +32,9 @@ void emit_queue(context& on, const char* name, const v1::Queue& queue) {
 }
 
 /// The settings of a limit, or of a queue, have changed: whoever asks for it may start now, or may not any more.
-/// `prefix`: of the rows of its keys.
-void apply_bounds(context& on, const std::string& prefix) {
+/// `prefix`: of the rows of its keys. `before` gives the bounds that a row had.
+template <class BoundsOfRow>
+void apply_bounds(context& on, const std::string& prefix, const BoundsOfRow& before) {
   limit_table& limits = on.state.signatures.limits();
   for (limited_key* const asked : limits.keys_of(prefix)) {
     asked->bounds = limits.bounds_of_row(asked->row);
@@ -45,15 +46,23 @@ void apply_bounds(context& on, const std::string& prefix) {
     rows.emplace_back(row);
     return true;
   });
-  for (const std::string& row : rows) settle_key(on, row);
+  for (const std::string& row : rows) settle_key(on, row, before(row));
 }
 
-void apply_limit(context& on, const std::string& name, bool had_total) {
+/// `before`: its earlier settings; empty if it had none.
+void apply_limit(context& on, const std::string& name, const v1::Limit& before) {
   const v1::Limit* const set = on.state.signatures.limits().limit(name);
   const bool has_total = set != nullptr && set->total() != 0;
-  if (has_total != had_total) change_total(on, name, has_total);
-  apply_bounds(on, key_row(name, {}));
-  apply_bounds(on, total_row(name));
+  if (has_total != (before.total() != 0)) change_total(on, name, has_total);
+  apply_bounds(on, key_row(name, {}), [&](std::string_view row) { return bounds_of(before, key_part(row)); });
+  apply_bounds(on, total_row(name), [](std::string_view) { return limit_bounds{}; });
+}
+
+/// The queue's row is also the prefix of those of queues with longer names, whose bounds have not changed.
+void apply_queue(context& on, const std::string& name, const limit_bounds& before) {
+  const std::string own = queue_row(name);
+  const limit_table& limits = on.state.signatures.limits();
+  apply_bounds(on, own, [&](std::string_view row) { return row == own ? before : limits.bounds_of_row(row); });
 }
 
 void store_queue(context& on, const v1::Queue& queue, const char* event) {
@@ -63,8 +72,9 @@ void store_queue(context& on, const v1::Queue& queue, const char* event) {
   put_message(on, table::limit, queue_settings_row(kept.name()), kept);
   limit_table& limits = on.state.signatures.limits();
   const bool had_weights = limits.has_weights();
+  const limit_bounds before = limits.bounds_of_row(queue_row(kept.name()));
   limits.set(kept);
-  apply_bounds(on, queue_row(kept.name()));
+  apply_queue(on, kept.name(), before);
   if (had_weights && !limits.has_weights()) forget_shares(on);
 }
 
@@ -98,7 +108,7 @@ v1::Outcome apply_set_limit(context& on, const v1::SetLimit& command) {
   limit_table& limits = on.state.signatures.limits();
   const std::string& name = command.limit().name();
   const v1::Limit* const before = limits.limit(name);
-  const bool had_total = before != nullptr && before->total() != 0;
+  const v1::Limit earlier = before != nullptr ? *before : v1::Limit{};
   if (before != nullptr) {
     if (const auto changed = check_unchanged(command.limit(), *before)) return refuse(*changed);
   }
@@ -110,7 +120,7 @@ v1::Outcome apply_set_limit(context& on, const v1::SetLimit& command) {
   limit.set_changed_by(std::string{on.by});
   put_message(on, table::limit, limit_settings_row(name), limit);
   limits.set(limit);
-  apply_limit(on, name, had_total);
+  apply_limit(on, name, earlier);
   emit_limit(on, "limit.set", limit);
   return outcome;
 }
@@ -123,7 +133,7 @@ v1::Outcome apply_delete_limit(context& on, const v1::DeleteLimit& command) {
   *outcome.mutable_limit() = *set;
   on.tables.erase(table::limit, limit_settings_row(command.name()));
   limits.erase_limit(command.name());
-  apply_limit(on, command.name(), outcome.limit().total() != 0);
+  apply_limit(on, command.name(), outcome.limit());
   emit_limit(on, "limit.deleted", outcome.limit());
   return outcome;
 }
@@ -157,6 +167,7 @@ v1::Outcome apply_set_queue(context& on, const v1::SetQueue& command) {
   queue.set_max_running(command.queue().max_running());
   queue.set_max_queued(command.queue().max_queued());
   queue.set_weight(command.queue().weight());
+  if (on.has_level_20()) queue.set_retention_ms(command.queue().retention_ms());
   const bool is_sorted_anew = queue.aging_ms() != command.queue().aging_ms();
   queue.set_aging_ms(command.queue().aging_ms());
   queue.clear_rate();
@@ -215,7 +226,7 @@ v1::Outcome apply_delete_queue(context& on, const v1::DeleteQueue& command) {
   on.tables.erase(table::limit, queue_settings_row(command.name()));
   const bool had_weights = limits.has_weights();
   limits.erase_queue(command.name());
-  apply_bounds(on, queue_row(command.name()));
+  apply_queue(on, command.name(), bounds_of(outcome.queue()));
   if (had_weights && !limits.has_weights()) forget_shares(on);
   if (outcome.queue().aging_ms() != 0) start_sorting(on, command.name());
   emit_queue(on, "queue.deleted", outcome.queue());

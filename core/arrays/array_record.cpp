@@ -23,7 +23,7 @@ void store_array(context& on, array_record& array) {
     array.row.set_priority(place_in_line(on, *task));
   if (comes_back) put_ready(on, row.signature_id(), row.priority(), id);
   if (offered == 0 && array.offered != 0) erase_ready(on, row.signature_id(), row.priority(), id);
-  count_ready(on, row.signature_id(), std::int64_t{offered} - std::int64_t{array.offered});
+  count_items(on, row.signature_id(), array.offered, offered);
   array.offered = offered;
   if (row.are_items_queued() && startable_items(row) != 0) arm_timer(on, on.now, timer_kind::array_sweep, array.id);
   put_message(on, table::array, array_key(array.id), row);

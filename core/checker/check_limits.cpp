@@ -2,6 +2,9 @@
 
 #include "core/checker/check_run.hpp"
 #include "core/records/limit_table.hpp"
+#include "core/records/signature_table.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/views/limit_usage.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -51,10 +54,71 @@ void check_unique_keys(check_run& run) {
   });
 }
 
+/// A step borrows only what its plan holds now.
+void check_loans(check_run& run) {
+  run.for_each<v1::Signature>(table::signature, [&](std::string_view, const v1::Signature& one) {
+    if (one.plan_id() == 0 || !run.has(table::counter, key{}.bytes("r").u32(one.id()))) return;
+    const auto parent = read_status(run.tables, one.plan_id());
+    const auto held = parent ? read_signature(run.tables, parent->signature_id()) : std::nullopt;
+    const auto is_lent = [&](const v1::LimitUse& use) { return units_held(held->limits(), use) == use.units(); };
+    run.expect(held && parent->state() == v1::TASK_STATE_RUNNING &&
+                   std::all_of(one.plan_limits().begin(), one.plan_limits().end(), is_lent),
+               "signature " + std::to_string(one.id()), "has ready steps that borrow units which their plan lacks");
+  });
+}
+
+/// A queue's clock exists only beside keys, and no key has seen a later start than its clock.
+void check_shares(check_run& run) {
+  run.for_each<v1::FairKey>(table::fair_key, [&](std::string_view row, const v1::FairKey& share) {
+    const std::string subject = check_run::row_name(table::fair_key, row);
+    const std::string clock_row = row.front() == fair_mark ? limit_part(row) : std::string(1, '\0');
+    const auto clock = read_record<v1::FairKey>(run.tables, table::fair_key, clock_row).value_or(v1::FairKey{});
+    run.expect(share.starts() <= clock.starts(), subject, "has seen more starts than its clock");
+    if (row != clock_row || row.front() != fair_mark) return;
+    bool has_keys = false;
+    run.tables.scan(table::fair_key, key_row(row, std::string(1, '\0')), [&](std::string_view next, std::string_view) {
+      has_keys = limit_part(next) == row;
+      return false;
+    });
+    run.expect(has_keys, subject, "is the clock of a queue without fairness keys");
+  });
+}
+
+bool is_waiting_for_units(const check_run& run, const v1::TaskStatus& status) {
+  if (status.is_array() && status.state() == v1::TASK_STATE_RUNNING)
+    return offered_items(read_array(run.tables, status.array_id())) != 0;
+  return status.state() == v1::TASK_STATE_QUEUED || status.reason() == v1::REASON_PLAN_LIMITS;
+}
+
+void check_reservation(check_run& run, std::string_view row, const v1::LimitKey& state) {
+  const std::string subject = check_run::row_name(table::limit_key, row);
+  const v1::Reservation& reservation = state.reservation();
+  const auto status = read_status(run.tables, reservation.task_id());
+  run.expect(status && status->signature_id() == reservation.signature_id() && is_waiting_for_units(run, *status),
+             subject, "reserves units for a task that does not wait for them");
+  std::uint32_t units = 0;
+  const auto signature = read_signature(run.tables, reservation.signature_id()).value_or(v1::Signature{});
+  for (const v1::LimitUse& use : signature.limits())
+    units += row == key_row(use.name(), use.key()) || row == total_row(use.name()) ? use.units() : 0;
+  run.expect(units == reservation.units(), subject, "reserves other units than its task asks for");
+  run.expect(state.looked_at_unix_ms() <= state.review_unix_ms(), subject, "has a reservation that is never reviewed");
+}
+
+void count_offered_items(check_run& run) {
+  if (!has_level_20(run.tables)) return;
+  run.for_each<v1::Array>(table::array, [&](std::string_view, const v1::Array& array) {
+    const auto signature = offered_items(array) == 0 ? std::nullopt : read_signature(run.tables, array.signature_id());
+    if (signature) run.counted[items_counter(signature->type())] += offered_items(array);
+  });
+}
+
 }  // namespace
 
 void check_limits(check_run& run) {
   check_signatures(run);
+  check_loans(run);
+  check_shares(run);
+  count_offered_items(run);
   check_unique_keys(run);
   run.for_each<v1::LimitKey>(table::limit_key, [&](std::string_view row, const v1::LimitKey& state) {
     const std::string subject = check_run::row_name(table::limit_key, row);
@@ -62,6 +126,7 @@ void check_limits(check_run& run) {
     run.expect(run.key_timers.contains({state.looked_at_unix_ms(), std::string{row}}), subject, "has no timer");
     run.expect(state.held_until_unix_ms() <= state.opens_unix_ms(), subject,
                "is on hold, but opens before the hold ends");
+    if (state.has_reservation()) check_reservation(run, row, state);
   });
 }
 

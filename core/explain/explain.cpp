@@ -100,7 +100,8 @@ bool explain_start(const subject& on) {
   }
   if (on.status.reason() != v1::REASON_PLAN_LIMITS) return false;
   const auto signature = read_signature(on.tables, on.status.signature_id());
-  const auto full = signature ? limit_usage{on.tables}.full_limits(*signature, true, on.now) : std::vector<obstacle>{};
+  const auto full = signature ? limit_usage{on.tables, /*counts_waiting=*/false}.full_limits(*signature, true, on.now)
+                              : std::vector<obstacle>{};
   on.sum_up("The plan is waiting for capacity in its limits.");
   for (const obstacle& one : full) {
     on.add(one.summary);
@@ -238,7 +239,8 @@ void explain_obstacles(const subject& on, const std::vector<obstacle>& obstacles
 std::vector<obstacle> find_obstacles(const subject& on, std::uint32_t signature_id) {
   const auto signature = read_signature(on.tables, signature_id);
   const auto spec = read_spec_without_payload(on.tables, on.id.value);
-  return signature && spec ? limit_usage{on.tables}.obstacles(*signature, *spec, on.now) : std::vector<obstacle>{};
+  return signature && spec ? limit_usage{on.tables, /*counts_waiting=*/false}.obstacles(*signature, *spec, on.now)
+                           : std::vector<obstacle>{};
 }
 
 void explain_queued(const subject& on, const liveness_of& liveness) {
@@ -292,6 +294,18 @@ void explain_array(const subject& on, const v1::ItemCounts& items, const livenes
   if (!on.status.reason_text().empty()) on.add("It was asked to stop: " + on.status.reason_text() + ".");
 }
 
+/// A hold of one of a plan's labels keeps all of its steps from starting.
+void explain_plan_holds(const subject& on) {
+  const auto spec = read_spec_without_payload(on.tables, on.id.value);
+  if (!spec || !has_level_20(on.tables)) return;
+  for (const std::string& name : label_holds_of(on.tables, *spec)) {
+    const auto hold = read_record<v1::Hold>(on.tables, table::limit, hold_settings_row(name));
+    if (!hold || hold->released_unix_ms() != 0) continue;
+    on.sum_up("The plan is held, so no further step starts" + colon_text(hold->reason()) + ".");
+    on.add("Release it with hivectl hold release " + name + ".");
+  }
+}
+
 void explain_held(const subject& on, const liveness_of& liveness) {
   const auto attempt_text = "attempt " + std::to_string(on.status.attempt());
   const bool is_leased = on.status.state() == v1::TASK_STATE_LEASED;
@@ -302,6 +316,7 @@ void explain_held(const subject& on, const liveness_of& liveness) {
       on.add("The plan is " + name_of(plan->state()) + ": " + std::to_string(plan->steps_final()) + " of " +
              plural(spec ? spec->step_count() : 0, "step") + " have ended.");
     }
+    explain_plan_holds(on);
     return;
   }
   if (const auto items = read_item_counts(on.tables, on.status)) return explain_array(on, *items, liveness);

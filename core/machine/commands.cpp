@@ -100,6 +100,8 @@ bool needs_level_20(const v1::Command& command) {
       return uses_level_20(command.publish_event());
     case body::kStartBulkChange:
       return uses_level_20(command.start_bulk_change().change().filter());
+    case body::kSetLimit:
+      return command.set_limit().limit().reserve_after_ms() != 0;
     case body::kSetQueue:
       return command.set_queue().queue().retention_ms() != 0;
     case body::kSetWebhook:

@@ -1,6 +1,7 @@
 #include <map>
 #include <string>
 
+#include "core/admission/admission.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
 
@@ -42,7 +43,9 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
     return refuse(errc::failed_precondition, "the rules are already at level " + std::to_string(on.level()),
                   "raise_rules.level");
   check_level(command.level());
+  const bool had_level_20 = on.has_level_20();
   on.state.meta.rules_level = command.level();
+  if (!had_level_20 && on.has_level_20()) raise_admission(on);
   for (auto& [id, worker] : on.state.workers) match_signatures(on.state, worker);  // what fits may follow other rules
   arm_failed_timers(on);
   return {};

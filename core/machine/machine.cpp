@@ -6,6 +6,7 @@
 
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
+#include "core/admission/offer_order.hpp"
 #include "core/machine/rules.hpp"
 
 namespace hive::core {
@@ -181,10 +182,12 @@ void machine::flush(table_transaction& tables) {
 bool machine::has_ready_for(worker_id worker) const {
   const auto found = state_->workers.find(worker.value);
   if (found == state_->workers.end() || found->second.record.state() != v1::WORKER_STATE_ACTIVE) return false;
-  const auto& signatures = found->second.signatures;
-  return std::any_of(signatures.begin(), signatures.end(),
-                     [this](std::uint32_t id) { return state_->signatures.at(id).is_startable(); });
+  return has_startable_task(*state_, found->second);
 }
+
+usage_changes machine::take_usage_changes() { return state_->signatures.take_usage(); }
+
+std::uint64_t machine::signature_visits() const { return state_->signatures.visits(); }
 
 worker_capacity machine::capacity_of(worker_id worker) const {
   const auto found = state_->workers.find(worker.value);

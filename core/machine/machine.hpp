@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "core/records/usage_changes.hpp"
 #include "core/tables/table.hpp"
 #include "core/validation/limits.hpp"
 #include "hive/v1/command.pb.h"
@@ -101,7 +102,7 @@ class machine {
   /// Writes the changed counters and ids. Call once before each commit.
   void flush(table_transaction& tables);
 
-  /// True if an offer of slots to this worker would lease at least one task. O(signatures it matches).
+  /// True if an offer of slots to this worker would lease at least one task.
   [[nodiscard]] bool has_ready_for(worker_id worker) const;
 
   /// O(log workers).
@@ -114,6 +115,12 @@ class machine {
 
   /// Ready tasks and items that no limit and no queue holds up. O(1).
   [[nodiscard]] std::uint64_t startable() const;
+
+  /// The figures of queues and limits that have changed since the last call; after load(), all of them.
+  [[nodiscard]] usage_changes take_usage_changes();
+
+  /// How often the rules have looked at a signature: lets tests count work that reads no table.
+  [[nodiscard]] std::uint64_t signature_visits() const;
 
   /// Due time of the first timer, or -1 if there is none.
   [[nodiscard]] std::int64_t next_due_unix_ms(const table_reader& tables) const;

@@ -197,7 +197,7 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   spec.set_plan_id(plan.id.value);
   spec.set_step_index(index);
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
-  leave_out_held(plan.spec.staged_parent().limits(), *spec.mutable_limits());
+  leave_out_held(on, plan.spec.staged_parent().limits(), *spec.mutable_limits());
   insert_spec(on, id, spec);
 
   v1::TaskStatus status = new_status(on, spec);
@@ -224,12 +224,16 @@ void write_part(context& on, plan_record& plan, const step_list& steps) {
   for (const auto& before : plan.status.staged_counts()) counts[before.signature_id()] = before.count();
   std::uint64_t edges = 0;
   std::uint32_t index = plan.status.steps_arrived();
+  bool holds_more = false;
   for (const auto& step : steps) {
     write_step(on, plan, index++, step, counts);
+    if (plan.spec.has_staged_parent())
+      holds_more |= cover_step(on, *plan.spec.mutable_staged_parent()->mutable_limits(), step.task());
     edges += static_cast<std::uint64_t>(step.step().needs_size());
     if (step.step().is_finally()) plan.status.set_finally_steps(plan.status.finally_steps() + 1);
     if (is_ruled(step.step()) || (on.has_level_19() && step.task().has_fan_out())) plan.status.set_has_rules(true);
   }
+  if (holds_more) put_message(on, table::plan, plan_key(plan.id), plan.spec);
   plan.status.set_steps_arrived(index);
   plan.status.set_edges_arrived(plan.status.edges_arrived() + edges);
   plan.status.clear_staged_counts();
@@ -362,6 +366,7 @@ v1::Outcome apply_append_steps(context& on, const v1::AppendSteps& command) {
   const arrival to{plan->id, command.first_index(), plan->spec.step_count(),
                    plan->spec.edge_count() - plan->status.edges_arrived(), first_finally_of(*plan)};
   if (auto wrong = check_part(on, to, command.steps())) return refuse(*wrong);
+  if (auto wrong = check_part_units(on, plan->spec.staged_parent().limits(), command.steps())) return refuse(*wrong);
   write_part(on, *plan, command.steps());
   store_plan(on, *plan);
   return accept_plan(*plan);
@@ -413,6 +418,7 @@ v1::Outcome apply_create_plan(context& on, const v1::CreatePlan& command) {
           check_part(on, {{}, 0, begin.step_count(), begin.edge_count(), begin.step_count()}, command.steps())) {
     return refuse(*wrong);
   }
+  if (auto wrong = check_part_units(on, plan->spec.staged_parent().limits(), command.steps())) return refuse(*wrong);
   task_id after;
   if (auto taken = find_by_unique_key(on, *plan, after)) return *std::move(taken);
   write_begin(on, *plan);

@@ -1,11 +1,13 @@
 #include "core/plans/plan_line.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 #include <vector>
 
 #include "core/admission/admission.hpp"
 #include "core/admission/key_state.hpp"
+#include "core/admission/reservations.hpp"
 #include "core/plans/plan_rules.hpp"
 
 namespace hive::core {
@@ -23,22 +25,40 @@ ready_place place_of(task_id parent, const v1::TaskStatus& status) {
   return place_of(key{}.inverted_priority(status.priority()).u64(parent.value));
 }
 
-bool has_room(const signature_table& signatures, const v1::TaskStatus& parent) {
+/// Whether the plan may start from `place`, after larger requests that it would overtake have got their reservations.
+bool admit_plan(context& on, const v1::TaskStatus& parent, const ready_place& place) {
   if (!parent.has_limits()) return true;
-  const auto& asks = signatures.at(parent.signature_id()).asks;
-  return std::all_of(asks.begin() + 1, asks.end(), [](const ask& one) { return one.key->has_room(one.units); });
+  const signature_table::entry& signature = on.state.signatures.at(parent.signature_id());
+  const auto fits = [&](const ask& one) { return one.key->has_room(one.units, signature.is_exempt()); };
+  while (std::all_of(signature.asks.begin() + 1, signature.asks.end(), fits)) {
+    if (!reserve_for_overtaken(on, signature, place, /*is_plan=*/true)) return true;
+  }
+  return false;
 }
 
 /// A plan stands at each key that it asks for.
-void stand_at_keys(const signature_table& signatures, const v1::TaskStatus& parent, const ready_place& place) {
-  const auto& asks = signatures.at(parent.signature_id()).asks;
+void stand_at_keys(const signature_table::entry& signature, const ready_place& place) {
+  const auto& asks = signature.asks;
   std::for_each(asks.begin() + 1, asks.end(), [&](const ask& one) { one.key->plans.insert(place); });
+  add_waiter(signature, place);
+}
+
+/// Calls `visit` with the signature and the place of each plan that waits for its limits.
+template <class Visitor>
+void for_each_waiting_plan(const machine_state& state, const table_reader& tables, const Visitor& visit) {
+  tables.scan(table::plan_line, {}, [&](std::string_view row, std::string_view) {
+    v1::TaskStatus parent;
+    if (!read_message(tables, table::task_status, row.substr(4), parent))
+      throw table_error(errc::data_loss, "a plan that waits has no parent");
+    visit(state.signatures.at(parent.signature_id()), place_of(row));
+    return true;
+  });
 }
 
 void begin(context& on, plan_record& plan, v1::TaskStatus& parent) {
   adopt_parent(on, plan.id, parent);
   set_plan_state(on, plan, v1::PLAN_STATE_RUNNING);
-  plan.status.clear_early_end();
+  if (!plan.status.retries_items_only()) plan.status.clear_early_end();
   emit_plan(on, "plan.started", plan);
   // Of one that is run again what did not end well is set back first.
   start_sweep(on, plan, plan.status.steps_final() != 0 ? v1::PlanStatus::SWEEP_RETRY : v1::PlanStatus::SWEEP_START);
@@ -50,7 +70,7 @@ void begin(context& on, plan_record& plan, v1::TaskStatus& parent) {
 bool begin_if_it_fits(context& on, const ready_place& place) {
   const plan_id id{place.task};
   v1::TaskStatus parent = require_step(on, id);
-  if (!has_room(on.state.signatures, parent)) return false;
+  if (!admit_plan(on, parent, place)) return false;
   auto plan = load_plan(on, id);
   if (!plan) throw table_error{errc::data_loss, to_string(id) + " waits for its limits and has no plan"};
   begin(on, *plan, parent);
@@ -63,7 +83,7 @@ std::optional<ready_place> find_next(context& on, const std::set<std::string>& k
   std::optional<ready_place> next;
   for (const std::string& row : keys) {
     const limited_key* const opened = on.state.signatures.limits().find(row);
-    if (opened == nullptr || !opened->has_room(1)) continue;
+    if (opened == nullptr || !opened->has_room(1, /*is_exempt=*/true)) continue;
     const auto first = last ? opened->plans.upper_bound(*last) : opened->plans.begin();
     if (first != opened->plans.end() && (!next || *first < *next)) next = *first;
   }
@@ -88,28 +108,36 @@ void change_reason(context& on, plan_id id, v1::TaskStatus& parent, v1::Reason r
 void put_plan_line(context& on, task_id parent, const v1::TaskStatus& status) {
   const ready_place place = place_of(parent, status);
   on.tables.put(table::plan_line, line_key(place), {});
-  stand_at_keys(on.state.signatures, status, place);
+  const signature_table::entry& signature = on.state.signatures.at(status.signature_id());
+  stand_at_keys(signature, place);
+  count_limit_waiters(on.state, signature.record, 1);
 }
 
 void erase_plan_line(context& on, task_id parent, const v1::TaskStatus& status) {
   const ready_place place = place_of(parent, status);
   on.tables.erase(table::plan_line, line_key(place));
-  for (const ask& one : on.state.signatures.at(status.signature_id()).asks) one.key->plans.erase(place);
+  const signature_table::entry& signature = on.state.signatures.at(status.signature_id());
+  for (const ask& one : signature.asks) one.key->plans.erase(place);
+  remove_waiter(signature, place);
+  count_limit_waiters(on.state, signature.record, ~std::uint64_t{0});
+  cancel_reservations(on, signature, parent);
 }
 
 void load_plan_line(machine_state& state, const table_reader& tables) {
   state.opened_keys.clear();
-  tables.scan(table::plan_line, {}, [&](std::string_view row, std::string_view) {
-    v1::TaskStatus parent;
-    if (!read_message(tables, table::task_status, row.substr(4), parent))
-      throw table_error(errc::data_loss, "a plan that waits has no parent");
-    stand_at_keys(state.signatures, parent, place_of(row));
-    return true;
+  for_each_waiting_plan(state, tables, [&](const signature_table::entry& signature, const ready_place& place) {
+    stand_at_keys(signature, place);
+    count_limit_waiters(state, signature.record, 1);
   });
 }
 
-v1::Reason find_plan_obstacle(const context& on, const v1::TaskStatus& parent) {
-  return has_room(on.state.signatures, parent) ? v1::REASON_UNSPECIFIED : v1::REASON_PLAN_LIMITS;
+void stand_plans_at_keys(machine_state& state, const table_reader& tables) {
+  for_each_waiting_plan(state, tables, stand_at_keys);
+}
+
+v1::Reason find_plan_obstacle(context& on, const v1::TaskStatus& parent) {
+  const ready_place last = place_of(task_id{std::numeric_limits<std::uint64_t>::max()}, parent);
+  return admit_plan(on, parent, last) ? v1::REASON_UNSPECIFIED : v1::REASON_PLAN_LIMITS;
 }
 
 void begin_successor(context& on, plan_id id) {
@@ -157,15 +185,6 @@ void on_line_timer(context& on, std::string_view cursor) {
     if (on.tables.get(table::plan_line, line_key(place)) && begin_if_it_fits(on, place)) ++begun;
   }
   if (places.size() == looked_at_max) go_on_later(on, places.back());
-}
-
-void leave_out_held(const limit_uses& held, limit_uses& asked) {
-  for (const v1::LimitUse& one : held) {
-    const auto end = std::remove_if(asked.begin(), asked.end(), [&](const v1::LimitUse& other) {
-      return one.name() == other.name() && one.key() == other.key();
-    });
-    asked.erase(end, asked.end());
-  }
 }
 
 }  // namespace hive::core

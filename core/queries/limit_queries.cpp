@@ -30,6 +30,8 @@ v1::LimitView make_view(const limit_usage& usage, const std::string& name) {
     view.set_used(view.used() + at->second.used);
   }
   view.set_waiting(usage.waiting(name));
+  if (const v1::LimitKey total = usage.state_of(total_row(name)); total.has_reservation())
+    *view.mutable_total_reservation() = total.reservation();
   return view;
 }
 
@@ -79,22 +81,6 @@ std::vector<std::string> take_page(const std::set<std::string>& names, const std
   return page;
 }
 
-/// Of this limit or queue, in `waiting` order; beyond the first 100 they are one.
-template <class Counts, class Add>
-void put_busiest(std::vector<Counts>&& all, google::protobuf::RepeatedPtrField<Counts>& to, const Add& add) {
-  constexpr std::size_t named_max = 100;
-  std::stable_sort(all.begin(), all.end(),
-                   [](const Counts& left, const Counts& right) { return left.waiting() > right.waiting(); });
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (i < named_max) {
-      *to.Add() = std::move(all[i]);
-      continue;
-    }
-    if (i == named_max) to.Add()->set_name("other");
-    add(all[i], *to.rbegin());
-  }
-}
-
 std::set<std::string> names_of_queues(const limit_usage& usage) {
   std::set<std::string> names{std::string{default_queue}};
   usage.settings().for_each_queue([&](const v1::Queue& set) { names.insert(set.name()); });
@@ -114,40 +100,6 @@ std::set<std::string> names_of_limits(const limit_usage& usage) {
 }
 
 }  // namespace
-
-void views::sum_up(const limit_usage& usage, v1::StatusResponse& status) {
-  const auto oldest = usage.oldest_queued();
-  std::vector<v1::QueueCounts> queues;
-  for (const std::string& name : names_of_queues(usage)) {
-    v1::QueueCounts& counts = queues.emplace_back();
-    counts.set_name(name);
-    const auto used = usage.keys().find(queue_row(name));
-    if (used == usage.keys().end()) continue;
-    counts.set_waiting(used->second.waiting);
-    counts.set_running(used->second.used);
-    const auto since = oldest.find(used->first);
-    if (since != oldest.end()) counts.set_oldest_queued_unix_ms(since->second);
-  }
-  put_busiest(std::move(queues), *status.mutable_queues(), [](const v1::QueueCounts& one, v1::QueueCounts& all) {
-    all.set_waiting(all.waiting() + one.waiting());
-    all.set_running(all.running() + one.running());
-    const std::int64_t since = one.oldest_queued_unix_ms();
-    if (since != 0 && (all.oldest_queued_unix_ms() == 0 || since < all.oldest_queued_unix_ms()))
-      all.set_oldest_queued_unix_ms(since);
-  });
-  std::vector<v1::LimitCounts> limits;
-  for (const std::string& name : names_of_limits(usage)) {
-    const v1::LimitView view = make_view(usage, name);
-    v1::LimitCounts& counts = limits.emplace_back();
-    counts.set_name(name);
-    counts.set_used(view.used());
-    counts.set_waiting(view.waiting());
-  }
-  put_busiest(std::move(limits), *status.mutable_limits(), [](const v1::LimitCounts& one, v1::LimitCounts& all) {
-    all.set_used(all.used() + one.used());
-    all.set_waiting(all.waiting() + one.waiting());
-  });
-}
 
 result<v1::ListHoldsResponse> list_holds(const table_reader& tables, const v1::ListHoldsRequest& request) {
   const auto limit = checked_limit(request.limit(), page_default, page_max);

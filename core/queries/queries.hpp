@@ -106,9 +106,9 @@ result<v1::ListSchedulesResponse> list_schedules(const table_reader& tables, con
 
 /// Counts only (tasks, plans and workers by state, event range); O(types).
 v1::StatusResponse summarize(const table_reader& tables);
-/// Adds to that what limits, queues and schedules have waiting. O(combinations of type, worker and limits + tasks that
-/// workers have).
-void add_limits(const table_reader& tables, v1::StatusResponse& status);
+struct usage_report;  // core/views/usage_summary.hpp
+/// Adds to that what limits, queues and schedules have waiting. O(types).
+void add_limits(const table_reader& tables, const usage_report& usage, v1::StatusResponse& status);
 
 /// What explain needs to know of a worker that the tables do not say.
 struct worker_liveness {

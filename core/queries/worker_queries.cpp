@@ -10,6 +10,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
 #include "core/views/limit_usage.hpp"
+#include "core/views/usage_summary.hpp"
 
 namespace hive::core {
 
@@ -32,16 +33,31 @@ void complete(const table_reader& tables, v1::Worker& worker) {
 
 using counts_by_type = std::map<std::string, v1::TypeCounts, std::less<>>;
 
+/// Calls `visit` with the name and value of each counter of one kind.
+template <class Visitor>
+void for_each_counter(const table_reader& tables, std::string_view kind, const Visitor& visit) {
+  tables.scan(table::counter, kind, [&](std::string_view name, std::string_view value) {
+    if (!name.starts_with(kind)) return false;
+    const auto count = static_cast<std::int64_t>(read_u64(value, 0));
+    if (name.size() >= 2) visit(name, count < 0 ? 0U : static_cast<std::uint64_t>(count));
+    return true;
+  });
+}
+
 /// Queued is what a worker could take now. Of arrays these are items, which are no tasks before one does.
-void count_queued(const table_reader& tables, const std::vector<std::pair<std::uint32_t, std::uint64_t>>& ready,
-                  counts_by_type& by_type) {
-  for (auto& [type, counts] : by_type) counts.set_by_state(v1::TASK_STATE_QUEUED, 0);
-  for (const auto& [signature, count] : ready) {
-    const auto record = read_signature(tables, signature);
-    const auto counts = record ? by_type.find(record->type()) : by_type.end();
-    if (counts == by_type.end()) continue;
+void count_queued(const table_reader& tables, counts_by_type& by_type) {
+  const auto add = [&](std::string_view type, std::uint64_t count) {
+    const auto counts = by_type.find(type);
+    if (counts == by_type.end()) return;
     counts->second.set_by_state(v1::TASK_STATE_QUEUED, counts->second.by_state(v1::TASK_STATE_QUEUED) + count);
-  }
+  };
+  if (has_level_20(tables))
+    return for_each_counter(tables, "i",
+                            [&](std::string_view name, std::uint64_t count) { add(name.substr(1), count); });
+  for (auto& [type, counts] : by_type) counts.set_by_state(v1::TASK_STATE_QUEUED, 0);
+  for_each_counter(tables, "r", [&](std::string_view name, std::uint64_t count) {
+    if (const auto record = read_signature(tables, read_u32(name, 1))) add(record->type(), count);
+  });
 }
 
 }  // namespace
@@ -118,18 +134,12 @@ v1::StatusResponse summarize(const table_reader& tables) {
   v1::StatusResponse response;
   counts_by_type by_type;
   response.mutable_plans_by_state()->Resize(v1::PlanState_ARRAYSIZE, 0);
-  std::vector<std::pair<std::uint32_t, std::uint64_t>> ready;  // by signature
-  tables.scan(table::counter, "", [&](std::string_view name, std::string_view value) {
-    if (name.size() < 2) return true;
-    const auto count = static_cast<std::int64_t>(read_u64(value, 0));
-    const auto positive = count < 0 ? 0U : static_cast<std::uint64_t>(count);
+  const auto add_counter = [&](std::string_view name, std::uint64_t positive) {
     const auto state = static_cast<unsigned char>(name[1]);
     if (name[0] == 't' && v1::TaskState_IsValid(state)) {
       auto& counts = by_type[std::string{name.substr(2)}];
       if (counts.by_state_size() == 0) counts.mutable_by_state()->Resize(v1::TaskState_ARRAYSIZE, 0);
       counts.set_by_state(state, positive);
-    } else if (name[0] == 'r') {
-      ready.emplace_back(read_u32(name, 1), positive);
     } else if (name[0] == 'p' && v1::PlanState_IsValid(state)) {
       response.set_plans_by_state(state, positive);
     } else if (name[0] == 'w') {
@@ -137,9 +147,9 @@ v1::StatusResponse summarize(const table_reader& tables) {
       if (state == v1::WORKER_STATE_DRAINING) response.set_workers_draining(static_cast<std::uint32_t>(positive));
       if (state == v1::WORKER_STATE_LOST) response.set_workers_lost(static_cast<std::uint32_t>(positive));
     }
-    return true;
-  });
-  count_queued(tables, ready, by_type);
+  };
+  for (const char* const kind : {"p", "t", "w"}) for_each_counter(tables, kind, add_counter);
+  count_queued(tables, by_type);
   for (auto& [type, counts] : by_type) {
     counts.set_type(type);
     *response.add_tasks() = std::move(counts);
@@ -155,19 +165,12 @@ v1::StatusResponse summarize(const table_reader& tables) {
   return response;
 }
 
-void add_limits(const table_reader& tables, v1::StatusResponse& status) {
+void add_limits(const table_reader& tables, const usage_report& usage, v1::StatusResponse& status) {
   tables.scan(table::schedule_due, "", [&](std::string_view start, std::string_view) {
     status.set_next_schedule_unix_ms(static_cast<std::int64_t>(read_u64(start, 0)));
     return false;
   });
-  if (tables.size(table::limit) + tables.size(table::limit_key) == 0) return;
-  const limit_usage usage{tables};
-  const auto held_up = usage.held_up();
-  for (v1::TypeCounts& counts : *status.mutable_tasks()) {
-    const auto found = held_up.find(counts.type());
-    if (found != held_up.end()) counts.set_held_up(found->second);
-  }
-  sum_up(usage, status);
+  if (tables.size(table::limit) + tables.size(table::limit_key) != 0) add_usage(tables, usage, status);
 }
 
 }  // namespace hive::core

@@ -14,6 +14,15 @@ constexpr std::int64_t span_us_max = 100LL * 366 * 24 * 3600 * 1'000'000;
 /// A timer is some milliseconds late: so much of what a rate lost by that is made up for.
 constexpr std::int64_t ahead_us_min = 10 * us_a_ms;
 
+constexpr std::int64_t reserve_after_ms_default = 10'000;
+
+/// So many signatures of a queue are searched for its longest-waiting task.
+constexpr std::size_t oldest_signatures_max = 16;
+
+std::int64_t reserve_after_ms_of(const v1::Limit& limit) {
+  return limit.reserve_after_ms() > 0 ? limit.reserve_after_ms() : reserve_after_ms_default;
+}
+
 void apply_rate(const v1::Rate& rate, limit_bounds& bounds) {
   if (rate.count() == 0) return;
   bounds.burst = std::max<std::uint32_t>(1, rate.burst());
@@ -26,6 +35,21 @@ void apply_rate(const v1::Rate& rate, limit_bounds& bounds) {
 std::int64_t span_of(const limit_bounds& bounds, std::int64_t units) {
   if (bounds.interval_us != 0 && units > span_us_max / bounds.interval_us) return span_us_max;
   return units * bounds.interval_us;
+}
+
+void limited_key::take_state(const v1::LimitKey& state) {
+  is_closed = state.opens_unix_ms() != 0;
+  reserved = state.reservation().units();
+  reserved_signature = state.reservation().signature_id();
+  reserved_task = state.reservation().task_id();
+  review_unix_ms = state.review_unix_ms();
+}
+
+std::uint32_t units_held(const google::protobuf::RepeatedPtrField<v1::LimitUse>& held, const v1::LimitUse& use) {
+  const auto found = std::find_if(held.begin(), held.end(), [&](const v1::LimitUse& one) {
+    return one.name() == use.name() && one.key() == use.key();
+  });
+  return found == held.end() ? 0 : found->units();
 }
 
 std::string key_row(std::string_view limit, std::string_view key) {
@@ -64,6 +88,7 @@ limit_bounds bounds_of(const v1::Limit& limit, std::string_view key) {
   const bool has_own = own != limit.keys().end() && own->key() == key;
   bounds.max_running = has_own ? own->max_running() : limit.max_running();
   apply_rate(has_own ? own->rate() : limit.rate(), bounds);
+  bounds.reserve_after_ms = reserve_after_ms_of(limit);
   return bounds;
 }
 
@@ -86,6 +111,9 @@ void limit_table::clear() {
   keys_.clear();
   fair_queues_.clear();
   shares_ = {};
+  sums_.clear();
+  changed_limits_.clear();
+  changed_queues_.clear();
 }
 
 void limit_table::load(const table_reader& tables) {
@@ -107,7 +135,18 @@ void limit_table::load(const table_reader& tables) {
   });
 }
 
+void limit_table::set(const v1::Limit& limit) {
+  limits_.insert_or_assign(limit.name(), limit);
+  count_usage(limit.name(), 0, 0);
+}
+
+void limit_table::erase_limit(const std::string& name) {
+  limits_.erase(name);
+  count_usage(name, 0, 0);
+}
+
 void limit_table::set(const v1::Queue& queue) {
+  changed_queues_.insert(queue.name());
   v1::Queue& kept = queues_[queue.name()];
   count_queue(kept, -1);
   kept = queue;
@@ -156,6 +195,7 @@ void limit_table::erase_queue(const std::string& name) {
   const auto found = queues_.find(name);
   if (found == queues_.end()) return;
   count_queue(found->second, -1);
+  changed_queues_.insert(name);
   queues_.erase(found);
 }
 
@@ -165,13 +205,15 @@ limited_key& limit_table::join(const table_reader& tables, const std::string& ro
   if (is_new) {
     joined.row = row;
     joined.is_fair = row.front() == fair_mark;
+    if (joined.is_fair) joined.rivals = &fair_queue_of(row);
     if (joined.is_fair || row.front() == '\0') {
-      const auto used = views::read_record<v1::FairKey>(tables, table::fair_key, row);
-      joined.use = used ? used->use() : 0;
+      const auto used = views::read_record<v1::FairKey>(tables, table::fair_key, row).value_or(v1::FairKey{});
+      joined.use = used.use();
+      joined.starts = used.starts();
+      joined.caught_up_unix_ms = static_cast<std::int64_t>(used.turn());
     }
     joined.bounds = bounds_of_row(row);
-    const auto state = views::read_record<v1::LimitKey>(tables, table::limit_key, row);
-    joined.is_closed = state && state->opens_unix_ms() != 0;
+    if (const auto state = views::read_record<v1::LimitKey>(tables, table::limit_key, row)) joined.take_state(*state);
   }
   ++joined.references;
   return joined;
@@ -179,7 +221,12 @@ limited_key& limit_table::join(const table_reader& tables, const std::string& ro
 
 void limit_table::leave(limited_key& left, std::uint32_t signature) {
   left.signatures.erase(signature);
-  if (--left.references == 0) keys_.erase(keys_.find(left.row));
+  if (--left.references != 0) return;
+  // Every signature of a queue refers to its unnamed fairness key, and leaves that one last.
+  const bool is_last_of_queue = left.is_fair && key_part(left.row).empty();
+  if (is_last_of_queue && left.rivals->active.empty() && left.rivals->idle.empty())
+    fair_queues_.erase(limit_part(left.row));
+  keys_.erase(keys_.find(left.row));
 }
 
 limited_key* limit_table::find(std::string_view row) {
@@ -217,10 +264,48 @@ limit_bounds limit_table::bounds_of_row(std::string_view row) const {
   } else if (row.front() == total_mark) {
     const auto* const set = limit(row.substr(1, end - 1));
     bounds.max_running = set == nullptr ? 0 : set->total();
+    if (set != nullptr) bounds.reserve_after_ms = reserve_after_ms_of(*set);
   } else if (const auto* const set = limit(row.substr(0, end))) {
     bounds = bounds_of(*set, key);
   }
   return bounds;
+}
+
+void limit_table::count_usage(std::string_view limit, std::uint64_t waiting, std::uint64_t used) {
+  auto found = sums_.find(limit);
+  if (found == sums_.end()) found = sums_.emplace(limit, limit_sums{}).first;
+  limit_sums& sums = found->second;
+  sums.waiting += waiting;
+  sums.used += used;
+  if (!std::exchange(sums.is_changed, true)) changed_limits_.push_back(found->first);
+}
+
+void limit_table::note_usage(limited_key& queue) {
+  if (!std::exchange(queue.is_usage_changed, true)) changed_queues_.emplace(key_part(queue.row));
+}
+
+void limit_table::take_usage(usage_changes& changes) {
+  for (const std::string& name : std::exchange(changed_limits_, {})) {
+    const auto sums = sums_.find(name);
+    changes.limits.push_back({name, sums->second.waiting, sums->second.used, limit(name) != nullptr, {}, 0});
+    sums->second.is_changed = false;
+    if (sums->second.waiting == 0 && sums->second.used == 0) sums_.erase(sums);
+  }
+  for (const std::string& name : std::exchange(changed_queues_, {})) {
+    usage_figures& figures = changes.queues.emplace_back();
+    figures.name = name;
+    figures.is_set = queue(name) != nullptr;
+    limited_key* const known = find(queue_row(name));
+    if (known == nullptr) continue;
+    known->is_usage_changed = false;
+    figures.waiting = known->waiting;
+    figures.used = known->used;
+    for (const auto& [task, signature] : known->oldest) {
+      if (figures.oldest_signatures.empty()) figures.oldest_task = task;
+      figures.oldest_signatures.push_back(signature);
+      if (figures.oldest_signatures.size() == oldest_signatures_max) break;
+    }
+  }
 }
 
 }  // namespace hive::core

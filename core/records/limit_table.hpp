@@ -3,12 +3,15 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/records/signature_line.hpp"
+#include "core/records/usage_changes.hpp"
 #include "core/tables/table.hpp"
 #include "hive/v1/limit.pb.h"
 
@@ -19,12 +22,13 @@ inline constexpr std::string_view default_queue = "default";
 
 /// What a limit allows for one key, or a queue as a whole.
 struct limit_bounds {
-  std::uint32_t max_running = 0;  // units at a time; 0: any number
-  std::int64_t interval_us = 0;   // from one unit to the next; 0: any rate
-  std::int64_t ahead_us = 0;      // how much of that may be taken in advance
-  std::uint32_t burst = 0;        // units at once; 0: no rate
-  std::uint32_t weight = 1;       // of a queue
-  std::int64_t aging_ms = 0;      // of a queue; 0: priorities stay as they are
+  std::uint32_t max_running = 0;      // units at a time; 0: any number
+  std::int64_t interval_us = 0;       // from one unit to the next; 0: any rate
+  std::int64_t ahead_us = 0;          // how much of that may be taken in advance
+  std::uint32_t burst = 0;            // units at once; 0: no rate
+  std::uint32_t weight = 1;           // of a queue
+  std::int64_t aging_ms = 0;          // of a queue; 0: priorities stay as they are
+  std::int64_t reserve_after_ms = 0;  // of a limit: how long smaller requests may overtake a larger one
   bool is_paused = false;
 
   friend bool operator==(const limit_bounds&, const limit_bounds&) = default;
@@ -32,6 +36,35 @@ struct limit_bounds {
 
 /// How long a rate needs for so many units: a hundred years at most.
 std::int64_t span_of(const limit_bounds& bounds, std::int64_t units);
+
+/// What a running task of weight 1 is charged until it ends.
+inline constexpr std::uint64_t advance_us = 1'000'000;
+
+/// The last start among the keys, or queues, that share slots: see core/admission/share_clock.hpp.
+struct share_clock {
+  std::uint64_t use = 0;     // of the one that started
+  std::uint64_t turn = 0;    // the same with the advance for its running tasks
+  std::uint64_t starts = 0;  // counts the starts
+};
+
+/// The fairness keys of one queue, by use and row.
+struct fair_queue {
+  std::set<std::pair<std::uint64_t, std::string>> active;
+  std::set<std::pair<std::uint64_t, std::string>> idle;  // have used more than a new key would start with
+  share_clock clock;
+};
+
+/// The place of a queue when queues have weights: the smallest goes first.
+struct queue_turn {
+  std::uint64_t turn = 0;
+  std::string_view row;
+  limited_key* queue = nullptr;
+
+  friend bool operator==(const queue_turn&, const queue_turn&) = default;
+  friend bool operator<(const queue_turn& left, const queue_turn& right) {
+    return std::pair{left.turn, left.row} < std::pair{right.turn, right.row};
+  }
+};
 
 /// One key of a limit, or a queue: what the signatures that ask for it have in common.
 struct limited_key {
@@ -41,19 +74,47 @@ struct limited_key {
   std::uint64_t waiting = 0;           // of a queue and of a key of fairness: ready tasks
   std::uint32_t units_max = 1;         // that one signature asks for
   bool is_closed = false;              // its rate is used up, or somebody holds it: a timer opens it
-  std::set<std::uint32_t> signatures;  // of a queue: whose room depends on it; of a key of fairness: whose turn
+  std::set<std::uint32_t> signatures;  // of a queue: whose room depends on it; of a loan: whose units
   std::map<line_id, signature_line> lines;
   std::set<ready_place> plans;   // that wait for it as a whole
   std::uint32_t references = 0;  // signatures that ask for it
-  // Of a key of fairness (core/admission/fairness.hpp); `use` also of a queue, once one has a weight:
-  bool is_fair = false;
-  bool is_active = false;     // something of it is ready or held
-  std::uint64_t use = 0;      // time of slots that ended attempts have had, by weight
-  std::uint64_t advance = 0;  // what those under way are taken for
 
-  [[nodiscard]] bool has_room(std::uint32_t units) const {
-    return !is_closed && !bounds.is_paused && (bounds.max_running == 0 || used + units <= bounds.max_running);
+  // Reservations (core/admission/reservations.hpp):
+  std::map<std::uint32_t, std::set<ready_head>> large;  // signatures and plans that wait for several units, by units
+  std::uint32_t reserved = 0;                           // units
+  std::uint32_t reserved_signature = 0;
+  std::uint64_t reserved_task = 0;
+  std::int64_t review_unix_ms = 0;
+
+  // Of a queue:
+  std::uint64_t surplus_items = 0;  // the part of `waiting` that is items beyond the first of each array
+  std::set<ready_head> heads;       // see ready_index
+  std::optional<queue_turn> listed_turn;
+  std::set<std::pair<std::uint64_t, std::uint32_t>> oldest;  // the first ready task of each signature, and its id
+  bool is_usage_changed = false;
+
+  // Of a key of fairness (core/admission/fairness.hpp); the last three also of a queue, once one has a weight:
+  fair_queue* rivals = nullptr;
+  bool is_fair = false;
+  bool is_active = false;                                    // something of it is ready or held
+  std::map<std::uint32_t, fair_group> groups;                // by worker signature
+  std::set<std::pair<std::uint64_t, std::uint32_t>> parked;  // listed use and first signature of its parked bundles
+  std::uint64_t advance = 0;                                 // what those under way are taken for
+  std::uint64_t use = 0;                                     // time of slots that ended attempts have had, by weight
+  std::uint64_t starts = 0;                                  // share_clock::starts when it last kept up
+  std::int64_t caught_up_unix_ms = 0;                        // running time before this is not charged
+
+  /// `is_exempt`: the request may use reserved units.
+  [[nodiscard]] bool has_room(std::uint32_t units, bool is_exempt = false) const {
+    if (is_closed || bounds.is_paused) return false;
+    return bounds.max_running == 0 || units == 0 || used + units + (is_exempt ? 0 : reserved) <= bounds.max_running;
   }
+  /// Of a fairness key or a queue: its use with the advance for its running tasks.
+  [[nodiscard]] std::uint64_t next_turn() const {
+    return use + (is_fair ? advance : used * advance_us / bounds.weight);
+  }
+  /// Copies what a row of table::limit_key says about the present.
+  void take_state(const v1::LimitKey& state);
 };
 
 /// Its key in table::limit_key: the names of the limit and of the key with a 0 between them. A queue has no limit.
@@ -70,6 +131,11 @@ inline std::string total_row(std::string_view limit) { return key_row(total_mark
 /// A hold of a label.
 inline constexpr char hold_mark = '\3';
 inline std::string hold_row(std::string_view hold) { return key_row(hold_mark + std::string{hold}, {}); }
+/// The units of one key that a plan lends to its steps.
+inline constexpr char loan_mark = '\4';
+inline std::string loan_row(std::uint64_t plan, const v1::LimitUse& use) {
+  return key_row(loan_mark + std::to_string(plan) + "/" + use.name(), use.key());
+}
 /// Whether a row is of one key of a limit.
 inline bool is_limit_row(std::string_view row) { return static_cast<unsigned char>(row.front()) >= ' '; }
 /// The parts of a row.
@@ -94,6 +160,14 @@ std::string describe_key(std::string_view row);
 limit_bounds bounds_of(const v1::Limit& limit, std::string_view key);
 limit_bounds bounds_of(const v1::Queue& queue);
 
+/// The units of the key of `use` that are among `held`; 0 if it is not there.
+std::uint32_t units_held(const google::protobuf::RepeatedPtrField<v1::LimitUse>& held, const v1::LimitUse& use);
+/// What a step takes from a key itself, if its plan holds `lent` units of which running steps ask for `borrowed`.
+inline std::uint32_t units_beyond_loan(std::uint32_t units, std::uint32_t lent, std::uint64_t borrowed) {
+  const auto left = static_cast<std::uint32_t>(borrowed < lent ? lent - borrowed : 0);
+  return units > left ? units - left : 0;
+}
+
 /// The keys that signatures ask for, with what their limits say. A cache: all but what is used follows from two tables.
 class limit_table {
  public:
@@ -110,21 +184,17 @@ class limit_table {
   /// Those whose rows begin so.
   std::vector<limited_key*> keys_of(std::string_view prefix);
 
-  void set(const v1::Limit& limit) { limits_.insert_or_assign(limit.name(), limit); }
+  void set(const v1::Limit& limit);
   void set(const v1::Queue& queue);
   void set(const v1::Hold& hold);
-  void erase_limit(const std::string& name) { limits_.erase(name); }
+  void erase_limit(const std::string& name);
   void erase_queue(const std::string& name);
   void erase_hold(const std::string& name);
-  /// Of the keys of fairness of one queue: use and row. The idle ones have used more than the least active one.
-  struct fair_queue {
-    std::set<std::pair<std::uint64_t, std::string>> active;
-    std::set<std::pair<std::uint64_t, std::string>> idle;
-  };
   [[nodiscard]] fair_queue& fair_queue_of(std::string_view row) { return fair_queues_[limit_part(row)]; }
+  [[nodiscard]] std::map<std::string, fair_queue, std::less<>>& fair_queues() { return fair_queues_; }
   /// Of queues with weights (core/admission/queue_shares.hpp).
   struct queue_shares {
-    std::uint64_t clock = 0;                                 // start of the last turn
+    share_clock clock;
     std::set<std::pair<std::uint64_t, std::string>> rested;  // use and row of those without tasks under way
   };
   [[nodiscard]] queue_shares& shares() { return shares_; }
@@ -153,6 +223,13 @@ class limit_table {
   [[nodiscard]] std::size_t queue_count() const { return queues_.size(); }
   [[nodiscard]] limit_bounds bounds_of_row(std::string_view row) const;
 
+  /// Adds to the figures of all keys of a limit. Unsigned arithmetic wraps back.
+  void count_usage(std::string_view limit, std::uint64_t waiting, std::uint64_t used);
+  /// Call when the figures of a queue have changed.
+  void note_usage(limited_key& queue);
+  /// Adds the queues and limits whose figures have changed since the last call.
+  void take_usage(usage_changes& changes);
+
  private:
   std::map<std::string, v1::Limit, std::less<>> limits_;
   std::map<std::string, v1::Queue, std::less<>> queues_;
@@ -166,6 +243,15 @@ class limit_table {
   std::map<std::string, limited_key, std::less<>> keys_;
   std::map<std::string, fair_queue, std::less<>> fair_queues_;
   queue_shares shares_;
+
+  struct limit_sums {
+    std::uint64_t waiting = 0;
+    std::uint64_t used = 0;
+    bool is_changed = false;
+  };
+  std::map<std::string, limit_sums, std::less<>> sums_;
+  std::vector<std::string> changed_limits_;
+  std::set<std::string, std::less<>> changed_queues_;
 };
 
 }  // namespace hive::core

@@ -38,6 +38,7 @@ void add_limits(std::string& bytes, const v1::Signature& source) {
   constexpr std::uint32_t limits_mark = 0xFFFFFFFE;
   constexpr std::uint32_t fairness_mark = 0xFFFFFFFD;
   constexpr std::uint32_t holds_mark = 0xFFFFFFFC;
+  constexpr std::uint32_t plan_mark = 0xFFFFFFFB;
   if (!source.limits().empty()) bytes += key{}.u32(limits_mark).view();
   for (const auto& limit : source.limits()) {
     add_text(bytes, limit.name());
@@ -50,6 +51,7 @@ void add_limits(std::string& bytes, const v1::Signature& source) {
   }
   if (!source.holds().empty()) bytes += key{}.u32(holds_mark).view();
   for (const std::string& hold : source.holds()) add_text(bytes, hold);
+  if (source.plan_id() != 0) bytes += key{}.u32(plan_mark).u64(source.plan_id()).view();
 }
 
 /// Of all its keys together.
@@ -124,13 +126,17 @@ std::uint32_t signature_table::intern(const v1::TaskSpec& spec, std::uint32_t co
 }
 
 std::uint32_t signature_table::intern_limited(std::uint32_t id, const v1::TaskSpec& spec,
-                                              const std::vector<std::string>& holds, counter_table& counters,
-                                              table_transaction& tables) {
+                                              const std::vector<std::string>& holds, const v1::Signature* plan,
+                                              counter_table& counters, table_transaction& tables) {
   v1::Signature record = at(id).record;
   record.set_worker_signature_id(id);
   *record.mutable_limits() = spec.limits();
   if (spec.has_fairness()) *record.mutable_fairness() = spec.fairness();
   record.mutable_holds()->Add(holds.begin(), holds.end());
+  if (plan != nullptr) {
+    record.set_plan_id(spec.plan_id());
+    *record.mutable_plan_limits() = plan->limits();
+  }
   std::string bytes = canonical_of(record);
   add_limits(bytes, record);
   const auto known = find(bytes);
@@ -170,8 +176,44 @@ void signature_table::note_use(std::uint32_t id) {
 }
 
 bool signature_table::entry::find_room() const {
+  const bool exempt = is_exempt();
   return !is_paused && std::all_of(asks.begin() + (has_limits() ? 1 : 0), asks.end(),
-                                   [](const ask& one) { return one.key->has_room(one.units); });
+                                   [exempt](const ask& one) { return one.key->has_room(one.units, exempt); });
+}
+
+bool signature_table::entry::is_exempt() const {
+  return record.plan_id() != 0 || std::any_of(asks.begin(), asks.end(), [this](const ask& one) {
+           return one.key->reserved_signature == record.id();
+         });
+}
+
+std::uint32_t signature_table::entry::full_units(std::size_t index) const {
+  const bool is_limit = index >= 1 && index <= static_cast<std::size_t>(record.limits_size());
+  if (is_limit) return record.limits(static_cast<int>(index) - 1).units();
+  const std::string& row = asks[index].key->row;
+  return row.front() == total_mark ? units_of(record, limit_part(row).substr(1)) : 1;
+}
+
+void signature_table::entry::apply_loans() {
+  if (loans.empty()) return;
+  for (std::size_t i = 0; i < asks.size(); ++i) asks[i].units = full_units(i);
+  for (const loan& one : loans) {
+    const v1::LimitUse& use = record.limits(one.limit);
+    const std::uint32_t borrowed = use.units() - units_beyond_loan(use.units(), one.units, one.key->used);
+    asks[static_cast<std::size_t>(one.limit) + 1].units -= borrowed;
+    const std::string total = total_row(use.name());
+    for (ask& other : asks) other.units -= other.key->row == total ? borrowed : 0;
+  }
+}
+
+std::optional<ready_head> signature_table::entry::find_head() const {
+  if (!has_room) return std::nullopt;
+  std::optional<ready_head> head;
+  if (first) head = ready_head{*first, record.id()};
+  for (const std::set<ready_head>* lines : {&limited, &fairs}) {
+    if (!lines->empty() && (!head || *lines->begin() < *head)) head = *lines->begin();
+  }
+  return head;
 }
 
 bool signature_table::entry::find_hold(const limit_table& limits) const {
@@ -181,15 +223,23 @@ bool signature_table::entry::find_hold(const limit_table& limits) const {
 }
 
 const signature_table::ask& signature_table::entry::find_obstacle() const {
-  const auto full =
-      std::find_if(asks.begin() + 1, asks.end(), [](const ask& one) { return !one.key->has_room(one.units); });
-  return full == asks.end() ? asks[1] : *full;
+  const bool exempt = is_exempt();
+  const auto full = std::find_if(asks.begin() + 1, asks.end(),
+                                 [exempt](const ask& one) { return !one.key->has_room(one.units, exempt); });
+  if (full != asks.end()) return *full;
+  // When another key fills, that is noticed only at the next offer; so choose the key where most would be missed.
+  const auto sharers = [](const ask& one) {
+    return one.key->bounds.max_running != 0 || one.key->bounds.interval_us != 0 ? one.key->references : 0;
+  };
+  return *std::max_element(asks.begin() + 1, asks.end(),
+                           [&](const ask& left, const ask& right) { return sharers(left) < sharers(right); });
 }
 
 const signature_table::entry& signature_table::at(std::uint32_t id) const {
   if (id == 0 || id > entries_.size()) {
     throw table_error(errc::data_loss, "signature " + std::to_string(id) + " does not exist");
   }
+  ++visits_;
   return entries_[id - 1];
 }
 
@@ -198,7 +248,45 @@ signature_table::entry& signature_table::change(std::uint32_t id) {
   return entries_[id - 1];
 }
 
+void signature_table::apply_changes() {
+  for (entry* const one : changed_) {
+    one->is_changed = false;
+    auto head = one->find_head();
+    if (head) head->signature = one->record.id();
+    index_.list(one->queue(), one->listed, head);
+    const auto own = static_cast<std::uint64_t>(one->ready->value);
+    const std::uint64_t held_up = one->limited_queued + (one->has_room ? 0 - one->limited_ready : own);
+    if (held_up == one->held_up) continue;
+    held_up_[one->record.type()] += held_up - one->held_up;
+    one->held_up = held_up;
+    changed_types_.insert(one->record.type());
+  }
+  changed_.clear();
+}
+
+const ready_index& signature_table::current_index() {
+  apply_changes();
+  return index_;
+}
+
+usage_changes signature_table::take_usage() {
+  apply_changes();
+  usage_changes changes;
+  changes.is_complete = !std::exchange(is_usage_taken_, true);
+  limits_.take_usage(changes);
+  for (const std::string& type : std::exchange(changed_types_, {})) {
+    changes.held_up.emplace_back(type, held_up_[type]);
+    if (changes.held_up.back().second == 0) held_up_.erase(type);
+  }
+  return changes;
+}
+
 void signature_table::clear() {
+  index_ = {};
+  changed_.clear();
+  held_up_.clear();
+  changed_types_.clear();
+  is_usage_taken_ = false;
   entries_.clear();
   ids_.clear();
   idle_.clear();
@@ -255,7 +343,14 @@ void signature_table::put(v1::Signature record, std::string canonical, counter_t
   ask_for(queue_row(record.queue()), 1, record.worker_signature_id() == 0);
   for (const auto& limit : record.limits()) ask_for(key_row(limit.name(), limit.key()), limit.units(), false);
   for (const std::string& hold : record.holds()) ask_for(hold_row(hold), 1, false);
-  if (record.has_fairness()) added.fair = &ask_for(fair_row(record.queue(), record.fairness().key()), 1, true);
+  if (record.has_fairness()) added.fair = &ask_for(fair_row(record.queue(), record.fairness().key()), 1, false);
+  added.unkeyed = &limits_.join(tables, fair_row(record.queue(), {}));
+  for (int i = 0; i < record.limits_size(); ++i) {
+    const std::uint32_t lent = units_held(record.plan_limits(), record.limits(i));
+    if (lent == 0) continue;
+    added.loans.push_back({&limits_.join(tables, loan_row(record.plan_id(), record.limits(i))), i, lent});
+    added.loans.back().key->signatures.insert(id);
+  }
   added.record = std::move(record);
   if (!added.has_limits()) {
     ++without_limits_;
@@ -268,6 +363,7 @@ void signature_table::put(v1::Signature record, std::string canonical, counter_t
     if (set != nullptr && set->total() != 0) ask_for_total(id, use.name(), tables);
     limit = use.name();
   }
+  added.apply_loans();
   added.has_room = added.has_limits() || added.find_room();
   note_use(id);
   ids_.emplace(std::move(canonical), id);
@@ -280,6 +376,7 @@ void signature_table::ask_for_total(std::uint32_t id, const std::string& limit, 
   limited_key& total = limits_.join(tables, total_row(limit));
   total.units_max = std::max(total.units_max, units);
   one.asks.push_back({&total, units});
+  one.apply_loans();
 }
 
 void signature_table::forget_total(std::uint32_t id, const std::string& limit) {
@@ -294,10 +391,13 @@ void signature_table::forget_total(std::uint32_t id, const std::string& limit) {
 
 /// It has no tasks.
 void signature_table::give_up(entry& old, counter_table& counters) {
+  if (old.is_changed) apply_changes();  // takes it out of the index
   std::string bytes = canonical_of(old.record);
   add_limits(bytes, old.record);
   ids_.erase(bytes);
   for (const ask& one : old.asks) limits_.leave(*one.key, old.record.id());
+  for (const loan& one : old.loans) limits_.leave(*one.key, old.record.id());
+  limits_.leave(*old.unkeyed, old.record.id());
   counters.unpin(*old.ready);
   counters.unpin(*old.tasks);
   for (counter_table::cell* counter : old.by_state) counters.unpin(*counter);

@@ -219,7 +219,7 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
   }
   merge_limit_uses(*spec.mutable_limits());
   // Only now is it known which keys they are.
-  if (!spec.limits().empty()) leave_out_held(require_spec(on_, plan_.id).limits(), *spec.mutable_limits());
+  if (!spec.limits().empty()) leave_out_held(on_, require_spec(on_, plan_.id).limits(), *spec.mutable_limits());
   auto failure = check_spec(on_.state.limits, spec, {});
   if (!failure) failure = check_asks(on_, spec, {});
   if (!failure) return {};

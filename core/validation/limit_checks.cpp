@@ -16,6 +16,8 @@ constexpr int keys_max = 1'000;
 constexpr std::uint32_t units_max = 1'000'000;
 constexpr std::int64_t per_ms_max = 366LL * 24 * 3600 * 1000;
 constexpr std::int64_t aging_ms_min = 1'000;
+constexpr std::int64_t retention_ms_min = 1'000;
+constexpr std::int64_t retention_ms_max = 3'650LL * 24 * 3600 * 1000;
 
 auto names_of(const v1::LimitUse& use) { return std::tie(use.name(), use.key()); }
 
@@ -43,6 +45,8 @@ result<void> check_limit(const v1::Limit& limit, const core_limits& limits) {
   if (limit.has_rate()) {
     if (auto checked = check_rate(limit.rate(), "limit.rate."); !checked) return checked;
   }
+  if (limit.reserve_after_ms() < 0 || limit.reserve_after_ms() > per_ms_max)
+    return out_of_range("limit.reserve_after_ms", limit.reserve_after_ms(), 0, per_ms_max);
   if (limit.keys_size() > keys_max)
     return invalid("limit.keys",
                    "at most " + std::to_string(keys_max) + " entries, got " + std::to_string(limit.keys_size()));
@@ -64,6 +68,8 @@ result<void> check_queue(const v1::Queue& queue, const core_limits& limits) {
   if (queue.weight() > weight_max) return out_of_range("queue.weight", queue.weight(), 0, weight_max);
   if (queue.aging_ms() != 0 && (queue.aging_ms() < aging_ms_min || queue.aging_ms() > per_ms_max))
     return out_of_range("queue.aging_ms", queue.aging_ms(), aging_ms_min, per_ms_max);
+  if (const std::int64_t kept = queue.retention_ms(); kept != 0 && (kept < retention_ms_min || kept > retention_ms_max))
+    return invalid("queue.retention_ms", "must be from 1 second to 3650 days, or 0 for the node's retention");
   if (auto checked = check_defaults(queue.retry(), queue.timeouts(), limits, "queue."); !checked) return checked;
   return queue.has_rate() ? check_rate(queue.rate(), "queue.rate.") : result<void>{};
 }

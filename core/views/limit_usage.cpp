@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <set>
 
+#include "base/duration.hpp"
 #include "base/time_text.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/views/usage_summary.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -33,35 +35,49 @@ std::string colon_text(const std::string& text) { return text.empty() ? "" : ": 
 
 }  // namespace
 
-limit_usage::limit_usage(const table_reader& tables) : tables_(tables) {
+bool has_level_20(const table_reader& tables) {
+  constexpr std::uint64_t level = 20;
+  return read_u64(tables.get(table::meta, "rules_level").value_or(""), 0) >= level;
+}
+
+std::vector<std::string> label_holds_of(const table_reader& tables, const v1::TaskSpec& spec) {
+  std::set<std::string> names;
+  for (const v1::Label& label : spec.labels()) names.insert(label_hold(label));
+  if (const auto plan = spec.plan_id() == 0 ? std::nullopt : read_spec_without_payload(tables, spec.plan_id())) {
+    for (const v1::Label& label : plan->labels()) names.insert(label_hold(label));
+  }
+  return {names.begin(), names.end()};
+}
+
+limit_usage::limit_usage(const table_reader& tables, bool counts_waiting) : tables_(tables) {
   settings_.load(tables);
-  tables.scan(table::signature, {}, [this](std::string_view at, std::string_view value) {
-    asking one;
-    if (!one.record.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a signature cannot be read");
-    signatures_.emplace(read_u32(at, 0), std::move(one));
-    return true;
+  for_each_held(tables, [this](std::uint64_t, const v1::TaskStatus& status) {
+    count_held(signature_of(status.signature_id()), status.is_plan_parent());
   });
+  if (!counts_waiting) return;
   tables.scan(table::counter, "r", [this](std::string_view name, std::string_view value) {
     if (!name.starts_with('r')) return false;
-    const auto one = signatures_.find(read_u32(name, 1));
-    if (one != signatures_.end()) one->second.ready = read_u64(value, 0);
+    ready_signatures_.push_back(read_u32(name, 1));
+    count_waiting(signature_of(ready_signatures_.back()), read_u64(value, 0), false);
     return true;
-  });
-  for (const auto& [id, one] : signatures_) {
-    if (one.ready != 0) count_waiting(one.record, one.ready, false);
-  }
-  for_each_held(tables, [this](std::uint64_t, const v1::TaskStatus& status) {
-    const auto one = signatures_.find(status.signature_id());
-    if (one == signatures_.end()) return;
-    for (const ask& asked : asks_of(one->second.record, status.is_plan_parent())) keys_[asked.row].used += asked.units;
   });
   tables.scan(table::plan_line, {}, [this](std::string_view at, std::string_view) {
-    const auto parent = read_status(tables_, read_u64(at, 4));
-    const auto one = parent ? signatures_.find(parent->signature_id()) : signatures_.end();
-    if (one != signatures_.end()) count_waiting(one->second.record, 1, true);
+    if (const auto parent = read_status(tables_, read_u64(at, 4)))
+      count_waiting(signature_of(parent->signature_id()), 1, true);
     return true;
   });
+}
+
+const v1::Signature& limit_usage::signature_of(std::uint32_t id) const {
+  const auto [place, is_new] = signatures_.try_emplace(id);
+  if (is_new) place->second = read_signature(tables_, id).value_or(v1::Signature{});
+  return place->second;
+}
+
+void limit_usage::count_held(const v1::Signature& signature, bool is_plan) {
+  for (const ask& asked : asks_of(signature, is_plan)) keys_[asked.row].used += asked.units;
+  if (signature.plan_id() == 0) return;
+  for (const auto& limit : signature.limits()) borrowed_[loan_row(signature.plan_id(), limit)] += limit.units();
 }
 
 void limit_usage::count_waiting(const v1::Signature& signature, std::uint64_t count, bool is_plan) {
@@ -76,13 +92,17 @@ std::vector<limit_usage::ask> limit_usage::asks_of(const v1::Signature& signatur
   if (!is_plan) asks.push_back({queue_row(signature.queue()), 1});
   for (const auto& limit : signature.limits()) {
     const std::string total = total_row(limit.name());
-    asks.push_back({key_row(limit.name(), limit.key()), limit.units()});
+    const auto borrowed =
+        signature.plan_id() == 0 ? borrowed_.end() : borrowed_.find(loan_row(signature.plan_id(), limit));
+    const std::uint32_t units = units_beyond_loan(limit.units(), units_held(signature.plan_limits(), limit),
+                                                  borrowed == borrowed_.end() ? 0 : borrowed->second);
+    asks.push_back({key_row(limit.name(), limit.key()), units});
     if (settings_.bounds_of_row(total).max_running == 0) continue;
     const auto known = std::find_if(asks.begin(), asks.end(), [&](const ask& one) { return one.row == total; });
     if (known != asks.end()) {
-      known->units += limit.units();
+      known->units += units;
     } else {
-      asks.push_back({total, limit.units()});
+      asks.push_back({total, units});
     }
   }
   for (const std::string& hold : signature.holds()) asks.push_back({hold_row(hold), 1});
@@ -101,9 +121,9 @@ v1::LimitKey limit_usage::state_of(const std::string& row) const {
 limit_usage::holder_lists limit_usage::holders(const std::string& prefix) const {
   holder_lists found;
   for_each_held(tables_, [&](std::uint64_t id, const v1::TaskStatus& status) {
-    const auto one = signatures_.find(status.signature_id());
-    if (one == signatures_.end()) return;
-    for (const ask& asked : asks_of(one->second.record, status.is_plan_parent())) {
+    v1::Signature signature = signature_of(status.signature_id());
+    signature.clear_plan_limits();  // a step is listed with all of its units, also those that its plan lends
+    for (const ask& asked : asks_of(signature, status.is_plan_parent())) {
       if (!asked.row.starts_with(prefix)) continue;
       v1::LimitHolder& holder = found[asked.row].emplace_back();
       holder.set_task_id(id);
@@ -121,16 +141,16 @@ limit_usage::holder_lists limit_usage::holders(const std::string& prefix) const 
   return found;
 }
 
-bool limit_usage::has_room(const ask& one) const {
+bool limit_usage::has_room(const ask& one, bool is_exempt) const {
   limited_key key;
   key.bounds = settings_.bounds_of_row(one.row);
   const auto usage = keys_.find(one.row);
   if (usage != keys_.end()) key.used = usage->second.used;
-  key.is_closed = state_of(one.row).opens_unix_ms() != 0;
-  return key.has_room(one.units);
+  key.take_state(state_of(one.row));
+  return key.has_room(one.units, is_exempt);
 }
 
-obstacle limit_usage::describe(const ask& one, std::int64_t now_unix_ms) const {
+obstacle limit_usage::describe(const ask& one, bool is_exempt, std::int64_t now_unix_ms) const {
   const std::string name = describe_key(one.row);
   const bool is_queue = one.row.front() == '\0';
   const v1::Queue* const queue = is_queue ? settings_.queue(std::string_view{one.row}.substr(1)) : nullptr;
@@ -154,15 +174,31 @@ obstacle limit_usage::describe(const ask& one, std::int64_t now_unix_ms) const {
             {},
             state.opens_unix_ms()};
   }
+  return describe_full(one, is_exempt);
+}
+
+obstacle limit_usage::describe_full(const ask& one, bool is_exempt) const {
   const limit_bounds bounds = settings_.bounds_of_row(one.row);
   const auto usage = keys_.find(one.row);
   const std::uint64_t used = usage == keys_.end() ? 0 : usage->second.used;
-  obstacle full{"Waiting for " + name + ": " + std::to_string(used) + " of " + std::to_string(bounds.max_running) +
-                    " in use" + (one.units > 1 ? ", and it asks for " + std::to_string(one.units) : "") + ".",
+  const v1::Reservation reservation = state_of(one.row).reservation();
+  const std::string reserved_for = "task " + to_string(task_id{reservation.task_id()});
+  obstacle full{"Waiting for " + describe_key(one.row) + ": " + std::to_string(used) + " of " +
+                    std::to_string(bounds.max_running) + " in use" +
+                    (one.units > 1 ? ", and it asks for " + std::to_string(one.units) : "") + ".",
                 {}};
+  if (reservation.units() != 0) {
+    full.summary += " Freed units are reserved for " + reserved_for +
+                    (is_exempt ? "." : ", which needs " + std::to_string(reservation.units()) + ".");
+    full.details.push_back("Reserved since " + format_time(reservation.since_unix_ms()) +
+                           ", because smaller requests kept overtaking " + reserved_for + ".");
+  }
   if (one.units > bounds.max_running) {
     full.details.push_back(
         "It asks for more units than the limit allows, so it cannot start until the limit is raised.");
+  } else if (one.units > 1 && reservation.units() == 0 && has_level_20(tables_)) {
+    full.details.push_back("Smaller requests may overtake it until it has waited " +
+                           format_duration_ms(bounds.reserve_after_ms) + "; then freed units are reserved for it.");
   }
   const auto held = holders(one.row)[one.row];
   for (std::size_t i = 0; i < std::min(held.size(), holders_named_max); ++i) {
@@ -192,6 +228,12 @@ std::vector<obstacle> limit_usage::obstacles(const v1::Signature& signature, con
   look_for_hold(type_hold(signature.type()), "Tasks of type \"" + signature.type() + "\"");
   for (const auto& label : spec.labels())
     look_for_hold(label_hold(label), "Tasks with the label " + label.key() + "=" + label.value());
+  if (const auto plan = spec.plan_id() != 0 && has_level_20(tables_)
+                            ? read_spec_without_payload(tables_, spec.plan_id())
+                            : std::nullopt) {
+    for (const auto& label : plan->labels())
+      look_for_hold(label_hold(label), "Plans with the label " + label.key() + "=" + label.value());
+  }
   for (obstacle& one : full_limits(signature, false, now_unix_ms)) found.push_back(std::move(one));
   return found;
 }
@@ -199,45 +241,24 @@ std::vector<obstacle> limit_usage::obstacles(const v1::Signature& signature, con
 std::vector<obstacle> limit_usage::full_limits(const v1::Signature& signature, bool is_plan,
                                                std::int64_t now_unix_ms) const {
   std::vector<obstacle> found;
-  for (const ask& one : asks_of(signature, is_plan)) {
-    if (one.row.front() != hold_mark && !has_room(one)) found.push_back(describe(one, now_unix_ms));
+  const std::vector<ask> asks = asks_of(signature, is_plan);
+  const bool is_exempt = signature.plan_id() != 0 || std::any_of(asks.begin(), asks.end(), [&](const ask& one) {
+                           return state_of(one.row).reservation().signature_id() == signature.id();
+                         });
+  for (const ask& one : asks) {
+    if (one.row.front() != hold_mark && !has_room(one, is_exempt))
+      found.push_back(describe(one, is_exempt, now_unix_ms));
   }
   return found;
 }
 
-std::map<std::string, std::uint64_t, std::less<>> limit_usage::held_up() const {
-  std::map<std::string, std::uint64_t, std::less<>> counts;
-  for (const auto& [id, one] : signatures_) {
-    if (one.ready == 0) continue;
-    const auto asks = asks_of(one.record, false);
-    if (settings_.hold(type_hold(one.record.type())) != nullptr ||
-        !std::all_of(asks.begin(), asks.end(), [this](const ask& asked) { return has_room(asked); }))
-      counts[one.record.type()] += one.ready;
-  }
-  return counts;
-}
-
 std::map<std::string, std::int64_t, std::less<>> limit_usage::oldest_queued() const {
   std::map<std::string, std::int64_t, std::less<>> oldest;
-  constexpr int priorities_max = 100;  // in a queue with aging there are very many
-  for (const auto& [id, one] : signatures_) {
-    // The first of each priority, from the highest one down.
-    std::uint64_t priority = 0;
-    for (int count = 0; one.ready != 0 && priority <= ~std::uint32_t{0} && count < priorities_max; ++count) {
-      std::optional<ready_place> first;
-      tables_.scan(table::ready, key{}.u32(id).u32(static_cast<std::uint32_t>(priority)),
-                   [&, wanted = id](std::string_view at, std::string_view) {
-                     if (read_u32(at, 0) == wanted) first = {read_u32(at, 4), read_u64(at, 8)};
-                     return false;
-                   });
-      if (!first) break;
-      const auto status = read_status(tables_, first->task);
-      if (status) {
-        std::int64_t& known = oldest.try_emplace(queue_row(one.record.queue()), status->queued_unix_ms()).first->second;
-        known = std::min(known, status->queued_unix_ms());
-      }
-      priority = std::uint64_t{first->inverted_priority} + 1;
-    }
+  for (const std::uint32_t id : ready_signatures_) {
+    const auto since = find_oldest_queued(tables_, id);
+    if (!since) continue;
+    std::int64_t& known = oldest.try_emplace(queue_row(signature_of(id).queue()), *since).first->second;
+    known = std::min(known, *since);
   }
   return oldest;
 }

@@ -26,10 +26,16 @@ struct obstacle {
   std::int64_t opens_unix_ms = 0;  // 0: not known
 };
 
-/// One look at the tables. O(signatures + tasks that workers have).
+/// Whether the tables were written by the rules of level 20 or later.
+bool has_level_20(const table_reader& tables);
+
+/// The names that holds would have for the labels of a task and of its plan, sorted.
+std::vector<std::string> label_holds_of(const table_reader& tables, const v1::TaskSpec& spec);
+
+/// One look at the tables. O(settings + tasks that workers have), and O(signatures) if it counts waiting tasks.
 class limit_usage {
  public:
-  explicit limit_usage(const table_reader& tables);
+  explicit limit_usage(const table_reader& tables, bool counts_waiting = true);
 
   /// By the rows of table::limit_key; of queues too.
   [[nodiscard]] const std::map<std::string, key_usage, std::less<>>& keys() const { return keys_; }
@@ -46,34 +52,30 @@ class limit_usage {
   /// The same of limits and its queue alone; of a plan without a queue.
   [[nodiscard]] std::vector<obstacle> full_limits(const v1::Signature& signature, bool is_plan,
                                                   std::int64_t now_unix_ms) const;
-  /// Ready tasks that something holds up, by type.
-  [[nodiscard]] std::map<std::string, std::uint64_t, std::less<>> held_up() const;
   /// By the row of a queue: when the longest-waiting one became ready of those that are first of their priority.
   [[nodiscard]] std::map<std::string, std::int64_t, std::less<>> oldest_queued() const;
 
  private:
-  struct asking {
-    v1::Signature record;
-    std::uint64_t ready = 0;
-  };
   struct ask {
     std::string row;
     std::uint32_t units = 1;
   };
-  /// A plan asks for its limits alone.
+  /// What a start would take now. A plan asks for its limits alone, and a step uses its plan's units first.
   [[nodiscard]] std::vector<ask> asks_of(const v1::Signature& signature, bool is_plan) const;
+  [[nodiscard]] const v1::Signature& signature_of(std::uint32_t id) const;
+  void count_held(const v1::Signature& signature, bool is_plan);
   void count_waiting(const v1::Signature& signature, std::uint64_t count, bool is_plan);
-  [[nodiscard]] bool has_room(const ask& one) const;
-  [[nodiscard]] obstacle describe(const ask& one, std::int64_t now_unix_ms) const;
+  [[nodiscard]] bool has_room(const ask& one, bool is_exempt) const;
+  [[nodiscard]] obstacle describe(const ask& one, bool is_exempt, std::int64_t now_unix_ms) const;
+  [[nodiscard]] obstacle describe_full(const ask& one, bool is_exempt) const;
 
   const table_reader& tables_;
   limit_table settings_;
-  std::map<std::uint32_t, asking> signatures_;
+  mutable std::map<std::uint32_t, v1::Signature> signatures_;  // those read so far
+  std::vector<std::uint32_t> ready_signatures_;
+  std::map<std::string, std::uint64_t> borrowed_;  // by loan_row
   std::map<std::string, key_usage, std::less<>> keys_;
   std::map<std::string, std::uint64_t> waiting_;  // by the limit's name
 };
-
-/// The queues and limits of a status.
-void sum_up(const limit_usage& usage, v1::StatusResponse& status);
 
 }  // namespace hive::core::views

@@ -246,3 +246,22 @@ def test_there_is_one_plan_of_a_unique_key(hive_server: Server) -> None:
     assert client.submit_plan(steps, unique="deploy").plan_id == first.plan_id
     with pytest.raises(AlreadyExistsError):
         client.submit_plan(steps, unique={"key": "deploy", "on_conflict": "reject"})
+
+
+def test_small_tasks_do_not_starve_a_large_one(hive_server: Server) -> None:
+    client = hive_server.client
+    assert client.set_limit("gpu", max_running=2, reserve_after=0.2)["reserve_after_ms"] == 200
+    worker = Worker("w", slots=4, url=hive_server.url)
+
+    @worker.task("render")
+    def render(seconds: float) -> None:
+        time.sleep(seconds)
+
+    # The first one shifts the two slots against each other, so that both units are never free by chance.
+    small = [client.create_task("render", {"seconds": 0.4 if i else 0.2}, limits=["gpu"]) for i in range(100)]
+    with worker:
+        assert client.get_task(small[0], wait=20).status == "completed"
+        large = client.create_task("render", {"seconds": 0}, limits=["gpu=2"], priority=1)
+        assert client.get_task(large, wait=15).status == "completed"
+        assert client.get_task(small[-1]).status == "queued"
+    client.delete_limit("gpu")

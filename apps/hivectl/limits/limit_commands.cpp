@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "apps/hivectl/limits/limit_settings.hpp"
+#include "base/duration.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -40,6 +41,11 @@ int set_limit(session& context, const limit_settings& told) {
                                        : apply(told, limit);
   if (!applied) return fail(applied.failure(), {});
   if (told.total) limit.set_total(*told.total);
+  if (!told.reserve_after.empty()) {
+    const auto wait_ms = parse_time_option(told.reserve_after, "--reserve-after");
+    if (!wait_ms) return fail(wait_ms.failure(), {});
+    limit.set_reserve_after_ms(std::max<std::int64_t>(1, *wait_ms));  // 0 stands for the default
+  }
   return print_change(context, connection->set_limit(std::move(limit)), "limit " + told.name + "  set");
 }
 
@@ -74,6 +80,11 @@ int list_limits(session& context) {
   return 0;
 }
 
+std::string reservation_text(const v1::Reservation& reservation) {
+  if (reservation.units() == 0) return {};
+  return std::to_string(reservation.units()) + " reserved for " + to_string(task_id{reservation.task_id()});
+}
+
 /// `is_used_up`: the total of all its keys.
 std::string state_text(const v1::LimitKeyView& view, bool is_used_up) {
   const v1::LimitKey& state = view.state();
@@ -83,6 +94,7 @@ std::string state_text(const v1::LimitKeyView& view, bool is_used_up) {
            (state.hold_text().empty() ? "" : ": " + state.hold_text());
   }
   if (state.opens_unix_ms() > now_unix_ms()) return "next at " + short_time(state.opens_unix_ms());
+  if (state.has_reservation()) return reservation_text(state.reservation());
   if (is_used_up || (view.max_running() != 0 && view.used() >= view.max_running())) return "full";
   return "open";
 }
@@ -121,6 +133,8 @@ int show_limit(session& context, const std::string& name) {
                                     : "no: tasks are not limited"},
        {"max running", limit.max_running() == 0 ? "" : std::to_string(limit.max_running())},
        {"rate", rate_text(limit.rate())},
+       {"reserve after", limit.reserve_after_ms() == 0 ? "" : format_duration_ms(limit.reserve_after_ms())},
+       {"reservation", reservation_text(all.limit().total_reservation())},
        {"total",
         limit.total() == 0 ? "" : std::to_string(all.limit().used()) + " of " + std::to_string(limit.total())}});
   if (all.keys().empty()) return 0;
@@ -163,6 +177,9 @@ void add_limit_commands(CLI::App& app, session& context) {
   set->add_option("--total", told->total, "Concurrency limit across all keys, in units; 0 for unlimited")
       ->excludes(key)
       ->check(CLI::Range(0U, 4'000'000'000U));
+  set->add_option("--reserve-after", told->reserve_after,
+                  "How long smaller requests may overtake a task before freed units are reserved for it (default 10s)")
+      ->excludes(key);
   set->add_flag("--remove", told->is_removed, "Remove the override for --key")->needs(key);
   set->callback([&context, told, key] {
     told->has_key = key->count() > 0;

@@ -23,6 +23,7 @@ struct limit_settings {
   std::optional<std::uint32_t> max_queued;
   std::optional<std::uint32_t> weight;
   std::string aging;
+  std::string retention;
   std::optional<std::uint32_t> attempts_max;
   std::string backoff;
   std::string queue_timeout;
@@ -30,6 +31,7 @@ struct limit_settings {
   std::string total_timeout;
   // Of a limit:
   std::optional<std::uint32_t> total;
+  std::string reserve_after;
 };
 
 struct hold_options {

@@ -24,15 +24,20 @@ class LimitCalls(Calls):
         burst: int = 0,
         keys: Optional[Mapping[str, Mapping[str, Any]]] = None,
         total: int = 0,
+        reserve_after: Optional[float] = None,
     ) -> Record:
         """Makes a limit, or replaces all its settings. What runs goes on.
 
         ``max_running``: units that tasks of one key hold at a time; 0: any number. ``rate``: ``(100, 60)`` lets 100
         start in a minute, evenly; ``burst`` so many at once after a pause. ``keys``: the same settings for single keys:
         ``{"acme": {"max_running": 1}}``. ``total``: units that tasks of all keys together hold at a time.
+        ``reserve_after``: seconds for which smaller requests may overtake a task before freed units are reserved for
+        it; the default is 10.
         """
         own = [{"key": key, **_settings(**settings)} for key, settings in (keys or {}).items()]
         limit = {"name": text_of(name, "name"), **_settings(max_running, rate, burst), "keys": own, "total": total}
+        if reserve_after is not None:
+            limit["reserve_after_ms"] = max(1, milliseconds(reserve_after, "reserve_after"))
         return self.ask(change("POST", "/limits", limit, is_repeatable=True), _limit_of)
 
     def delete_limit(self, name: str) -> Record:

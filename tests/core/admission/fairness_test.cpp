@@ -86,17 +86,14 @@ TEST_CASE("whoever had nothing to do gets nothing for it") {
   hive.check_tables();
 }
 
-TEST_CASE("priority comes before fairness, and tasks without a key go by age") {
+TEST_CASE("priority comes before fairness, and tasks without a key take turns as one more key") {
   fair_fixture hive;
-  hive.created_of("a");
+  const auto first = hive.created_of("a");
   const auto plain = hive.created();
   const auto second = hive.created_of("a");
   const auto high = hive.created_of("a", 1, 5);
   const auto order = hive.leased(hive.worker, 4);
-  REQUIRE(order.size() == 4);
-  CHECK(order[0] == high);
-  CHECK(order[2] == plain);
-  CHECK(order[3] == second);
+  CHECK(order == std::vector{high, plain, first, second});
 }
 
 TEST_CASE("a queue that has become empty forgets what its keys have used") {

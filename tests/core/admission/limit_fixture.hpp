@@ -4,14 +4,16 @@
 #include <vector>
 
 #include "core/checker/check.hpp"
+#include "core/queries/queries.hpp"
+#include "core/views/usage_summary.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 
 namespace hive::core {
 
 /// A machine with the newest rules, and a worker with slots for all.
 struct limit_fixture : machine_fixture {
-  limit_fixture() {
-    REQUIRE(is_ok(raise_rules().status()));
+  explicit limit_fixture(std::uint32_t level = rules_level_max) {
+    REQUIRE(is_ok(raise_rules(level).status()));
     auto spec = worker_spec("w");
     spec.set_slots(1000);
     worker = register_worker(spec).worker();
@@ -63,6 +65,15 @@ struct limit_fixture : machine_fixture {
   }
   std::size_t lease_count(std::uint32_t slots = 100) { return leased(worker, slots).size(); }
 
+  /// The counts of a node's status.
+  v1::StatusResponse node_status() {
+    rules.flush(tables);
+    usage.apply(rules.take_usage_changes());
+    v1::StatusResponse counts = summarize(tables);
+    add_limits(tables, usage.report(), counts);
+    return counts;
+  }
+
   /// Everything that follows from the tables is as they say, in a machine that reads them anew as well.
   void check_tables() {
     rules.flush(tables);
@@ -76,6 +87,7 @@ struct limit_fixture : machine_fixture {
   }
 
   v1::Worker worker;
+  usage_summary usage;
 };
 
 }  // namespace hive::core

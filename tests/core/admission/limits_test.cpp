@@ -387,9 +387,7 @@ TEST_CASE("limits are listed with what is used and who waits, set or not") {
   CHECK(one->keys(0).holders(0).worker_id() == hive.worker.id());
   wanted.set_name("nobody");
   CHECK(get_limit(hive.tables, wanted).failure().code == errc::not_found);
-  auto status = summarize(hive.tables);
-  add_limits(hive.tables, status);
-  CHECK(status.tasks(0).held_up() == 1);
+  CHECK(hive.node_status().tasks(0).held_up() == 1);
 }
 
 TEST_CASE("explain names every obstacle, who has what is waited for, and when it is due") {

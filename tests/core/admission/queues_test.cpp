@@ -122,16 +122,13 @@ TEST_CASE("arrays share slots by the weights of their queues, also within one of
 TEST_CASE("the status of a node names the queues and limits for which most tasks wait") {
   queue_fixture hive;
   hive.created(queue_fixture::in("night"));
-  hive.rules.flush(hive.tables);
-  v1::StatusResponse status;
-  add_limits(hive.tables, status);
+  v1::StatusResponse status = hive.node_status();
   CHECK(status.queues_size() == 0);  // nobody has set one
   for (int i = 0; i < 105; ++i) REQUIRE(is_ok(hive.set("limit-" + std::to_string(i), 1).status()));
   hive.created(limit_fixture::asking({"limit-104"}));
   hive.created(limit_fixture::asking({"limit-104"}));
   REQUIRE(hive.leased(hive.worker, 2).size() == 2);
-  hive.rules.flush(hive.tables);
-  add_limits(hive.tables, status);
+  status = hive.node_status();
   REQUIRE(status.queues_size() == 2);
   CHECK(status.queues(0).name() == "default");
   CHECK(status.queues(0).waiting() == 1);

@@ -129,6 +129,8 @@ void command_generator::fill_limit_command(v1::Command& command) {
     default: {
       v1::Limit& set = *command.mutable_set_limit()->mutable_limit();
       if (!random_.is_one_in(20)) set.set_name(name);
+      // The model has no reservations: tests/core/sharing/reload_test.cpp tries them with random commands.
+      if (model_.has_level_20()) set.set_reserve_after_ms(86'400'000);
       set.set_max_running(static_cast<std::uint32_t>(random_.below(4)));
       if (random_.is_one_in(3)) set.set_total(1 + static_cast<std::uint32_t>(random_.below(3)));
       if (random_.is_one_in(3)) *set.mutable_rate() = some_rate();

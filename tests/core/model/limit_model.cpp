@@ -119,6 +119,19 @@ void limit_model::tick(std::int64_t now) {
   }
 }
 
+void limit_model::apply_new_rates(const limit_model& before, std::int64_t now) {
+  for (auto& [name, key] : keys_) {
+    const v1::Rate from = before.settings_of(name).rate;
+    const v1::Rate to = settings_of(name).rate;
+    const std::int64_t burst = std::max(1U, to.burst());
+    const bool is_same = interval_us(from) == interval_us(to) && std::max(1U, from.burst()) == burst;
+    if (is_same || from.count() == 0 || key.next_us <= now * 1000) continue;
+    const std::int64_t owed_128ths = ((key.next_us - now * 1000) * 128 + interval_us(from) - 1) / interval_us(from);
+    key.next_us = now * 1000 + std::min(owed_128ths, burst * 128) * interval_us(to) / 128;
+    settle(name, now);
+  }
+}
+
 void limit_model::set_limit(const v1::Limit& limit, std::int64_t now) {
   limits_[limit.name()] = limit;
   settle_all([&](const limit_name& one) { return one.first == limit.name(); }, now);
@@ -205,6 +218,7 @@ expectation task_model::limit_command(const v1::Command& command) {
     answer.code = code;
     return answer;
   };
+  const limit_model before = limits_and_queues_;
   if (command.has_set_limit()) {
     if (command.set_limit().limit().name().empty()) return refuse(errc::invalid_argument);
     limits_and_queues_.set_limit(command.set_limit().limit(), now_);
@@ -228,6 +242,7 @@ expectation task_model::limit_command(const v1::Command& command) {
   } else if (!limits_and_queues_.delete_queue(command.delete_queue().name(), now_)) {
     return refuse(errc::not_found);
   }
+  if (has_level_20()) limits_and_queues_.apply_new_rates(before, now_);
   return answer;
 }
 

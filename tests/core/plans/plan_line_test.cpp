@@ -119,7 +119,7 @@ TEST_CASE("a plan that waits can be canceled, and its deadline counts") {
   CHECK(hive.state_of(second) == v1::PLAN_STATE_COMPLETED);
 }
 
-TEST_CASE("a plan waits for all of its limits at once, and steps do not ask again for what their plan holds") {
+TEST_CASE("a plan waits for all of its limits at once, and steps run on the units that their plan holds") {
   line_fixture hive;
   hive.set_limit("site", 1);
   const auto site = hive.create(line_fixture::holding({"site"}));
@@ -250,5 +250,5 @@ TEST_CASE("a step does not wait for a key that its plan holds when only a templa
   hive.create(std::move(made));
   hive.tick_all();
   REQUIRE(hive.lease() == std::vector<std::string>{"a"});
-  CHECK(hive.out.assignments.front().message.spec().limits().empty());
+  CHECK(hive.out.assignments.front().message.spec().limits(0).key() == "acme");
 }

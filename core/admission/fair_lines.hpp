@@ -1,0 +1,35 @@
+#pragma once
+
+#include <optional>
+
+#include "core/machine/machine_state.hpp"
+
+/// Internal to core: finds the signature whose fairness key has the next turn, among those that limits let start.
+///
+/// Every start changes a fairness key's use and may fill a limit's key, and either can concern thousands of signatures.
+/// Neither change visits them. The signatures of one fairness key in one line form a bundle, which is listed in one of
+/// two places:
+///
+/// - In its fairness key's group, which shows only its first bundle, with the key's exact use. The line may be closed.
+/// - Parked in its line, which shows only its first bundle, and only while it is open. The listed use may be too low.
+///
+/// A bundle that comes first for the wrong reason moves to the other place. The result is always the exact first turn,
+/// so it does not depend on where bundles happen to be listed, and a reloaded machine chooses the same task.
+namespace hive::core {
+
+/// The turn of the first ready task of `one`, if its fairness key has used `use`.
+turn make_turn(const signature_table::entry& one, std::uint64_t use);
+
+/// Call after a signature with a fairness key has entered its line, and before it leaves it.
+void join_bundle(machine_state& state, const signature_table::entry& one);
+void leave_bundle(machine_state& state, const signature_table::entry& one);
+/// Call when the line has opened or closed.
+void show_parked(machine_state& state, signature_line& line);
+
+/// Call when a fairness key's use or advance has changed.
+void give_new_turns(machine_state& state, limited_key& key);
+
+/// The first turn among the signatures with fairness keys beside this one whose tasks limits let start.
+std::optional<turn> find_first_turn(machine_state& state, const signature_table::entry& beside);
+
+}  // namespace hive::core

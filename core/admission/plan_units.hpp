@@ -1,0 +1,30 @@
+#pragma once
+
+#include <optional>
+
+#include "core/machine/machine_state.hpp"
+
+/// Internal to core: steps that name a limit which their plan holds.
+///
+/// From rules level 20 on, such steps use the plan's units first and take only the rest from the key (see
+/// signature_table::loan). At level 19 they do not ask for the key at all.
+namespace hive::core {
+
+using limit_uses = google::protobuf::RepeatedPtrField<v1::LimitUse>;
+
+/// Level 19 only: removes from `asked` the keys that are in `held`.
+void leave_out_held(const context& on, const limit_uses& held, limit_uses& asked);
+
+/// Raises the units in `held` to what the step asks of the same keys. Every step can then run on its plan's units, so
+/// plans cannot wait for each other's. True if `held` has changed.
+bool cover_step(const context& on, limit_uses& held, const v1::TaskSpec& step);
+
+/// invalid_argument if a step needs units of a limit's total that its plan, or other runs of it, may hold to their end.
+/// Keys that are templates pass.
+std::optional<error> check_step_units(const context& on, const limit_uses& held, const v1::TaskSpec& step,
+                                      const field_path& path);
+/// The same for each step of a part of a plan.
+std::optional<error> check_part_units(const context& on, const limit_uses& held,
+                                      const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps);
+
+}  // namespace hive::core

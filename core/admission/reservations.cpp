@@ -1,0 +1,161 @@
+#include "core/admission/reservations.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "core/admission/aging.hpp"
+#include "core/admission/holds.hpp"
+#include "core/admission/key_state.hpp"
+
+namespace hive::core {
+namespace {
+
+using entry = signature_table::entry;
+using ask = signature_table::ask;
+
+constexpr std::int64_t review_interval_ms = 1'000;
+/// The first so many waiters of each size are candidates for a reservation, and so many of these are examined.
+constexpr std::size_t candidates_max = 32;
+
+/// Steps that borrow from their plan are left out: they can always run on its units.
+bool is_large(const entry& signature, const ask& one) { return one.units > 1 && signature.loans.empty(); }
+
+bool has_worker(const machine_state& state, std::uint32_t worker_signature) {
+  return std::any_of(state.workers.begin(), state.workers.end(), [&](const auto& registered) {
+    const worker_entry& worker = registered.second;
+    return worker.record.state() == v1::WORKER_STATE_ACTIVE && worker.record.spec().slots() != 0 &&
+           std::binary_search(worker.signatures.begin(), worker.signatures.end(), worker_signature);
+  });
+}
+
+/// Whether reservations are all that a task needs to start. Otherwise one would keep units idle for nothing.
+bool lacks_only_units(const context& on, task_id id, const v1::TaskStatus& status, const entry& signature) {
+  const bool can_be_reserved = std::all_of(signature.asks.begin() + 1, signature.asks.end(), [&](const ask& one) {
+    return one.key->has_room(one.units, /*is_exempt=*/true) ||
+           (is_large(signature, one) && one.key->has_room(0) && one.units <= one.key->bounds.max_running);
+  });
+  if (!can_be_reserved || status.is_plan_parent()) return can_be_reserved;
+  const std::uint32_t worker_signature = signature.record.worker_signature_id();
+  return on.state.signatures.at(worker_signature).has_room && find_hold(on, id, signature.record.type()) == nullptr &&
+         has_worker(on.state, worker_signature);
+}
+
+/// A place that can be compared with those of other queues. The priorities of plans do not age.
+ready_place present_place(const context& on, const entry& signature, const ready_place& place, bool is_plan) {
+  const std::int64_t aging_ms = is_plan ? 0 : signature.queue().bounds.aging_ms;
+  return {present_priority(place.inverted_priority, aging_ms, on.now), place.task};
+}
+
+struct overtaken_waiter {
+  ready_head head;
+  std::uint32_t units = 0;
+};
+
+/// The larger requests that are ahead of `place` and do not fit, in order.
+std::vector<overtaken_waiter> find_overtaken(const context& on, const ask& taken, const ready_place& place) {
+  const limited_key& key = *taken.key;
+  std::vector<overtaken_waiter> found;
+  for (auto size = key.large.upper_bound(taken.units); size != key.large.end(); ++size) {
+    if (key.has_room(size->first) || size->first > key.bounds.max_running) continue;
+    std::size_t count = 0;
+    for (auto one = size->second.begin(); one != size->second.end() && count < candidates_max; ++one, ++count) {
+      const bool is_plan = key.plans.contains(one->place);
+      const ready_place present = present_place(on, on.state.signatures.at(one->signature), one->place, is_plan);
+      if (present < place) found.push_back({{present, one->signature}, size->first});
+    }
+  }
+  std::sort(found.begin(), found.end(), [](const auto& left, const auto& right) { return left.head < right.head; });
+  if (found.size() > candidates_max) found.resize(candidates_max);
+  return found;
+}
+
+bool reserve_at(context& on, const ask& taken, const ready_place& place) {
+  const limited_key& key = *taken.key;
+  const auto overtaken = find_overtaken(on, taken, place);
+  if (overtaken.empty()) return false;
+  std::int64_t review_unix_ms = due_after(on.now, review_interval_ms);
+  for (const auto& [head, units] : overtaken) {
+    const task_id id{head.place.task};
+    const v1::TaskStatus status = load_status(on, id).value();
+    const std::int64_t due = due_after(status.queued_unix_ms(), key.bounds.reserve_after_ms);
+    if (due > on.now) {
+      review_unix_ms = std::min(review_unix_ms, due);
+    } else if (lacks_only_units(on, id, status, on.state.signatures.at(head.signature))) {
+      v1::Reservation reservation;
+      reservation.set_task_id(id.value);
+      reservation.set_units(units);
+      reservation.set_since_unix_ms(on.now);
+      reservation.set_signature_id(head.signature);
+      store_reservation(on, key.row, &reservation, due_after(on.now, review_interval_ms));
+      return true;
+    }
+  }
+  store_reservation(on, key.row, nullptr, review_unix_ms);  // spares the starts until then this search
+  return false;
+}
+
+/// After a reservation, small requests get as much time as they had before it.
+std::int64_t end_of_pause(const context& on, const limited_key& key) {
+  return due_after(on.now, key.bounds.reserve_after_ms);
+}
+
+}  // namespace
+
+void add_waiter(const entry& signature, const ready_place& place) {
+  for (const ask& one : signature.asks) {
+    if (is_large(signature, one)) one.key->large[one.units].insert({place, signature.record.id()});
+  }
+}
+
+void remove_waiter(const entry& signature, const ready_place& place) {
+  for (const ask& one : signature.asks) {
+    if (!is_large(signature, one)) continue;
+    const auto size = one.key->large.find(one.units);
+    size->second.erase({place, signature.record.id()});
+    if (size->second.empty()) one.key->large.erase(size);
+  }
+}
+
+bool reserve_for_overtaken(context& on, const entry& taker, const ready_place& place, bool is_plan) {
+  if (!on.has_level_20() || !taker.has_limits() || taker.is_exempt()) return false;
+  return std::any_of(taker.asks.begin() + 1, taker.asks.end(), [&](const ask& one) {
+    const limited_key& key = *one.key;
+    const bool may_reserve = key.bounds.max_running != 0 && key.reserved == 0 && key.review_unix_ms <= on.now;
+    return may_reserve && reserve_at(on, one, present_place(on, taker, place, is_plan));
+  });
+}
+
+void use_reservations(context& on, const entry& signature) {
+  for (const ask& one : signature.asks) {
+    if (one.key->reserved_signature == signature.record.id())
+      store_reservation(on, one.key->row, nullptr, end_of_pause(on, *one.key));
+  }
+}
+
+void cancel_reservations(context& on, const entry& signature, task_id id) {
+  for (const ask& one : signature.asks) {
+    if (one.key->reserved_task == id.value) store_reservation(on, one.key->row, nullptr, 0);
+  }
+}
+
+void note_freed_units(context& on, const limited_key& key) {
+  if (!key.has_room(key.reserved, /*is_exempt=*/true)) return;
+  // The units are all there. The task has this long to get a worker's slot.
+  v1::LimitKey state;
+  read_message(on.tables, table::limit_key, key.row, state);
+  store_reservation(on, key.row, &state.reservation(), end_of_pause(on, key));
+}
+
+void review_reservation(context& on, const std::string& row, v1::LimitKey& state) {
+  const task_id id{state.reservation().task_id()};
+  const entry& signature = on.state.signatures.at(state.reservation().signature_id());
+  const v1::TaskStatus status = load_status(on, id).value();
+  if (!lacks_only_units(on, id, status, signature)) return state.clear_reservation();
+  if (!signature.find_room()) return state.set_review_unix_ms(due_after(on.now, review_interval_ms));
+  // The workers that could run the task have stayed busy.
+  state.clear_reservation();
+  state.set_review_unix_ms(end_of_pause(on, *on.state.signatures.limits().find(row)));
+}
+
+}  // namespace hive::core

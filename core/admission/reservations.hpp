@@ -1,0 +1,39 @@
+#pragma once
+
+#include <string>
+
+#include "core/machine/machine_state.hpp"
+
+/// Internal to core: keeps small requests from starving a large one, from rules level 20 on.
+///
+/// A request that is about to start may overtake a larger one that is ahead of it and does not fit. Once that one has
+/// waited for the key's `reserve_after_ms`, its units are reserved instead: others start only on what is left beside
+/// them. A key has at most one reservation, in its row of table::limit_key. It ends when a request of its signature
+/// starts, when its task stops waiting, or when a review finds that something other than units keeps the task back.
+///
+/// Reservations cannot deadlock: whoever has one may use all reserved units, and so may the steps of plans that hold
+/// limits, which free nothing until those steps have run.
+///
+/// All of this concerns only limited_key and the asks of signatures, so it applies to any capacity that is kept as a
+/// limited_key: the keys of limits and their totals today.
+namespace hive::core {
+
+/// A signature with ready tasks, or a plan of that signature, waits at `place` from now on, or not any more.
+void add_waiter(const signature_table::entry& signature, const ready_place& place);
+void remove_waiter(const signature_table::entry& signature, const ready_place& place);
+
+/// A request of `taker` is about to start from `place`. True if that has caused a reservation for another one, which
+/// may have left no room for it.
+bool reserve_for_overtaken(context& on, const signature_table::entry& taker, const ready_place& place, bool is_plan);
+
+/// A request of this signature has taken its units.
+void use_reservations(context& on, const signature_table::entry& signature);
+/// The task waits no more.
+void cancel_reservations(context& on, const signature_table::entry& signature, task_id id);
+/// Units of a key with a reservation have come back.
+void note_freed_units(context& on, const limited_key& key);
+
+/// Decides whether the reservation in `state` stays, and when the key is looked at next. Does not store.
+void review_reservation(context& on, const std::string& row, v1::LimitKey& state);
+
+}  // namespace hive::core

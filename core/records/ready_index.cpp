@@ -1,0 +1,24 @@
+#include "core/records/ready_index.hpp"
+
+namespace hive::core {
+
+void ready_index::list(limited_key& queue, listing& listed, const std::optional<ready_head>& head) {
+  if (listed.head == head && listed.aging_ms == queue.bounds.aging_ms) return;
+  std::optional<ready_head> in_queue = listed.head;
+  relist(queue.heads, in_queue, head);
+  update_turn(queue);
+  if (listed.head && (!head || listed.aging_ms != queue.bounds.aging_ms)) {
+    const auto old = by_place_.find(listed.aging_ms);
+    relist(old->second, listed.head, {});
+    if (old->second.empty()) by_place_.erase(old);
+  }
+  listed.aging_ms = queue.bounds.aging_ms;
+  if (head) relist(by_place_[listed.aging_ms], listed.head, head);
+}
+
+void ready_index::update_turn(limited_key& queue) {
+  const queue_turn next{queue.next_turn(), queue.row, &queue};
+  relist(by_turn_, queue.listed_turn, queue.heads.empty() ? std::nullopt : std::optional{next});
+}
+
+}  // namespace hive::core

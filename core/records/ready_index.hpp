@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "core/records/limit_table.hpp"
+
+namespace hive::core {
+
+/// The worker signatures that have a task which may start, in the two orders in which queues are served. A listed task
+/// may turn out to wait for a second limit; the true first task of its signature is then a later one.
+class ready_index {
+ public:
+  /// Where one worker signature is listed. `head.signature` is the worker signature itself.
+  struct listing {
+    std::optional<ready_head> head;
+    std::int64_t aging_ms = 0;
+  };
+
+  /// Lists a signature of `queue` under `head`, or removes it.
+  void list(limited_key& queue, listing& listed, const std::optional<ready_head>& head);
+  /// Call when the queue's use, running tasks or weight have changed.
+  void update_turn(limited_key& queue);
+
+  /// By priority and age. Places are comparable only under the same aging, so there is one set for each aging_ms.
+  [[nodiscard]] const std::map<std::int64_t, std::set<ready_head>>& by_place() const { return by_place_; }
+  /// The queues that have listed signatures, by their weighted use.
+  [[nodiscard]] const std::set<queue_turn>& by_turn() const { return by_turn_; }
+
+ private:
+  std::map<std::int64_t, std::set<ready_head>> by_place_;
+  std::set<queue_turn> by_turn_;
+};
+
+}  // namespace hive::core
