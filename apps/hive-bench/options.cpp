@@ -71,9 +71,16 @@ const std::vector<option_entry>& entries() {
       number("processes", &options::processes, 1, 64, "Processes that host the workers or subscribers"),
       number("layers", &options::layers, 1, 1'000'000, "Layers of the random graph"),
       number("needs", &options::needs, 1, 1'000, "Maximum dependencies of a step on the previous layer"),
-      number("seed", &options::seed, 0, 9e15, "Seed of the random graph"),
+      number("seed", &options::seed, 0, 9e15, "Seed of the random choices"),
       number("tries", &options::tries, 1, 10'000, "Number of repetitions"),
       number("writers", &options::writers, 0, 64, "Clients that write continuously in the background"),
+      number("size", &options::size, 1, 999, "Number of keys, queues or other things in the smaller run"),
+      {"short",
+       [](CLI::App& command, options& into) {
+         return command.add_flag("--short", into.is_short, "Run only the pairs of keys and queues, not all pairs");
+       },
+       [](const options& from) { return nlohmann::json(from.is_short); }},
+      text("only", &options::only, "Run only this case, such as fair_keys_and_limit_keys"),
       {"nodes",
        [](CLI::App& command, options& into) {
          return command.add_option("--nodes", into.nodes, "Nodes to start: 1 is standalone, 3 or 5 form a cluster")

@@ -31,6 +31,9 @@ struct bench_options {
   std::uint64_t seed = 1;
   unsigned tries = 30;
   unsigned writers = 1;
+  unsigned size = 500;
+  bool is_short = false;
+  std::string only;  // the name of one case; empty: all
   unsigned nodes = 1;
   std::string endpoint;  // empty: a node of its own
   std::string folder;    // empty: the system's temporary folder

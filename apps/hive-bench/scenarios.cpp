@@ -64,6 +64,20 @@ const std::vector<scenario>& scenarios() {
         "folder"},
        with([](bench_options& made) { made.count = 10'000; }),
        run_limits},
+      {"growth",
+       "the node's CPU time per task at ten times the keys, queues, limits, schedules, holds and workers",
+       {"size", "count", "short", "only", "slots", "payload-bytes", "batch", "seed", "folder"},
+       with([](bench_options& made) { made.count = 10'000; }),
+       run_growth,
+       "this scenario runs on a single node",
+       {},
+       "Each case runs twice on a new node: with --size of its things, and with ten times as many (a tenth as many "
+       "workers).\n"
+       "It queues --count tasks, requests the status and the metrics, and then runs the tasks. growth_*_task_cpu_us is "
+       "the\n"
+       "node's CPU time per task in the larger run. The ratios compare the larger run with the smaller: 1 is flat, and "
+       "10 is\n"
+       "linear. A case named one_limit adds a limit that all tasks share and that is always full."},
       {"processes",
        "throughput of hive-worker running `true`, compared with plain posix_spawn",
        {"slots", "count", "warm-up", "nodes", "connect", "folder"},

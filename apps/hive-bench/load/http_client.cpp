@@ -52,8 +52,11 @@ std::string http_client::receive_head() {
 }
 
 std::string http_client::ask(const std::string& method, const std::string& path, const std::string& body) {
-  send(method + " /api/v1" + path +
-       " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: " +
+  return ask_at(method, "/api/v1" + path, body);
+}
+
+std::string http_client::ask_at(const std::string& method, const std::string& target, const std::string& body) {
+  send(method + " " + target + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: " +
        std::to_string(body.size()) + "\r\n\r\n" + body);
   const std::string head = receive_head();
   const std::string name = "Content-Length: ";

@@ -19,6 +19,8 @@ class http_client {
 
   /// The body of the answer, which must have a length and a status below 300.
   std::string ask(const std::string& method, const std::string& path, const std::string& body = {});
+  /// The same for a path that is not below /api/v1.
+  std::string ask_at(const std::string& method, const std::string& target, const std::string& body = {});
   /// Sends it and waits for the header of the answer only, which goes on without end.
   void open_stream(const std::string& path);
 

@@ -41,6 +41,7 @@ bool bench_node::wait_up() {
   const auto taken = nlohmann::json::parse(text_of(ports()));
   endpoint_ = "127.0.0.1:" + std::to_string(taken.at("clients").get<int>());
   http_port_ = taken.value("http", std::uint16_t{0});  // with TLS it speaks https, which no scenario does
+  metrics_port_ = taken.value("metrics", std::uint16_t{0});
   return true;
 }
 

@@ -36,6 +36,7 @@ class bench_node {
   [[nodiscard]] const std::string& endpoint() const { return endpoint_; }
   /// Of the HTTP API.
   [[nodiscard]] std::uint16_t http_port() const { return http_port_; }
+  [[nodiscard]] std::uint16_t metrics_port() const { return metrics_port_; }
   [[nodiscard]] std::string log() const { return text_of(folder_ / "hived.log"); }
 
   /// Memory of the process outside of the page cache, in bytes; 0 if it does not run.
@@ -54,6 +55,7 @@ class bench_node {
   std::vector<std::string> settings_;
   std::string endpoint_;
   std::uint16_t http_port_ = 0;
+  std::uint16_t metrics_port_ = 0;
   std::unique_ptr<child> hived_;
 };
 

@@ -34,6 +34,10 @@ const std::map<std::string, tiny_run>& tiny_runs() {
       {"array",
        {{"--count", "500"}, {"array_items_per_second", "array_first_item_ms", "array_waiting_memory_bytes_per_item"}}},
       {"limits", {{"--count", "200", "--waiting", "300"}, {"limits_narrow_tasks_per_second", "limits_wide_ratio"}}},
+      {"growth",
+       {{"--size", "3", "--count", "60", "--only", "limit_keys_and_weighted_queues"},
+        {"growth_limit_keys_and_weighted_queues_task_ratio", "growth_limit_keys_and_weighted_queues_status_ratio",
+         "growth_limit_keys_and_weighted_queues_metrics_ratio"}}},
       {"plan-forkjoin", {{"--count", "50"}, {"plan_forkjoin_steps_per_second", "plan_forkjoin_submit_seconds"}}},
       {"plan-chain", {{"--count", "10"}, {"plan_chain_steps_per_second", "plan_chain_ms_per_step"}}},
       {"plan-random",
@@ -117,6 +121,7 @@ TEST_CASE("create runs") { check_scenario("create"); }
 TEST_CASE("dispatch-latency runs") { check_scenario("dispatch-latency"); }
 TEST_CASE("array runs") { check_scenario("array"); }
 TEST_CASE("limits runs") { check_scenario("limits"); }
+TEST_CASE("growth runs") { check_scenario("growth"); }
 TEST_CASE("plan-forkjoin runs") { check_scenario("plan-forkjoin"); }
 TEST_CASE("plan-chain runs") { check_scenario("plan-chain"); }
 TEST_CASE("plan-random runs") { check_scenario("plan-random"); }
