@@ -116,9 +116,9 @@ void describe_sessions(json& paths, type_describer& types) {
               describe_object(
                   {{"reports", list_of(types.message(*v1::TaskReport::descriptor()))}, {"prefetch", number(0, 4'096)}}),
               types.message(*v1::ReportTasksResponse::descriptor()));
-  paths[one + "/heartbeat"]["post"] =
-      session("HeartbeatOfSession", "Send a heartbeat to keep the session alive.",
-              describe_object({{"running", attempts}}), describe_object({{"cancel", attempts}, {"is_draining", flag}}));
+  paths[one + "/heartbeat"]["post"] = session(
+      "HeartbeatOfSession", "Send a heartbeat to keep the session alive.", describe_object({{"running", attempts}}),
+      describe_object({{"cancel", attempts}, {"is_draining", flag}, {"should_move", flag}}));
   paths[one + "/drain"]["post"] =
       session("DrainSession", "Drain the worker: assign it no new tasks.", nullptr, nothing);
   paths[one]["delete"] = session("CloseSession", "Close the session and requeue the worker's tasks.", nullptr, nothing);

@@ -6,6 +6,7 @@
 #include <spdlog/logger.h>
 #include <caf/make_message.hpp>
 
+#include "base/trace_context.hpp"
 #include "client/network/runtime.hpp"
 #include "config/logging.hpp"
 
@@ -17,8 +18,6 @@ using std::chrono::steady_clock;
 
 constexpr milliseconds request_timeout{5'000};
 constexpr milliseconds register_pause{100};
-/// A worker that goes on with what it was told to stop may never have got that answer.
-constexpr milliseconds tell_again_after{1'000};
 constexpr int running_max = 4096;  // what the node takes in one list
 
 bool is_end(const v1::TaskReport& body) {
@@ -26,15 +25,18 @@ bool is_end(const v1::TaskReport& body) {
 }
 
 /// The same registration will be refused again.
-bool is_refused_for_good(errc code) {
+bool is_refused_for_good(const error& refusal) {
+  const errc code = refusal.code;
+  if (code == errc::resource_exhausted) return refusal.field == "quota";  // otherwise the node is only busy or full
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
 }
 
-v1::TaskAttempt describe(std::uint64_t task, std::uint32_t attempt) {
-  v1::TaskAttempt made;
-  made.set_task_id(task);
-  made.set_attempt(attempt);
-  return made;
+/// The span of the attempt, as the node will export it.
+void add_trace_parent(v1::TaskAssignment& assignment) {
+  auto trace = parse_trace_parent(assignment.spec().trace_parent());
+  if (!trace) return;
+  trace->span_id = span_id_of(trace->trace_id, assignment.task_id(), assignment.attempt(), span_part::run);
+  assignment.set_trace_parent(to_trace_parent(*trace));
 }
 
 const error session_over{
@@ -84,8 +86,9 @@ void remote_worker::on_link_up(const link_session_ptr&) { register_now(); }
 
 void remote_worker::on_link_down(const error& why) {
   {
-    const lock_type lock(mutex_);
+    lock_type lock(mutex_);
     link_session_ = nullptr;
+    start_waiting_for_leader(lock);
   }
   requester_->fail_all({errc::unavailable, why.message, {}});
 }
@@ -103,10 +106,14 @@ void remote_worker::register_now() {
   v1::RegisterWorkerRequest request;
   std::uint64_t number = 0;
   {
-    const lock_type lock(mutex_);
+    lock_type lock(mutex_);
     if (is_registering_ || link_session_ || is_ended_) return;
+    start_waiting_for_leader(lock);
     is_registering_ = true;
     number = ++registration_;
+    // The worker may have moved to another node while this one was frozen or cut off. Registering then would displace
+    // the new session, with a stale list of tasks.
+    request.set_continues_session(session_);
     add_running(*request.mutable_running());
   }
   *request.mutable_spec() = spec_;
@@ -138,7 +145,8 @@ void remote_worker::on_registered(const link_session_ptr& session, result<v1::Re
   registered_callback first;
   if (!reply) {
     if (reply.failure().code == errc::not_leader) leave_follower(session, reply.failure());
-    if (!is_refused_for_good(reply.failure().code)) return register_after(register_pause);
+    if (reply.failure().field == "continues_session") return give_up();
+    if (!is_refused_for_good(reply.failure())) return register_after(register_pause);
     {
       const lock_type lock(mutex_);
       is_ended_ = true;
@@ -151,6 +159,7 @@ void remote_worker::on_registered(const link_session_ptr& session, result<v1::Re
   {
     lock_type lock(mutex_);
     link_session_ = session;
+    unanswered_since_.reset();
     worker_id_ = reply->worker().id();
     session_ = reply->worker().session();
     registration = registration_;
@@ -187,8 +196,10 @@ void remote_worker::heartbeat(std::uint64_t registration) {
   link_session_ptr session;
   std::uint64_t number = 0;
   {
-    const lock_type lock(mutex_);
-    if (registration != registration_ || !link_session_ || is_ended_) return;
+    lock_type lock(mutex_);
+    if (registration != registration_ || is_ended_) return;
+    start_waiting_for_leader(lock);
+    if (!link_session_) return;
     session = link_session_;
     request.set_worker_id(worker_id_);
     request.set_session(session_);
@@ -211,6 +222,7 @@ void remote_worker::heartbeat(std::uint64_t registration) {
                         }
                         {
                           lock_type lock(self->mutex_);
+                          self->unanswered_since_.reset();
                           self->heartbeat_answered_ = std::max(self->heartbeat_answered_, number);
                           for (const auto& task : answer->cancel()) self->cancel(lock, task);
                         }
@@ -246,6 +258,15 @@ bool remote_worker::is_over() const {
   return is_ended_;
 }
 
+void remote_worker::start_waiting_for_leader(lock_type&) {
+  if (!unanswered_since_) unanswered_since_ = steady_clock::now();
+}
+
+bool remote_worker::is_cut_off() const {
+  const lock_type lock(mutex_);
+  return unanswered_since_ && steady_clock::now() - *unanswered_since_ > grace_ / 4;
+}
+
 void remote_worker::on_push(const caf::message& content) {
   if (content.match_elements<v1::AssignTasks>()) return on_assign(content.get_as<v1::AssignTasks>(0));
   if (content.match_elements<v1::CancelAssignments>()) {
@@ -275,133 +296,11 @@ void remote_worker::on_assign(const v1::AssignTasks& message) {
       const auto [at, is_new] = held_.try_emplace(id);
       if (!is_new) continue;
       at->second.assignment = assignment;
+      add_trace_parent(at->second.assignment);
       fresh_.push_back(id);
     }
   }
   serve_claim();
-}
-
-void remote_worker::set_draining(lock_type&, bool is_draining) {
-  is_drain_news_ = is_drain_news_ || is_draining != is_draining_;
-  is_draining_ = is_draining;
-}
-
-/// A task that the worker never got takes no slot there: its end is reported for it.
-void remote_worker::cancel(lock_type&, const v1::TaskAttempt& which) {
-  const auto found = held_.find({which.task_id(), which.attempt()});
-  if (found == held_.end()) return;
-  if (found->second.is_delivered) {
-    found->second.is_canceled = true;
-    return;
-  }
-  std::erase(fresh_, found->first);
-  held_.erase(found);
-  v1::TaskReport ended;
-  ended.set_task_id(which.task_id());
-  ended.set_attempt(which.attempt());
-  ended.mutable_canceled();
-  node_->timers().after(milliseconds{0}, [weak = weak_from_this(), ended] {
-    if (const auto self = weak.lock()) self->report({ended}, 0, [](const result<v1::ReportTasksResponse>&) {});
-  });
-}
-
-/// What the worker does not name it never got, or has stopped.
-void remote_worker::compare(lock_type&, const held_list& held) {
-  std::set<key> named;
-  for (const auto& one : held) named.emplace(one.task_id(), one.attempt());
-  for (auto at = held_.begin(); at != held_.end();) {
-    held_task& task = at->second;
-    if (!task.is_delivered || named.contains(at->first)) {
-      ++at;
-    } else if (task.is_canceled || !task.assignment.has_spec()) {
-      at = held_.erase(at);
-    } else {
-      task.is_delivered = false;
-      fresh_.push_back(at->first);
-      ++at;
-    }
-  }
-}
-
-work remote_worker::take_work(lock_type&, std::size_t tasks_max) {
-  work taken;
-  taken.is_draining = is_draining_;
-  is_drain_news_ = false;
-  const auto now = steady_clock::now();
-  for (auto& [id, task] : held_) {
-    if (!task.is_canceled || now - task.told_at < tell_again_after) continue;
-    task.told_at = now;
-    taken.canceled.push_back(describe(id.first, id.second));
-  }
-  while (!fresh_.empty() && taken.tasks.size() < tasks_max) {
-    held_task& task = held_.at(fresh_.front());
-    fresh_.pop_front();
-    task.is_delivered = true;
-    taken.tasks.push_back(task.assignment);
-  }
-  return taken;
-}
-
-std::uint64_t remote_worker::claim(const std::optional<held_list>& held, std::size_t tasks_max, milliseconds wait,
-                                   work_callback done) {
-  std::optional<waiting_claim> before;
-  std::uint64_t number = 0;
-  {
-    lock_type lock(mutex_);
-    heard_ = steady_clock::now();
-    before.swap(claim_);
-    if (held) compare(lock, *held);
-    const auto is_canceled = [](const auto& one) { return one.second.is_canceled; };
-    if (std::any_of(held_.begin(), held_.end(), is_canceled)) wait = std::min(wait, tell_again_after);
-    number = ++claims_;
-    claim_ = waiting_claim{std::move(done), tasks_max, number};
-  }
-  if (before) before->done({});
-  serve_claim();
-  node_->timers().after(wait, [weak = weak_from_this(), number] {
-    const auto self = weak.lock();
-    if (!self) return;
-    std::optional<waiting_claim> over;
-    work taken;
-    {
-      lock_type lock(self->mutex_);
-      if (!self->claim_ || self->claim_->number != number) return;
-      over.swap(self->claim_);
-      self->heard_ = steady_clock::now();
-      taken = self->take_work(lock, over->tasks_max);
-    }
-    over->done(std::move(taken));
-  });
-  return number;
-}
-
-void remote_worker::forget_claim(std::uint64_t number) {
-  const lock_type lock(mutex_);
-  if (!claim_ || claim_->number != number) return;
-  claim_.reset();
-  heard_ = steady_clock::now();  // until now the connection was there
-}
-
-void remote_worker::serve_claim() {
-  std::optional<waiting_claim> served;
-  work taken;
-  {
-    lock_type lock(mutex_);
-    if (!claim_) return;
-    const bool has_news = is_drain_news_ || is_ended_;
-    taken = take_work(lock, claim_->tasks_max);
-    if (taken.tasks.empty() && taken.canceled.empty() && !has_news) return;
-    served.swap(claim_);
-    heard_ = steady_clock::now();
-  }
-  served->done(std::move(taken));
-}
-
-work remote_worker::beat(const std::optional<held_list>& held) {
-  lock_type lock(mutex_);
-  heard_ = steady_clock::now();
-  if (held) compare(lock, *held);
-  return take_work(lock, 0);
 }
 
 void remote_worker::report(std::vector<v1::TaskReport> reports, std::uint32_t prefetch, report_callback done) {

@@ -58,6 +58,9 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   /// if it lives; to register again here would only displace that.
   void give_up();
   [[nodiscard]] bool is_over() const;
+  /// True when the leader has not answered for a quarter of the grace. The worker can then still keep its tasks by
+  /// opening a session at another node.
+  [[nodiscard]] bool is_cut_off() const;
 
   /// For how long nothing was heard of the worker, while it was not waiting for an answer.
   [[nodiscard]] std::chrono::milliseconds silence() const;
@@ -82,6 +85,7 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
     std::uint64_t number = 0;
   };
 
+  static v1::TaskAttempt describe(std::uint64_t task, std::uint32_t attempt);
   void register_now();
   void register_after(std::chrono::milliseconds pause);
   void on_registered(const link_session_ptr& session, result<v1::RegisterWorkerResponse> reply);
@@ -91,6 +95,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   void cancel(lock_type& lock, const v1::TaskAttempt& which);
   /// The node of that link session refuses changes.
   void leave_follower(const link_session_ptr& session, const error& refusal);
+  void start_waiting_for_leader(lock_type& lock);
+  [[nodiscard]] work take_cancels(lock_type& lock);
   void compare(lock_type& lock, const held_list& held);
   /// Answers the waiting claim if there is something for it.
   void serve_claim();
@@ -122,6 +128,7 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   std::optional<waiting_claim> claim_;
   std::uint64_t claims_ = 0;
   steady_time heard_;
+  std::optional<steady_time> unanswered_since_;  // the oldest heartbeat without an answer, or the loss of the link
   std::unique_ptr<requester> requester_;
 };
 

@@ -116,7 +116,9 @@ void beat(const std::shared_ptr<remote_worker>& worker, api_call call) {
   const auto held = read_running(running);
   if (!held) return refuse(call.exchange, held.failure());
   const auto taken = worker->beat(*held);
-  answer_json(call.exchange, json{{"cancel", list_json(taken.canceled)}, {"is_draining", taken.is_draining}});
+  answer_json(call.exchange, json{{"cancel", list_json(taken.canceled)},
+                                  {"is_draining", taken.is_draining},
+                                  {"should_move", worker->is_cut_off()}});
 }
 
 void report(const std::shared_ptr<remote_worker>& worker, api_call call) {
