@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import functools
-from typing import AsyncGenerator, AsyncIterator, Callable, Optional, TypeVar
+from typing import Any, AsyncGenerator, AsyncIterator, Callable, Dict, Optional, TypeVar
 
 import aiohttp
 from yarl import URL
 
+from .credentials import Credentials
 from .errors import HiveError, UnavailableError
 from .event_models import Event
 from .event_stream import SILENCE_SECONDS, EventParser
 from .exchange import Reply, Request, Steps, reply_or_error
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
-from .settings import Settings, headers_of
+from .settings import Settings
 
 T = TypeVar("T")
 
@@ -71,9 +72,10 @@ class AsyncConnections:
         session = await self.session()
         target = URL(url + request.path, encoded=True)
         limit = aiohttp.ClientTimeout(total=timeout)
+        credentials = self._settings.credentials.current()
         try:
             async with session.request(
-                request.method, target, data=request.body, timeout=limit, allow_redirects=False
+                request.method, target, data=request.body, timeout=limit, allow_redirects=False, **_shown(credentials)
             ) as response:
                 outcome = reply_or_error(response.status, response.headers, await response.read())
         except aiohttp.ClientConnectorCertificateError as failure:
@@ -85,7 +87,7 @@ class AsyncConnections:
         except asyncio.TimeoutError:
             raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
         if isinstance(outcome, HiveError):
-            raise outcome
+            raise self._settings.credentials.after_refusal(outcome, credentials)
         return outcome
 
     async def events(self, url: str, path: str, opened: Callable[[Callable[[], object]], None]) -> AsyncIterator[Event]:
@@ -94,10 +96,9 @@ class AsyncConnections:
         session = await self.session()
         limit = aiohttp.ClientTimeout(total=None, sock_connect=_CONNECT_SECONDS, sock_read=SILENCE_SECONDS)
         parser = EventParser()
+        shown = _shown(self._settings.credentials.reread(), Accept="text/event-stream")
         try:
-            async with session.get(
-                URL(url + path, encoded=True), headers={"Accept": "text/event-stream"}, timeout=limit
-            ) as response:
+            async with session.get(URL(url + path, encoded=True), timeout=limit, **shown) as response:
                 opened(functools.partial(asyncio.get_running_loop().call_soon_threadsafe, response.close))
                 if response.status != 200:
                     outcome = reply_or_error(response.status, response.headers, await response.read())
@@ -116,8 +117,7 @@ class AsyncConnections:
     async def session(self) -> aiohttp.ClientSession:
         """The connections, opened at the first call."""
         if self._session is None:
-            connector = aiohttp.TCPConnector(limit=_CONNECTIONS_MAX, ssl=self._settings.tls)  # type: ignore[arg-type]
-            self._session = aiohttp.ClientSession(headers=headers_of(self._settings), connector=connector)
+            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=_CONNECTIONS_MAX))
             await self._life.__anext__()
         return self._session
 
@@ -128,3 +128,11 @@ class AsyncConnections:
             self._closed()
             if self._session is not None:
                 await self._session.close()
+
+
+def _shown(credentials: Credentials, **headers: str) -> Dict[str, Any]:
+    """Arguments of a request. aiohttp pools connections by TLS context, so a renewed certificate gets new ones."""
+    arguments: Dict[str, Any] = {"headers": {**credentials.headers, **headers}}
+    if credentials.tls is not None:
+        arguments["ssl"] = credentials.tls
+    return arguments

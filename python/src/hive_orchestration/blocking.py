@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import math
 import ssl
 import time
 from collections import deque
-from typing import Deque, Dict, Set, TypeVar
+from contextlib import suppress
+from typing import Deque, Dict, Set, Tuple, TypeVar
 
+from .credentials import Credentials
 from .errors import HiveError, UnavailableError
 from .event_stream import SILENCE_SECONDS, EventConnection
 from .exchange import Reply, Request, Steps, reply_or_error
 from .http_connection import HttpConnection
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
-from .settings import Settings, headers_of
+from .settings import Settings
 
 T = TypeVar("T")
 
@@ -22,12 +25,13 @@ _IDLE_MAX = 64
 class BlockingConnections:
     """Kept-alive connections to the nodes of ``settings``."""
 
-    def __init__(self, settings: Settings, nodes: Nodes) -> None:
+    def __init__(self, settings: Settings, nodes: Nodes, connect_timeout: float = math.inf) -> None:
         self._settings = settings
         self._nodes = nodes
-        self._headers = "".join(f"{name}: {value}\r\n" for name, value in headers_of(settings).items())
+        self._connect_timeout = connect_timeout
         self._is_closed = False
-        self._idle: Dict[str, Deque[HttpConnection]] = {url: deque() for url in nodes.urls}
+        self._is_aborted = False
+        self._idle: Dict[str, Deque[Tuple[HttpConnection, Credentials]]] = {url: deque() for url in nodes.urls}
         self._busy: Set[HttpConnection] = set()
 
     def run(self, steps: Steps[T]) -> T:
@@ -56,10 +60,12 @@ class BlockingConnections:
 
     def send_to(self, url: str, request: Request, timeout: float) -> Reply:
         """One try at one node, within ``timeout`` seconds."""
-        connection = self._connect(url, timeout)
+        connection, credentials = self._connect(url, timeout)
         self._busy.add(connection)
         try:
-            status, headers, body = connection.exchange(self._text(url, request), timeout)
+            if self._is_aborted:
+                connection.interrupt()
+            status, headers, body = connection.exchange(_text(url, request, credentials), timeout)
         except OSError as failure:
             connection.close()
             raise UnavailableError(f"lost the connection to {url}: {failure}") from None
@@ -71,18 +77,18 @@ class BlockingConnections:
         if self._is_closed or len(self._idle[url]) >= _IDLE_MAX:
             connection.close()
         else:
-            self._idle[url].append(connection)
+            self._idle[url].append((connection, credentials))
         outcome = reply_or_error(status, headers, body)
         if isinstance(outcome, HiveError):
-            raise outcome
+            raise self._settings.credentials.after_refusal(outcome, credentials)
         return outcome
 
     def open_events(self, url: str, path: str) -> EventConnection:
         """A connection of its own on which events arrive. Raises :class:`HiveError`."""
-        connection = self._connect(url, SILENCE_SECONDS)
+        connection, credentials = self._connect(url, SILENCE_SECONDS)
         try:
             status, headers = connection.begin(
-                self._text(url, Request("GET", path), "accept: text/event-stream\r\n"), SILENCE_SECONDS
+                _text(url, Request("GET", path), credentials, "accept: text/event-stream\r\n"), SILENCE_SECONDS
             )
             if status == 200:
                 return EventConnection(connection, connection.read_body(status, headers))
@@ -93,8 +99,10 @@ class BlockingConnections:
         connection.close()
         raise outcome if isinstance(outcome, HiveError) else UnavailableError(f"{url} did not return an event stream")
 
-    def interrupt(self) -> None:
-        """Ends the requests that other threads wait for here, as if their connections were lost."""
+    def abort(self) -> None:
+        """Fails all requests, those that other threads wait for and later ones, as if their connections were lost."""
+        self._is_aborted = True
+        self.close()
         for connection in list(self._busy):
             connection.interrupt()
 
@@ -102,28 +110,34 @@ class BlockingConnections:
         """Closes the connections that are idle, and from now on each one after its request."""
         self._is_closed = True
         for idle in self._idle.values():
-            while idle:
-                idle.pop().close()
+            with suppress(IndexError):  # another thread may take the last one
+                while idle:
+                    idle.pop()[0].close()
 
-    def _connect(self, url: str, timeout: float) -> HttpConnection:
+    def _connect(self, url: str, timeout: float) -> Tuple[HttpConnection, Credentials]:
         idle = self._idle[url]
-        while idle:
-            connection = idle.pop()
-            if connection.is_usable():
-                return connection
-            connection.close()
+        current = self._settings.credentials.current()
+        with suppress(IndexError):  # another thread may take the last one
+            while idle:
+                connection, credentials = idle.pop()
+                if credentials is current and connection.is_usable():
+                    return connection, credentials
+                connection.close()
+        current = self._settings.credentials.reread()
         try:
-            return HttpConnection(url, self._settings.tls, timeout)
+            return HttpConnection(url, current.tls, min(timeout, self._connect_timeout)), current
         except ssl.CertificateError as failure:
             raise untrusted_node(url, failure) from None
         except OSError as failure:
             raise NotReachedError(f"no connection to {url}: {failure}") from None
 
-    def _text(self, url: str, request: Request, more_headers: str = "") -> bytes:
-        """Head and body as one, so that they travel together."""
-        body = request.body or b""
-        head = (
-            f"{request.method} {request.path} HTTP/1.1\r\nhost: {url.partition('://')[2]}\r\n"
-            f"{self._headers}{more_headers}content-length: {len(body)}\r\n\r\n"
-        )
-        return head.encode() + body
+
+def _text(url: str, request: Request, credentials: Credentials, more_headers: str = "") -> bytes:
+    """Head and body as one, so that they travel together."""
+    body = request.body or b""
+    host, slash, prefix = url.partition("://")[2].partition("/")
+    head = (
+        f"{request.method} {slash}{prefix}{request.path} HTTP/1.1\r\nhost: {host}\r\n"
+        f"{credentials.header_lines}{more_headers}content-length: {len(body)}\r\n\r\n"
+    )
+    return head.encode() + body

@@ -161,6 +161,12 @@ def set_client(client: Optional[Client]) -> None:
         made.close()
 
 
+def chosen_client() -> Optional[Client]:
+    """The client that was given to :func:`set_client`, if any."""
+    with _default_lock:
+        return None if _default is _made else _default
+
+
 def client_at(urls: Sequence[str]) -> Client:
     """The client of an unpickled object: the default one if it knows one of these nodes. Tokens are never pickled."""
     default = get_client()

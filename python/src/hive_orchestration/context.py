@@ -7,13 +7,16 @@ import json
 import sys
 import threading
 import time
-from typing import Any, Dict, Mapping, Optional
+from datetime import timedelta
+from typing import Any, Dict, Mapping, Optional, Union
 
+from .answers import JSON_TYPE, decoded, result_of
 from .forks import lock_of_module
-from .models import JSON_TYPE, decoded, result_of
 from .records import Id
 
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
+
+Seconds = Union[float, timedelta, str, None]
 
 
 class TaskStoppedError(Exception):
@@ -23,26 +26,89 @@ class TaskStoppedError(Exception):
 class TaskError(Exception):
     """Raise it to fail a task with a message of your own; ``is_retryable=False``: for good.
 
-    ``hold_limits``: what the task called has said to come back in so many seconds, at most 3,600. Nothing else that asks
-    for the same keys of limits starts meanwhile.
+    ``hold_limits``: what the task called has said to come back in so many seconds, at most 3,600. Nothing else that
+    asks for the same keys of limits starts meanwhile. ``retry_after``: the next attempt waits this many seconds instead
+    of the task's backoff. Both also take a ``timedelta``, or digits as in the header ``Retry-After``.
     """
 
-    def __init__(self, message: str, *, is_retryable: bool = True, hold_limits: float = 0.0) -> None:
+    is_retryable = True
+    hold_limits: Seconds = 0.0
+    retry_after: Seconds = None
+
+    def __init__(
+        self, message: str, *, is_retryable: bool = True, hold_limits: Seconds = 0.0, retry_after: Seconds = None
+    ) -> None:
         super().__init__(message)
         self.is_retryable = is_retryable
         self.hold_limits = hold_limits
+        self.retry_after = retry_after
+
+
+class _StopEvent(threading.Event):
+    """Remembers whether somebody has seen it set."""
+
+    was_seen = False
+
+    def is_set(self) -> bool:
+        is_set = super().is_set()
+        if is_set:
+            self.was_seen = True
+        return is_set
+
+    def wait(self, timeout: Optional[float] = None) -> bool:
+        is_set = super().wait(timeout)
+        if is_set:
+            self.was_seen = True
+        return is_set
 
 
 class Context:
     """A task at work. All methods may be called from any thread. Without a worker, as in a direct call of a task
-    function or in a process that it forks, logs go to stderr and nothing is ever canceled."""
+    function or in a process that it forks, logs go to stderr and nothing is ever canceled.
 
-    __slots__ = ("_assignment", "_canceled", "_ends_at", "_is_canceled")
+    A test builds one with keywords, and calls task functions inside ``with Context(item="a", attempt=2):``.
+    """
 
-    def __init__(self, assignment: Optional[Mapping[str, Any]] = None) -> None:
-        self._assignment = assignment or {"spec": {}}
-        self._is_canceled = False
-        self._canceled: Optional[threading.Event] = None
+    __slots__ = ("_assignment", "_canceled", "_ends_at", "_entered", "_is_canceled", "_was_stop_seen")
+
+    def __init__(
+        self,
+        assignment: Optional[Mapping[str, Any]] = None,
+        *,
+        attempt: int = 0,
+        item: Any = None,
+        item_index: int = 0,
+        item_count: int = 0,
+        inputs: Optional[Mapping[str, Any]] = None,
+        payload: Any = None,
+    ) -> None:
+        """``assignment``: what a worker got from the node. Without one, the keywords set the properties."""
+        self._assign(
+            assignment
+            or {
+                "spec": {"payload": payload},
+                "attempt": attempt,
+                "item": item,
+                "item_index": item_index,
+                "item_count": item_count or (0 if item is None else item_index + 1),
+                "inputs": [
+                    {"step_name": name, "result": {"payload": value, "content_type": JSON_TYPE}}
+                    for name, value in (inputs or {}).items()
+                ],
+            }
+        )
+
+    def __enter__(self) -> Context:
+        self._entered = current.set(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        current.reset(self._entered)
+
+    def _assign(self, assignment: Mapping[str, Any]) -> None:
+        self._assignment = assignment
+        self._is_canceled = self._was_stop_seen = False
+        self._canceled: Optional[_StopEvent] = None
         limit = self._assignment.get("run_limit_ms")
         self._ends_at: Optional[float] = time.monotonic() + limit / 1000 if limit else None
 
@@ -100,6 +166,11 @@ class Context:
         return {one["step_name"]: _input_of(one) for one in self._assignment.get("inputs", ())}
 
     @property
+    def trace_parent(self) -> str:
+        """The W3C traceparent of this attempt; empty if the task is not traced. New tasks inherit it."""
+        return str(self._assignment.get("trace_parent") or self._assignment["spec"].get("trace_parent", ""))
+
+    @property
     def seconds_left(self) -> Optional[float]:
         """Until the node ends this attempt; None: it may run for ever."""
         return None if self._ends_at is None else max(self._ends_at - time.monotonic(), 0.0)
@@ -119,8 +190,14 @@ class Context:
 
     @property
     def is_canceled(self) -> bool:
-        """Whether the task is to stop: it was canceled, its time is over, or another worker has it."""
-        return self._is_canceled
+        """Whether the task is to stop: it was canceled, its time is over, its worker stops, or another worker has it.
+
+        A function that has seen this true and then returns None or raises was stopped. Any other value completes the
+        task."""
+        is_canceled = self._is_canceled
+        if is_canceled:
+            self._was_stop_seen = True
+        return is_canceled
 
     @property
     def canceled(self) -> threading.Event:
@@ -128,7 +205,7 @@ class Context:
         gets CancelledError instead."""
         with _event_lock:
             if self._canceled is None:
-                self._canceled = threading.Event()
+                self._canceled = _StopEvent()
                 if self._is_canceled:
                     self._canceled.set()
             return self._canceled
@@ -136,6 +213,7 @@ class Context:
     def raise_if_canceled(self) -> None:
         """Ends the function here if the task is to stop."""
         if self._is_canceled:
+            self._was_stop_seen = True
             raise TaskStoppedError
 
     def cancel(self) -> None:

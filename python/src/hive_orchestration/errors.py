@@ -95,6 +95,10 @@ class InternalError(HiveError):
     """A fault of the node."""
 
 
+class RemoteError(Exception):
+    """The cause of a :class:`TaskFailedError`, so that Python prints the worker's traceback above the local one."""
+
+
 class TaskFailedError(HiveError):
     """The task whose result was wanted has failed. ``task`` tells its state, reason and attempts."""
 
@@ -103,6 +107,13 @@ class TaskFailedError(HiveError):
     def __init__(self, message: str, task: Optional[Mapping[str, Any]] = None) -> None:
         super().__init__(message)
         self.task: Mapping[str, Any] = task or {}
+        error = self.task.get("error") or {}
+        self.error_type: str = error.get("type", "")
+        """The exception's class on the worker, such as ``ValueError`` or ``app.BillingError``; empty if none."""
+        self.remote_traceback: str = error.get("traceback", "")
+        """The traceback on the worker, with chained exceptions; empty if no exception ended the task."""
+        if self.remote_traceback:
+            self.__cause__ = RemoteError("on the worker\n" + self.remote_traceback.rstrip())
 
 
 class TaskCanceledError(TaskFailedError):

@@ -15,6 +15,8 @@ import time
 from typing import Dict, Iterator, Optional, Tuple, Union
 from urllib.parse import urlsplit
 
+from .forks import renew_in_children
+
 _HEAD_BYTES_MAX = 64 * 1024
 _RECEIVE_BYTES = 64 * 1024  # malloc keeps buffers of this size, and maps larger ones anew each time
 _PORTS = {"http": 80, "https": 443}
@@ -38,6 +40,7 @@ class HttpConnection:
         self._received = b""
         self._is_kept = True
         self._ends_at: Optional[float] = None
+        renew_in_children(self)
         try:
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if tls is not None and address.scheme == "https":
@@ -45,6 +48,11 @@ class HttpConnection:
         except OSError:
             self._socket.close()
             raise
+
+    def renew(self) -> None:
+        """In a forked process: close this copy of the socket, or the node would not notice when the parent dies."""
+        self._is_kept = False
+        self._socket.close()
 
     def is_usable(self) -> bool:
         """Whether another request may be sent: the other side keeps the connection and has said nothing since."""
@@ -107,7 +115,7 @@ class HttpConnection:
     def interrupt(self) -> None:
         """Ends whatever another thread waits for here."""
         with contextlib.suppress(OSError):  # it may have ended already
-            self._socket.shutdown(socket.SHUT_RDWR)
+            socket.socket.shutdown(self._socket, socket.SHUT_RDWR)  # SSLSocket's own would turn TLS off first
 
     def close(self) -> None:
         """Ends the connection."""

@@ -15,6 +15,7 @@ from .records import Id, Items, Record
 from .specs import Limits, limit_uses, unique_key
 from .states import status_of
 from .task_calls import list_with_payloads
+from .tracing import traced
 
 if TYPE_CHECKING:
     from .client import Client
@@ -184,6 +185,8 @@ class PlanCalls(Calls):
         idempotency_key: str,
         codecs: Optional[Mapping[str, Codec]] = None,
     ) -> PlanCreated:
+        if "parent_task_id" not in parent and (spec := traced(dict(parent.get("parent_spec", {})))):
+            parent = {"parent_spec": spec}
         body = {**parent, "document": document, "idempotency_key": idempotency_key or unique_key()}
         return self.ask(
             change("POST", "/plans", body, is_repeatable=True),

@@ -17,6 +17,7 @@ from .platform_fields import annotations_of, with_title_first
 from .records import Id, Items
 from .specs import ArrayItems, Limits, Spec, task_spec
 from .states import state_to_set, states_of
+from .tracing import traced
 
 _PAGE_MAX = 1000
 _UUID = re.compile("[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}", re.IGNORECASE)
@@ -99,7 +100,7 @@ class TaskCalls(Calls):
         """
         options = dict(locals())
         del options["self"]
-        return self._create(task_spec(**options), _id_of)
+        return self._create(traced(task_spec(**options)), _id_of)
 
     def create_tasks(self, tasks: Iterable[Mapping[str, Any]]) -> Items[Id]:
         """Creates many tasks, each given as the arguments of :meth:`create_task`, and returns their ids in order.
@@ -107,7 +108,7 @@ class TaskCalls(Calls):
         If the node refuses some, the others are created all the same, and the first refusal is raised with its place in
         ``field``.
         """
-        return self.run(_create_tasks([task_spec(**task) for task in tasks]))
+        return self.run(_create_tasks([traced(task_spec(**task)) for task in tasks]))
 
     def get_task(self, task_id: str, *, wait: float = 0.0) -> Union[Task, Any]:
         """The task with payload and result; None if there is none of that id.

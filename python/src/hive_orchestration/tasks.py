@@ -29,6 +29,7 @@ from .handles import Handle, handles_of
 from .signatures import ITEM_MARKER, Signature
 from .specs import Spec, task_spec
 from .task_options import UnknownOptionError, split_options
+from .tracing import traced
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -129,7 +130,7 @@ class TaskFunction(Generic[P, Returned, Result]):
     def spec_of(self, args: Any, kwargs: Any) -> Spec:
         """The task that a call is."""
         payload, options = self.parts_of(args, kwargs)
-        return task_spec(self.task_type, payload, **options)
+        return traced(task_spec(self.task_type, payload, **options))
 
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""

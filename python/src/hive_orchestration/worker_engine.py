@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 import time
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence
+from contextlib import ExitStack
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence
 
 from .errors import HiveError, InternalError, InvalidArgumentError
 from .forks import renew_in_children
-from .settings import Settings
 from .tasks import TaskFunction
+from .tracing import continuing_trace, has_opentelemetry
+from .worker_capture import capturing, start_capture, stop_capture
+from .worker_hooks import Around, Hooks
+from .worker_options import WorkerOptions
 from .worker_outbox import Outbox, Report
-from .worker_run import Run, name_of
-from .worker_session import Registration
+from .worker_processes import Processes
+from .worker_run import CANCELED, SHUT_DOWN, TIMED_OUT, Run, name_of
+from .worker_session import Registration, Session
 from .worker_slots import Slots
+
+_log = logging.getLogger("hive_orchestration.worker")
 
 _CLAIM_MAX = 1000
 _CLAIM_SECONDS = 10.0
@@ -33,33 +41,57 @@ class Engine:
 
     def __init__(
         self,
-        settings: Settings,
-        spec: bytes,
+        spec: Mapping[str, Any],
         functions: Mapping[str, TaskFunction[Any, Any, Any]],
-        slots: int,
-        prefetch_max: int,
+        hooks: Hooks,
+        options: WorkerOptions,
     ) -> None:
+        """Runs the start hooks, and raises if one fails."""
+        settings = options.settings()
         self.active = threading.Event()
         """Set once the worker has been registered."""
         self.done = threading.Event()
         """Set when it has ended."""
         self.failure: Optional[HiveError] = None
         """Why the nodes refuse this worker for good."""
-        self._functions = functions
-        self._slot_count = slots
+        self._name = spec["name"]
+        self._functions = dict(functions)
+        self._options = options
+        around: List[Around] = [continuing_trace] if has_opentelemetry() else []
+        if options.capture_output:
+            around.append(capturing)
+        self._hooks = Hooks(list(hooks.start), list(hooks.stop), around + hooks.around)
+        self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
         self._outbox = Outbox()
-        self._slots = Slots(slots, self._ended, prefetch_max)
+        self._older_session: Optional[Session] = None  # its node refuses the details of failures
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._registration = Registration(settings, spec, lambda: list(self._held))
         self._stops_at: Optional[float] = None  # once it ends: when what still runs is canceled
         self._last_resort: Optional[threading.Timer] = None  # ends it where no node can be reached
         self._looks_at = 0.0  # for tasks that run too long
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
+        self._slots = self._open_slots()
         renew_in_children(self)
+
+    def _open_slots(self) -> Slots:
+        options = self._options
+        with ExitStack() as undo:
+            if options.capture_output:
+                start_capture()
+                undo.callback(stop_capture)
+            processes = Processes(self._functions, self._hooks, options, self._fail) if options.processes else None
+            slots = Slots(options.slot_count, self._ended, options.prefetch_max, processes)
+            undo.callback(slots.close)
+            if processes is None:
+                self._hooks.run_start(slots.loop)
+                undo.callback(self._hooks.run_stop, slots.loop)
+            self._cleanup = undo.pop_all()
+        return slots
 
     def start(self) -> None:
         """Begins to connect and work."""
-        for work in (self._take_tasks, self._tell):
+        watching = (self._watch_node,) if self._registration.can_move else ()
+        for work in (self._take_tasks, self._tell, *watching):
             threading.Thread(target=self._guard, args=(work,), name=f"hive{work.__name__}", daemon=True).start()
 
     def renew(self) -> None:
@@ -81,7 +113,7 @@ class Engine:
         self._stops_at = min(time.monotonic() + seconds, self._stops_at or float("inf"))
         if self._last_resort is not None:
             self._last_resort.cancel()
-        self._last_resort = threading.Timer(seconds + _STOP_SECONDS, self._registration.close)
+        self._last_resort = threading.Timer(seconds + self._stop_seconds, self._registration.close)
         self._last_resort.daemon = True
         self._last_resort.start()
         self._outbox.poke()
@@ -93,8 +125,14 @@ class Engine:
         except Exception as fault:
             self.failure = InternalError(f"internal error in hive_orchestration: {type(fault).__name__}: {fault}")
             self.failure.__cause__ = fault
+            _log.exception("the worker has failed name=%s", self._name)
             self._registration.close()
             self.done.set()
+
+    def _fail(self, failure: HiveError) -> None:
+        _log.error("the worker cannot continue name=%s: %s", self._name, failure)
+        self.failure = failure
+        self.end_within(0.0)
 
     # ---- takes tasks; always within a claim, which also tells the node that the worker lives
 
@@ -104,10 +142,11 @@ class Engine:
                 session = self._registration.open()
             except HiveError as failure:
                 if not self._registration.is_closed:
-                    self.failure = failure
-                    self.end_within(0.0)
+                    self._fail(failure)
                 return
-            self.active.set()
+            if not self.active.is_set():
+                self._log_start(session.url)
+                self.active.set()
             asked_at = time.monotonic()
             wait = _LAST_CLAIM_SECONDS if self.is_ending else _CLAIM_SECONDS
             try:
@@ -125,28 +164,54 @@ class Engine:
             if not has_news and time.monotonic() - asked_at < _NO_NEWS_SECONDS:
                 self.done.wait(_NO_NEWS_SECONDS)  # the node repeats what is known here
 
+    def _log_start(self, url: str) -> None:
+        unit = "processes" if self._options.processes else "slots"
+        types = ",".join(sorted(self._functions))
+        _log.info(
+            "the worker has started name=%s %s=%d url=%s types=%s",
+            self._name,
+            unit,
+            self._options.slot_count,
+            url,
+            types,
+        )
+
+    def _watch_node(self) -> None:
+        while not self._registration.is_closed:
+            if self._heed_cancels(self._registration.check_node()):
+                self._outbox.poke()
+
+    def _heed_cancels(self, attempts: Iterable[Mapping[str, Any]]) -> int:
+        """How many tasks were not stopping yet."""
+        count = 0
+        for attempt in attempts:
+            held = self._held.get(name_of(attempt))
+            if held is not None and not held.stop_reason:
+                count += 1
+                self._slots.stop(held, CANCELED)
+        return count
+
     def _heed_claim(self, answer: Mapping[str, Any]) -> bool:
         """Whether there was anything new."""
         arrived_at = time.monotonic()
         ready: List[Run] = []
         news = 0
+        tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._hooks.around
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
-            run = Run(assignment, function, arrived_at, self._outbox.put, self._registration.read_inputs)
+            run = Run(assignment, function, arrived_at, tell, read_inputs, around)
             if run.name in self._held:
                 continue
             news += 1
             self._held[run.name] = run
-            if assignment.get("must_confirm_start"):
+            if "unreadable" in assignment:
+                self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
+            elif assignment.get("must_confirm_start"):
                 self._outbox.put(run, "confirm", run.report("started", {}))
             else:
                 ready.append(run)
         self._slots.add(ready)
-        for attempt in answer.get("cancel", ()):
-            held = self._held.get(name_of(attempt))
-            if held is not None and not held.is_canceled:
-                news += 1
-                self._slots.cancel(held)
+        news += self._heed_cancels(answer.get("cancel", ()))
         if news:
             self._outbox.poke()  # to look after them
         return news > 0
@@ -159,18 +224,23 @@ class Engine:
     # ---- tells the node, and looks after what is held
 
     def _tell(self) -> None:
+        is_drain_logged = False
         while not self._is_over():
             has_work = self._held or self.is_ending
             self._outbox.wait(_START_SECONDS if self._slots.begun else _LOOK_SECONDS if has_work else None)
             if self.is_ending:
+                if not is_drain_logged:
+                    is_drain_logged = True
+                    _log.info("the worker is draining name=%s tasks=%d", self._name, len(self._held))
                 self._registration.drain()
                 self._give_back(self._slots.take_waiting(), "the worker is stopping")
             self._look_after_tasks()
             self._send_reports()
         self._registration.end()
-        self._slots.close()
+        self._cleanup.close()
         if self._last_resort is not None:
             self._last_resort.cancel()
+        _log.info("the worker has stopped name=%s tasks_unfinished=%d", self._name, len(self._held))
         self.done.set()
 
     def _is_over(self) -> bool:
@@ -179,7 +249,7 @@ class Engine:
             return False
         with self._taking:
             is_idle = not self._held and self._registration.is_drained()
-            if is_idle or time.monotonic() > self._stops_at + _STOP_SECONDS:
+            if is_idle or time.monotonic() > self._stops_at + self._stop_seconds:
                 self._registration.close()
             return self._registration.is_closed
 
@@ -200,9 +270,16 @@ class Engine:
         self._looks_at = now + _LOOK_SECONDS
         must_stop = self._stops_at is not None and now >= self._stops_at
         for run in list(self._held.values()):
-            run.is_time_over = run.is_time_over or run.seconds_over > _OVERTIME_SECONDS
-            if (must_stop or run.is_time_over) and not run.is_canceled:
-                self._slots.cancel(run)
+            if run.has_ended or run.is_overdue:
+                continue
+            if run.stop_reason:
+                if run.began_at and now - run.stop_asked_at > self._options.kill_grace:
+                    run.is_overdue = True
+                    self._slots.force_stop(run)
+            elif run.seconds_over > _OVERTIME_SECONDS:
+                self._slots.stop(run, TIMED_OUT)
+            elif must_stop:
+                self._slots.stop(run, SHUT_DOWN)
 
     def _give_back(self, runs: Sequence[Run], why: str) -> None:
         for run in runs:
@@ -216,8 +293,11 @@ class Engine:
         if session is None:
             self._outbox.put_back(batch)
             return
+        if session is self._older_session:
+            batch = [report._replace(text=report.run.without_details(report.text)) for report in batch]
+        prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
         try:
-            answers = session.report([report.text for report in batch], self._slots.pace.tasks_ahead(self._slot_count))
+            answers = session.report([report.text for report in batch], prefetch)
         except InvalidArgumentError as failure:
             answers = [{"status": {"code": failure.code, "message": failure.message}}]
             if len(batch) > 1:  # one of them, a result that is too large say, spoilt the request: tell each alone
@@ -228,17 +308,22 @@ class Engine:
             self._registration.note_failure(session, failure)
             return
         for report, answer in zip(batch, answers):
-            self._heed_answer(report, answer.get("status"))
+            self._heed_answer(session, report, answer.get("status"))
 
-    def _heed_answer(self, report: Report, refusal: Optional[Mapping[str, Any]]) -> None:
+    def _heed_answer(self, session: Session, report: Report, refusal: Optional[Mapping[str, Any]]) -> None:
         run = report.run
         if report.kind == "end" and refusal and refusal.get("code") in _RESULT_REFUSED:
+            if run.without_details(report.text) != report.text:
+                self._older_session = session
+                self._outbox.put(run, "end", run.without_details(report.text))
+                return
             message = f"the node rejected the result: {refusal.get('message')}"
+            _log.warning("a task failed %s: %s", run.describe(), message)
             self._outbox.put(run, "last", run.report("failed", {"message": message, "is_retryable": False}))
         elif report.kind in ("end", "last") or (report.kind == "confirm" and refusal):
             self._held.pop(run.name, None)
         elif report.kind == "confirm":
             run.arrived_at = time.monotonic()
             self._slots.add([run])
-        elif refusal and refusal.get("code") in _NOT_OURS and not run.is_canceled:
-            self._slots.cancel(run)
+        elif refusal and refusal.get("code") in _NOT_OURS and not run.stop_reason:
+            self._slots.stop(run, CANCELED)

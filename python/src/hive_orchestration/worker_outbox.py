@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections import deque
 from typing import Deque, Dict, List, NamedTuple, Optional
 
@@ -39,8 +40,8 @@ class Outbox:
         """Adds a report; of a task's progress only the newest waits. Blocks a task that writes log faster than it
         travels, unless it is to stop."""
         if kind == "log":
-            while self._log_bytes > _LOG_BYTES_MAX and not run.canceled.wait(_LOG_WAIT_SECONDS):
-                pass
+            while self._log_bytes > _LOG_BYTES_MAX and not run.stop_reason:
+                time.sleep(_LOG_WAIT_SECONDS)
         with self._lock:
             if kind == "progress":
                 is_known = run.name in self._progress

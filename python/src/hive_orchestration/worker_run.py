@@ -4,38 +4,32 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import dataclasses
-import inspect
 import json
+import logging
+import os
 import threading
-import traceback
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional
+import time
+from collections.abc import Coroutine
+from contextlib import ExitStack, suppress
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
 
+from .codec import plain
 from .context import Context, TaskError, TaskStoppedError
-from .errors import (
-    AlreadyExistsError,
-    FailedPreconditionError,
-    HiveError,
-    InvalidArgumentError,
-    NotFoundError,
-    PermissionDeniedError,
-)
+from .errors import InvalidArgumentError
+from .worker_failures import DETAILS, failure_report, sendable, traceback_of
+from .worker_hooks import Around
 
 if TYPE_CHECKING:
     from .tasks import TaskFunction
 
-_MESSAGE_MAX = 4000
-_HOLD_MS_MAX = 3_600_000
+_log = logging.getLogger("hive_orchestration.worker")
+
 _LOG_PIECE_MAX = 48 * 1024
 
-# Failures of calls within a function after which the same input would fail again.
-_FINAL_FAILURES = (
-    InvalidArgumentError,
-    NotFoundError,
-    AlreadyExistsError,
-    FailedPreconditionError,
-    PermissionDeniedError,
-)
+# Why a task is asked to stop.
+CANCELED = "canceled"  # by the node, for any reason
+TIMED_OUT = "timed out"  # by the worker's own clock
+SHUT_DOWN = "shut down"  # the worker stops
 
 ReadInputs = Callable[["Run"], List[Mapping[str, Any]]]
 """Fetches what a step needs from the node."""
@@ -44,13 +38,7 @@ Tell = Callable[["Run", str, bytes], None]
 """Takes a report on its way: the run, what kind of report, and its JSON."""
 
 
-def _plain(value: Any) -> Any:
-    if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return dataclasses.asdict(value)
-    raise TypeError(f"a {type(value).__name__} is not JSON serializable")
-
-
-_encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_plain).encode
+_encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain).encode
 
 
 def name_of(attempt: Mapping[str, Any]) -> str:
@@ -62,6 +50,7 @@ class Run(Context):
     """An assignment and what becomes of it."""
 
     __slots__ = (
+        "_around",
         "_log_bytes",
         "_log_lock",
         "_read_inputs",
@@ -70,53 +59,103 @@ class Run(Context):
         "began_at",
         "function",
         "has_ended",
-        "is_time_over",
+        "is_overdue",
         "name",
+        "stop_asked_at",
+        "stop_reason",
         "task",
+        "thread_id",
     )
 
-    def __init__(
+    def __init__(  # noqa: PLR0917 - one is made for every task, and keywords are slower
         self,
         assignment: Mapping[str, Any],
         function: TaskFunction[Any, Any, Any],
         arrived_at: float,
         tell: Tell,
         read_inputs: ReadInputs,
+        around: Sequence[Around] = (),
     ) -> None:
-        super().__init__(assignment)
+        self._assign(assignment)
         self.function = function
         self.arrived_at = arrived_at
-        self.began_at = 0.0
+        self.began_at = self.stop_asked_at = 0.0
         self.name = name_of(assignment)
         self.has_ended = False
-        self.is_time_over = False
-        """It is canceled because its run time is over."""
-        self.task: Optional[asyncio.Task[None]] = None
+        self.stop_reason = ""
+        """Why the task was asked to stop; empty if it was not. Unlike is_canceled, reading it has no effect."""
+        self.is_overdue = False
+        """Whether the worker has dealt with its failure to stop."""
+        self.task: Optional[asyncio.Task[Any]] = None
         """Of an async function, while it runs."""
+        self.thread_id = 0
         self._tell: Optional[Tell] = tell
         self._read_inputs = read_inputs
+        self._around = around
         self._log_bytes = 0
         self._log_lock = threading.Lock()
 
     def call(self) -> bytes:
         """Runs a plain function and returns the report of its end. Does not raise."""
+        self.thread_id = threading.get_ident()
         try:
-            self._complete_inputs()
-            return self._completed(self._begin())
+            self.complete_assignment()
+            if self._around:
+                value = None  # a hook may swallow the exception
+                with ExitStack() as hooks:
+                    self._enter(hooks)
+                    value = self._begin()
+            else:
+                value = self._begin()
+            report = self._completed(value)
         except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
-            return self.failed(failure)
+            report = self.failed(failure)
+        if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
+            os._exit(0 if self._is_kind(report, b"completed") else 1)
+        return report
 
     async def call_async(self) -> bytes:
         """The same for an async function."""
         self.task = asyncio.current_task()
         try:
             if self._lacks_inputs():
-                await asyncio.to_thread(self._complete_inputs)
-            return self._completed(await self._begin())
+                await asyncio.to_thread(self.complete_assignment)
+            if self._around:
+                value = None
+                with ExitStack() as hooks:
+                    self._enter(hooks)
+                    value = await self._begin()
+            else:
+                value = await self._begin()
+            return self._completed(value)
         except BaseException as failure:
             return self.failed(failure)
         finally:
             self.task = None
+
+    def stop(self, reason: str) -> None:
+        """Ask the function to stop: by its context, and by CancelledError if it is async. The first reason counts."""
+        if self.stop_reason:
+            return
+        self.stop_asked_at = time.monotonic()
+        self.stop_reason = reason
+        self.cancel()
+        task = self.task  # a function that has not begun checks for itself
+        if task is not None:
+            with suppress(RuntimeError):  # the loop is closed
+                task.get_loop().call_soon_threadsafe(self._cancel_task)
+
+    def _cancel_task(self) -> None:
+        if self.task is not None:
+            self._was_stop_seen = True
+            self.task.cancel()
+
+    def _has_seen_stop(self) -> bool:
+        return self._was_stop_seen or (self._canceled is not None and self._canceled.was_seen)
+
+    def _enter(self, hooks: ExitStack) -> None:
+        for hook in self._around:
+            hooks.enter_context(hook(self))
 
     def _begin(self) -> Any:
         self.raise_if_canceled()
@@ -126,51 +165,88 @@ class Run(Context):
     def _lacks_inputs(self) -> bool:
         """Whether the results of earlier steps were too large to come with the assignment."""
         assignment = self._assignment
-        return bool(assignment.get("inputs_omitted")) or any(
-            one.get("is_truncated") for one in assignment.get("inputs", ())
-        )
+        inputs = assignment.get("inputs")
+        return bool(assignment.get("inputs_omitted") or (inputs and any(one.get("is_truncated") for one in inputs)))
 
-    def _complete_inputs(self) -> None:
+    def complete_assignment(self) -> Mapping[str, Any]:
+        """The assignment, with the inputs that did not come with it, and with the run time that is left now."""
         if self._lacks_inputs():
             self._assignment = {**self._assignment, "inputs": self._read_inputs(self), "inputs_omitted": 0}
+        if self._ends_at is None:
+            return self._assignment
+        return {**self._assignment, "run_limit_ms": max((self._ends_at - time.monotonic()) * 1000, 1)}
 
     def _completed(self, value: Any) -> bytes:
         if value is None:
-            return self.report("completed", {})
-        if inspect.iscoroutine(value):
+            return self.stopped() if self._is_canceled and self._has_seen_stop() else self.report("completed", {})
+        if isinstance(value, Coroutine):
             value.close()
-            raise TaskError(
-                "the function returned a coroutine: declare it as async def, or await what it calls", is_retryable=False
-            )
-        value = self.function.signature.encode_result(value)
+            return self.refused("the function returned a coroutine: declare it as async def, or await what it calls")
+        try:
+            value = self.function.signature.encode_result(value)
+        except InvalidArgumentError as failure:  # whatever retry_on says
+            return self.refused(f"the result does not fit its annotation: {failure}")
         if isinstance(value, (bytes, bytearray)):
             encoded = {"base64": base64.b64encode(value).decode()}
             return self.report("completed", {"result": encoded, "content_type": "application/octet-stream"})
         try:
             return self.report("completed", {"result": value})
         except (TypeError, ValueError, RecursionError) as failure:
-            raise TaskError(f"the result cannot be serialized as JSON: {failure}", is_retryable=False) from None
+            return self.refused(f"the result cannot be serialized as JSON: {failure}")
+
+    def refused(self, message: str) -> bytes:
+        """The report of a failure that another attempt would repeat."""
+        return self._failed({"message": sendable(message), "is_retryable": False})
 
     def failed(self, failure: BaseException) -> bytes:
-        """The report of an end by ``failure``; its traceback goes into the task's log."""
-        is_stop = isinstance(failure, (TaskStoppedError, asyncio.CancelledError))
-        if is_stop and self.is_canceled and not self.is_time_over:
-            return self.report("canceled", {})
-        if self.is_time_over:
-            message, is_retryable = "the task exceeded its run timeout", True
-        elif isinstance(failure, TaskError):
-            message, is_retryable = _text_of(failure), failure.is_retryable
-        else:
-            message = f"{type(failure).__name__}: {_text_of(failure)}".rstrip(": ")
-            chosen = self.function.is_retryable(failure)
-            is_retryable = not isinstance(failure, _FINAL_FAILURES) if chosen is None else chosen
-            if not isinstance(failure, HiveError):
-                self.log("".join(traceback.format_exception(type(failure), failure, failure.__traceback__)), "stderr")
-        message = message[:_MESSAGE_MAX] or type(failure).__name__
-        body = {"message": _sendable(message), "is_retryable": is_retryable}
-        if isinstance(failure, TaskError) and failure.hold_limits > 0:
-            body["hold_limits_ms"] = min(int(failure.hold_limits * 1000), _HOLD_MS_MAX)
-        return self.report("failed", {**body, "is_time_over": True} if self.is_time_over else body)
+        """The report of an end by ``failure``; its traceback goes into the task's log. Does not raise."""
+        try:
+            return self._report_of(failure)
+        except BaseException:  # an exception class can override anything
+            return self.report("failed", {"message": sendable(type(failure).__name__), "is_retryable": True})
+
+    def _report_of(self, failure: BaseException) -> bytes:
+        if self._is_canceled and isinstance(failure, (TaskStoppedError, asyncio.CancelledError)):
+            return self.stopped()
+        text = traceback_of(failure)
+        is_expected = isinstance(failure, TaskError) and failure.__cause__ is None
+        if not is_expected:
+            self.log(text, "stderr")
+        if self.stop_reason == TIMED_OUT or self._has_seen_stop():
+            return self.stopped()
+        is_retryable = None if isinstance(failure, TaskError) else self.function.is_retryable(failure)
+        return self._failed(failure_report(failure, text, is_retryable), None if is_expected else failure)
+
+    def _failed(self, body: Mapping[str, Any], failure: Optional[BaseException] = None) -> bytes:
+        _log.warning("a task failed %s: %s", self.describe(), body["message"], exc_info=failure)
+        return self.report("failed", body)
+
+    def stopped(self) -> bytes:
+        """The report of a function that ended because it was asked to."""
+        if self.stop_reason == TIMED_OUT:
+            message = "the task exceeded its run timeout"
+            return self._failed({"message": message, "is_retryable": True, "is_time_over": True})
+        if self.stop_reason == SHUT_DOWN:
+            return self.report("returned", {"why": "the worker stopped", "is_workers_cause": True})
+        return self.report("canceled", {})
+
+    def crashed(self, message: str) -> bytes:
+        """The report of a function whose process died."""
+        return self._failed({"message": message, "is_retryable": True})
+
+    def describe(self) -> str:
+        """The task, for the worker's log."""
+        return f"task={self.task_id} type={self.task_type} attempt={self.attempt}"
+
+    def without_details(self, report: bytes) -> bytes:
+        """The report as a node below rules level 20 accepts it."""
+        if not self._is_kind(report, b"failed"):
+            return report
+        body = json.loads(report)["failed"]
+        return self.report("failed", {name: value for name, value in body.items() if name not in DETAILS})
+
+    def _is_kind(self, report: bytes, kind: bytes) -> bool:
+        return report.startswith(kind, len(self.name) + len('{,"'))
 
     def report(self, kind: str, body: Mapping[str, Any]) -> bytes:
         """A report as JSON. Raises TypeError or ValueError for what JSON cannot hold."""
@@ -180,33 +256,28 @@ class Run(Context):
         """In a forked process nobody tells the node anything: logs go to stderr."""
         self._tell = None
 
+    def tell(self, kind: str, report: bytes) -> None:
+        """Send a report on its way."""
+        if self._tell is not None:
+            self._tell(self, kind, report)
+
     def progress(self, fraction: float, message: str = "") -> None:
-        if self._tell is None:
-            return
+        self.tell("progress", self.progress_report(fraction, message))
+
+    def progress_report(self, fraction: float, message: str) -> bytes:
+        """The report of :meth:`progress`."""
         ppm = round(min(max(fraction, 0.0), 1.0) * 1_000_000)
-        self._tell(self, "progress", self.report("progress", {"ppm": ppm, "message": _sendable(message)}))
+        return self.report("progress", {"ppm": ppm, "message": sendable(message)})
 
     def log(self, text: str, stream: str = "stdout") -> None:
         if self._tell is None:
             super().log(text, stream)
             return
-        for piece in _pieces(_sendable(text if text.endswith("\n") else text + "\n")):
+        for piece in _pieces(sendable(text if text.endswith("\n") else text + "\n")):
             with self._log_lock:  # pieces leave in the order of their offsets, whichever threads log them
                 body: Dict[str, Any] = {"stream": stream, "data": piece, "offset": self._log_bytes, "has_offset": True}
                 self._log_bytes += len(piece.encode())
                 self._tell(self, "log", self.report("log", body))
-
-
-def _text_of(failure: BaseException) -> str:
-    try:
-        return str(failure)
-    except Exception:  # its own __str__ is at fault, and must not take the slot along
-        return ""
-
-
-def _sendable(text: str) -> str:
-    """Without what UTF-8 cannot hold, as names of files may have it."""
-    return text if text.isascii() else text.encode(errors="backslashreplace").decode()
 
 
 def _pieces(text: str) -> List[str]:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import itertools
+import json
 import logging
+import math
 import threading
 import time
+from contextlib import suppress
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence
 
 from .blocking import BlockingConnections
@@ -12,32 +16,35 @@ from .context import Context
 from .errors import (
     AlreadyExistsError,
     HiveError,
+    InternalError,
     InvalidArgumentError,
     NotFoundError,
     PermissionDeniedError,
+    ResourceExhaustedError,
     UnavailableError,
 )
-from .exchange import API, Request, Steps, get, in_path, once
+from .exchange import API, Reply, Request, Steps, encode, get, in_path, once
 from .retries import Nodes, NotReachedError
 from .settings import Settings
 
 _log = logging.getLogger("hive_orchestration")
 
 _ANSWER_SECONDS = 5.0
+_GRACE_SECONDS = 2.0  # until a node has said what it is
 _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
 _WARN_AFTER_SECONDS = 3.0
-_REFUSED_FOR_GOOD = (InvalidArgumentError, PermissionDeniedError, AlreadyExistsError)
 
 
 class Session:
     """One registration at one node. Every method raises :class:`HiveError` when the session is lost."""
 
     def __init__(self, connections: BlockingConnections, url: str, answer: Mapping[str, Any]) -> None:
+        """The session owns ``connections``."""
         self._connections = connections
         self.url = url
         self._path = f"{API}/sessions/{in_path(answer['session_id'], 'session_id')}"
-        self._grace: float = answer["grace_ms"] / 1000
+        self.grace: float = answer["grace_ms"] / 1000
         self._silent_since: Optional[float] = None
         self.is_draining = False
         """Whether the node was asked for nothing new."""
@@ -46,18 +53,28 @@ class Session:
 
     def is_silent(self) -> bool:
         """Whether requests have failed for so long that the node has given this session up."""
-        return self._silent_since is not None and time.monotonic() - self._silent_since > self._grace
+        return self._silent_since is not None and time.monotonic() - self._silent_since > self.grace
 
     def claim(self, most: int, running: Sequence[str], wait: float) -> Dict[str, Any]:
         """Waits for tasks, or for news of those that ``running`` names; for ``wait`` seconds at most."""
         body = f'{{"max":{most},"running":{held_text(running)}}}'.encode()
-        return self._post(f"/claim?wait={wait:g}s", body, wait)
+        return _read_claim(self._post(f"/claim?wait={wait:g}s", body, wait))
 
     def report(self, reports: Sequence[bytes], prefetch: int) -> List[Dict[str, Any]]:
         """Tells of tasks, and how many beyond its slots the worker wants. What became of each report, in order."""
         body = b'{"reports":[%b],"prefetch":%d}' % (b",".join(reports), prefetch)
-        items: List[Dict[str, Any]] = self._post("/reports", body)["items"]
+        items: List[Dict[str, Any]] = self._post("/reports", body).json()["items"]
         return items
+
+    def heartbeat(self, timeout: float) -> Dict[str, Any]:
+        """The node answers at once, whatever the cluster is doing."""
+        request = Request("POST", self._path + "/heartbeat", b"{}")
+        answer: Dict[str, Any] = self._connections.send_to(self.url, request, timeout).json()
+        return answer
+
+    def abandon(self) -> None:
+        """Fail the requests that wait, and all later ones. The node keeps the worker's tasks for the grace."""
+        self._connections.abort()
 
     def drain(self) -> None:
         """Asks for nothing new."""
@@ -68,11 +85,11 @@ class Session:
         """Deregisters; what the worker still holds is queued again."""
         self._connections.send_to(self.url, Request("DELETE", self._path), _ANSWER_SECONDS)
 
-    def _post(self, path: str, body: bytes, wait: float = 0.0) -> Dict[str, Any]:
+    def _post(self, path: str, body: bytes, wait: float = 0.0) -> Reply:
         request = Request("POST", self._path + path, body)
         asked_at = time.monotonic()
         try:
-            answer: Dict[str, Any] = self._connections.send_to(self.url, request, wait + _ANSWER_SECONDS).json()
+            answer = self._connections.send_to(self.url, request, wait + _ANSWER_SECONDS)
         except HiveError:
             if self._silent_since is None:  # a node that holds its answer back for ``wait`` seconds is not silent
                 self._silent_since = min(asked_at + wait, time.monotonic())
@@ -84,10 +101,15 @@ class Session:
 class Registration:
     """The session that a worker has now. One thread opens it, others use it. ``held`` names what the worker has."""
 
-    def __init__(self, settings: Settings, spec: bytes, held: Callable[[], Sequence[str]]) -> None:
+    def __init__(self, settings: Settings, spec: Mapping[str, Any], held: Callable[[], Sequence[str]]) -> None:
+        self._settings = settings
         self._nodes = Nodes(settings.urls)
         self._connections = BlockingConnections(settings, self._nodes)
-        self._spec = spec
+        self._spec = dict(spec)
+        encode(spec)  # a value that is not JSON raises here, in the caller's thread
+        self.can_move = len(settings.urls) > 1
+        """Whether the worker knows another node to move to."""
+        self._patience = _GRACE_SECONDS / 4  # how long a node may take to answer before the worker moves
         self._held = held
         self._changed = threading.Condition()
         self._session: Optional[Session] = None
@@ -117,16 +139,48 @@ class Registration:
         """A request of ``session`` failed. Returns after a pause if it may still live, as while a cluster elects a
         leader; else another one is to be opened."""
         is_gone = isinstance(failure, (NotFoundError, NotReachedError)) or session.is_silent()
+        if is_gone:
+            self._leave(session, failure)
+        else:
+            self._pause_within(session, failure.retry_after or _PAUSE_FIRST)
+
+    def check_node(self) -> List[Mapping[str, Any]]:
+        """After a pause, send a heartbeat, and leave a node that is silent or has lost the leader. A claim cannot tell:
+        its node is silent anyway. Returns the attempts that the node wants stopped.
+
+        The leader last heard of the worker up to a quarter of the grace before the node froze. The pause takes an
+        eighth and the timeout a quarter, which leaves more than a third to register elsewhere.
+        """
         with self._changed:
-            if not is_gone:
-                self._changed.wait_for(lambda: self.is_closed, failure.retry_after or _PAUSE_FIRST)
-                return
+            self._changed.wait_for(lambda: self._session is not None or self.is_closed)
+            session = self._session
+        if session is None or not self._pause_within(session, session.grace / 8):
+            return []
+        try:
+            answer = session.heartbeat(self._patience)
+        except (UnavailableError, NotFoundError) as failure:
+            self._leave(session, failure)
+            return []
+        except HiveError:
+            return []  # the node is alive, and the claim meets the same refusal
+        if answer.get("should_move"):
+            self._leave(session, UnavailableError(f"{session.url} cannot reach the leader"))
+        return list(answer.get("cancel", ()))
+
+    def _pause_within(self, session: Session, seconds: float) -> bool:
+        """Whether ``session`` is still in use after the pause."""
+        with self._changed:
+            return not self._changed.wait_for(lambda: self.is_closed or self._session is not session, seconds)
+
+    def _leave(self, session: Session, failure: HiveError) -> None:
+        with self._changed:
             if self._session is not session or self.is_closed:
                 return
             self._session = None
-        if not isinstance(failure, NotFoundError):
-            self._nodes.leave(session.url)
-        self._connections.interrupt()  # the claim, which may wait for seconds yet
+            if not isinstance(failure, NotFoundError):
+                self._nodes.leave(session.url)
+            self._changed.notify_all()
+        session.abandon()
         _log.info("the worker is registering again: %s", failure)
 
     def read_inputs(self, run: Context) -> List[Mapping[str, Any]]:
@@ -157,6 +211,8 @@ class Registration:
                 session.end()
         except HiveError as failure:
             _log.warning("the worker stopped, but could not unregister: %s", failure)
+        if session is not None:
+            session.abandon()
         self._connections.close()
 
     def close(self) -> None:
@@ -168,24 +224,84 @@ class Registration:
     def _open(self) -> Session:
         began = time.monotonic()
         pause = 0.0
+        patience = self._patience
         is_warned = False
-        while not self.is_closed:
+        for count in itertools.count(1):
+            if self.is_closed:
+                break
             url = self._nodes.current
-            body = self._spec[:-1] + b',"running":' + held_text(self._held()).encode() + b"}"
             try:
-                reply = self._connections.send_to(url, Request("POST", f"{API}/sessions", body), _ANSWER_SECONDS)
-                return Session(self._connections, url, reply.json())
-            except _REFUSED_FOR_GOOD:
-                raise
+                return self._open_at(url, patience)
             except HiveError as failure:
+                is_older_node = isinstance(failure, InvalidArgumentError) and failure.field.startswith("type_modules")
+                if is_older_node and self._spec.pop("type_modules", None):
+                    continue
+                if _is_refused_for_good(failure):
+                    raise
                 self._nodes.leave(url)
-                pause = min(max(pause * 2, _PAUSE_FIRST), _PAUSE_MAX)
                 if not is_warned and time.monotonic() - began > _WARN_AFTER_SECONDS:
                     is_warned = True
                     _log.warning("the worker cannot register with any node; retrying: %s", failure)
-            with self._changed:
-                self._changed.wait_for(lambda: self.is_closed, pause)
+                if count % len(self._nodes.urls) == 0:
+                    pause = min(max(pause * 2, _PAUSE_FIRST), _PAUSE_MAX)
+                    patience = min(patience + self._patience, max(_ANSWER_SECONDS, self._patience))
+                    with self._changed:
+                        self._changed.wait_for(lambda: self.is_closed, pause)
         raise UnavailableError("the worker has stopped")
+
+    def _open_at(self, url: str, patience: float) -> Session:
+        connections = BlockingConnections(self._settings, self._nodes, 2 * patience if self.can_move else math.inf)
+        try:
+            probe_seconds = self._probe(connections, url, patience) if self.can_move else 0.0
+            body = encode(self._spec)[:-1] + b',"running":' + held_text(self._held()).encode() + b"}"
+            reply = connections.send_to(url, Request("POST", f"{API}/sessions", body), _ANSWER_SECONDS)
+            session = Session(connections, url, reply.json())
+        except BaseException:
+            connections.close()
+            raise
+        self._patience = max(session.grace / 4, 2 * probe_seconds)  # a distant node is not a silent one
+        return session
+
+    @staticmethod
+    def _probe(connections: BlockingConnections, url: str, timeout: float) -> float:
+        """How long the node takes to answer. Registering can take seconds during an election, so its timeout is too
+        long to skip a frozen node; and that node would still register the worker when it thaws."""
+        began = time.monotonic()
+        with suppress(NotFoundError, PermissionDeniedError):  # the registration explains a refusal
+            connections.send_to(url, get("/whoami"), timeout)
+        return time.monotonic() - began
+
+
+def _read_claim(reply: Reply) -> Dict[str, Any]:
+    """Python refuses to read an integer of over 4,300 digits. That must fail one task, and not every claim."""
+    try:
+        answer: Dict[str, Any] = reply.json()
+    except InternalError as failure:
+        try:
+            answer = json.loads(reply.body, parse_int=_integer_or_error)
+        except ValueError:
+            raise failure from None
+        for assignment in answer["tasks"]:
+            errors: List[ValueError] = []
+            json.dumps(assignment, default=errors.append)
+            if errors:
+                assignment["unreadable"] = str(errors[0])
+    return answer
+
+
+def _integer_or_error(digits: str) -> object:
+    try:
+        return int(digits)
+    except ValueError as failure:
+        return failure
+
+
+def _is_refused_for_good(failure: HiveError) -> bool:
+    if isinstance(failure, ResourceExhaustedError):
+        return failure.field == "quota"  # otherwise the node is only busy or full
+    if failure.message.endswith("upgrade all nodes first"):
+        return False  # a new cluster also says this, until it has agreed on its rules level
+    return isinstance(failure, (InvalidArgumentError, PermissionDeniedError, AlreadyExistsError))
 
 
 def _inputs_of(task_id: str, attempt: int) -> Steps[List[Mapping[str, Any]]]:

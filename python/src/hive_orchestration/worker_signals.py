@@ -27,7 +27,10 @@ def ending_by_signals(drain: Callable[[], None], stop: Callable[[], None]) -> It
         next(ends, stop)()
 
     for number in _NUMBERS:
-        _replaced[number] = signal.getsignal(number)
+        handler = signal.getsignal(number)
+        if number.name == "SIGHUP" and handler == signal.SIG_IGN:
+            continue  # started with nohup
+        _replaced[number] = handler
         signal.signal(number, heed)
     try:
         yield

@@ -1,4 +1,5 @@
-"""Runs tasks, so many at a time: plain functions on threads, async ones on one event loop.
+"""Runs tasks, so many at a time: plain functions on threads, async ones on one event loop. In process mode
+every task has a thread, which waits for a child process.
 
 A slot travels with the task that uses it. Whoever ends a task, a thread or the loop, takes the next one from the line
 and goes on with it; so short tasks need no change of threads in between.
@@ -7,15 +8,21 @@ and goes on with it; so short tasks need no change of threads in between.
 from __future__ import annotations
 
 import asyncio
+import logging
+import sys
 import threading
 import time
+import traceback
 from collections import deque
 from queue import SimpleQueue
 from typing import Callable, Deque, Iterable, List, Optional, Set
 
 from .context import current
 from .loop_thread import LoopThread
+from .worker_processes import Processes
 from .worker_run import Run
+
+_log = logging.getLogger("hive_orchestration.worker")
 
 _AHEAD_SECONDS = 0.02  # how much work is worth holding beyond the slots
 _SHORT_SECONDS = 0.005  # longer tasks are not held ahead at all
@@ -48,7 +55,11 @@ class Slots:
     """``count`` of them. ``ended`` is told of each task with the report of its end, on the thread that ran it.
     ``ahead_max``: tasks to hold beyond the slots, at most."""
 
-    def __init__(self, count: int, ended: Callable[[Run, bytes], None], ahead_max: int) -> None:
+    def __init__(
+        self, count: int, ended: Callable[[Run, bytes], None], ahead_max: int, processes: Optional[Processes]
+    ) -> None:
+        self._processes = processes
+        self._has_loop = processes is None
         self.pace = Pace(ahead_max)
         self.begun: Deque[Run] = deque()
         """What began, in order, for who tells the node of it."""
@@ -89,15 +100,27 @@ class Slots:
                 return taken
             taken.append(run)
 
-    def cancel(self, run: Run) -> None:
-        """Asks a task to stop, by its context, and by CancelledError if it is async."""
-        run.cancel()
-        if run.function.is_async and self._loop_thread is not None:
-            self._loop_thread.loop.call_soon_threadsafe(_cancel_task, run)
+    def stop(self, run: Run, reason: str) -> None:
+        """Ask a task to stop."""
+        run.stop(reason)
+        if self._processes is not None:
+            self._processes.stop(run)
+
+    def force_stop(self, run: Run) -> None:
+        """Kill the process of a task that did not stop when asked. A thread cannot be killed, so log where it is."""
+        if self._processes is not None:
+            _log.warning("killing the process of a task that did not stop %s", run.describe())
+            self._processes.kill(run)
+            return
+        frame = sys._current_frames().get(run.thread_id)
+        place = "\n" + "".join(traceback.format_stack(frame)).rstrip() if frame else ""
+        _log.warning("a task does not stop and keeps its slot; process mode can kill it %s%s", run.describe(), place)
 
     def close(self) -> None:
         """Ends the threads that are idle and the loop. To be called when no task runs any more, or none that
         matters."""
+        if self._processes is not None:
+            self._processes.close()
         for _ in self._threads:
             self._plain.put(None)
         if self._loop_thread is not None:
@@ -120,8 +143,8 @@ class Slots:
         return run
 
     def _start(self, run: Run) -> None:
-        if run.function.is_async:
-            self._loop().call_soon_threadsafe(self._start_async, run)
+        if run.function.is_async and self._has_loop:
+            self.loop().call_soon_threadsafe(self._start_async, run)
             return
         if not self._idle.acquire(blocking=False):
             thread = threading.Thread(target=self._work, name=f"hive-slot-{len(self._threads)}", daemon=True)
@@ -131,11 +154,12 @@ class Slots:
 
     def _work(self) -> None:
         """A thread: waits for a task, runs it and all that follow in its slot."""
+        call = Run.call if self._processes is None else self._processes.call
         run = self._plain.get()
         while run is not None:
-            while run is not None and not run.function.is_async:
+            while run is not None and not (run.function.is_async and self._has_loop):
                 self._note_start(run)
-                self._note_end(run, run.call())
+                self._note_end(run, call(run))
                 run = self._next()
             if run is not None:
                 self._start(run)
@@ -167,15 +191,9 @@ class Slots:
         self.pace.note(time.monotonic() - run.began_at)
         self._ended(run, report)
 
-    def _loop(self) -> asyncio.AbstractEventLoop:
+    def loop(self) -> asyncio.AbstractEventLoop:
         """Of the async functions; begins with the first of them."""
         with self._lock:
             if self._loop_thread is None:
                 self._loop_thread = LoopThread("hive-async")
             return self._loop_thread.loop
-
-
-def _cancel_task(run: Run) -> None:
-    """On the loop. A task that has not begun sees for itself that it is canceled."""
-    if run.task is not None:
-        run.task.cancel()

@@ -1,0 +1,158 @@
+"""A child of a worker in process mode: runs one task at a time for its parent.
+
+Messages are marshaled tuples. The parent sends an assignment, or nothing to end the child. The child answers its start
+with READY or BROKEN, and each assignment with any number of LOG and PROGRESS messages and then one END. Requests to
+stop a task come on a second connection, so that they are read while the function runs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import marshal
+import sys
+import threading
+from contextlib import suppress
+from multiprocessing.connection import Connection
+from typing import Any, Mapping, Optional, Tuple
+
+from .context import current
+from .forks import renew_in_children
+from .loop_thread import LoopThread
+from .tasks import TaskFunction
+from .worker_failures import sendable, traceback_of
+from .worker_hooks import Hooks
+from .worker_options import WorkerOptions
+from .worker_run import Run
+
+READY, BROKEN, LOG, PROGRESS, END = range(5)
+
+
+class _ChildRun(Run):
+    """Leaves log and progress to the parent, which has to go on with the log if this process is killed."""
+
+    __slots__ = ("child",)
+    child: Child
+
+    def progress(self, fraction: float, message: str = "") -> None:
+        if self._tell is not None:
+            self.child.forward(self, PROGRESS, self.progress_report(fraction, message))
+
+    def log(self, text: str, stream: str = "stdout") -> None:
+        if self._tell is None:
+            super().log(text, stream)
+        else:
+            self.child.forward(self, LOG, str.__str__(sendable(text)), str.__str__(stream))
+
+
+class Child:
+    """The life of one child process."""
+
+    def __init__(
+        self,
+        connections: Tuple[Connection, Connection],
+        functions: Mapping[str, TaskFunction[Any, Any, Any]],
+        hooks: Hooks,
+        options: WorkerOptions,
+    ) -> None:
+        self._parent, self._stops = connections
+        self._functions = functions
+        self._hooks = hooks
+        self._options = options
+        self._loop_thread: Optional[LoopThread] = None
+        self._sending = threading.Lock()
+        self._stopping = threading.Lock()  # guards _run and _last_stop
+        self._run: Optional[_ChildRun] = None
+        self._last_stop = ("", "")  # a request to stop can overtake its assignment
+        renew_in_children(self)
+
+    def renew(self) -> None:
+        """In a process that a function forks: the parent must see the connections close when this child dies."""
+        self._parent.close()
+        self._stops.close()
+        if self._run is not None:
+            self._run.leave_worker()
+
+    def serve(self) -> None:
+        """Returns when the parent ends this child, or when it is due to be replaced."""
+        try:
+            self._hooks.run_start(self._loop)
+        except BaseException as failure:
+            self._parent.send_bytes(marshal.dumps((BROKEN, traceback_of(failure))))
+            return
+        threading.Thread(target=self._listen_for_stops, name="hive-stops", daemon=True).start()
+        with suppress(EOFError, OSError):  # the parent has died
+            self._parent.send_bytes(marshal.dumps((READY,)))
+            self._run_tasks()
+        self._hooks.run_stop(self._loop)
+
+    def forward(self, run: Run, *message: Any) -> None:
+        """Send a message about ``run``, unless it comes from a thread that has outlived the task."""
+        with self._sending:
+            if not run.has_ended:
+                self._parent.send_bytes(marshal.dumps(message))
+
+    def _run_tasks(self) -> None:
+        count = 0
+        is_last = False
+        while not is_last and (message := self._parent.recv_bytes()):
+            run = self._begin(marshal.loads(message))
+            if run.function.is_async:
+                report = asyncio.run_coroutine_threadsafe(run.call_async(), self._loop()).result()
+            else:
+                report = run.call()
+            count += 1
+            is_last = self._is_used_up(count)
+            flush_streams()  # a later task may get this process killed
+            with self._sending:
+                run.has_ended = True
+                self._parent.send_bytes(marshal.dumps((END, report, is_last)))
+
+    def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
+        function = self._functions[assignment["spec"]["type"]]
+        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._hooks.around)
+        run.child = self
+        current.set(run)
+        with self._stopping:
+            self._run = run
+            self._apply_stop()
+        return run
+
+    def _is_used_up(self, count: int) -> bool:
+        options = self._options
+        return 0 < options.tasks_per_process_max <= count or (
+            options.process_memory_max > 0 and _peak_memory_bytes() > options.process_memory_max
+        )
+
+    def _listen_for_stops(self) -> None:
+        with suppress(EOFError, OSError):
+            while True:
+                stop = marshal.loads(self._stops.recv_bytes())
+                with self._stopping:
+                    self._last_stop = stop
+                    self._apply_stop()
+
+    def _apply_stop(self) -> None:
+        name, reason = self._last_stop
+        if self._run is not None and self._run.name == name:
+            self._run.stop(reason)
+
+    def _loop(self) -> asyncio.AbstractEventLoop:
+        if self._loop_thread is None:
+            self._loop_thread = LoopThread("hive-async")
+        return self._loop_thread.loop
+
+
+def flush_streams() -> None:
+    """Write buffered output: a fork would repeat it, and ``os._exit`` would lose it."""
+    for stream in (sys.stdout, sys.stderr):
+        try:  # noqa: SIM105 - runs after every task, and suppress() is slower
+            stream.flush()
+        except (AttributeError, OSError, ValueError):
+            pass
+
+
+def _peak_memory_bytes() -> int:
+    import resource  # missing on Windows
+
+    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    return peak if sys.platform == "darwin" else peak * 1024

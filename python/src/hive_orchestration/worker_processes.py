@@ -1,0 +1,242 @@
+"""Process mode, the parent's side: each slot's thread hands its task to a child and waits for the end."""
+
+from __future__ import annotations
+
+import logging
+import marshal
+import signal
+import socket
+import threading
+import time
+from collections import deque
+from contextlib import suppress
+from multiprocessing.connection import Connection
+from typing import Any, Callable, Deque, Dict, Mapping, Optional, Sequence, Set, Tuple
+
+from .errors import HiveError, InternalError
+from .forks import renew_in_children
+from .tasks import TaskFunction
+from .worker_child import BROKEN, END, LOG, PROGRESS, Child
+from .worker_forker import Forker, kill_group
+from .worker_hooks import Hooks
+from .worker_options import WorkerOptions
+from .worker_run import Run
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_STOP_HOOKS_SECONDS = 10.0
+_BROKEN_PAUSE_SECONDS = 1.0
+
+
+class _StartError(Exception):
+    """A start hook failed in a child. The message is its traceback."""
+
+
+class _Process:
+    """One child. Raises OSError or EOFError once it has died."""
+
+    def __init__(self, forker: Forker) -> None:
+        self._forker = forker
+        self.tasks, their_tasks = _connected_pair()
+        self._stops, their_stops = _connected_pair()
+        renew_in_children(self)
+        with their_tasks, their_stops:
+            self._pid = forker.fork([their_tasks.fileno(), their_stops.fileno()])
+        self._lock = threading.Lock()  # guards _stops and _is_ended
+        self._is_ended = False
+        self.is_ready = False
+        self.is_spent = False
+        """Whether the child takes no more tasks."""
+
+    def renew(self) -> None:
+        self.tasks.close()
+        self._stops.close()
+
+    def wait_ready(self) -> None:
+        """Wait for the start hooks."""
+        kind, *details = marshal.loads(self.tasks.recv_bytes())
+        if kind == BROKEN:
+            raise _StartError(*details)
+        self.is_ready = True
+
+    def ask_to_stop(self, run: Run) -> None:
+        with self._lock, suppress(OSError):
+            self._stops.send_bytes(marshal.dumps((run.name, run.stop_reason)))
+
+    def ask_to_exit(self) -> None:
+        with suppress(OSError):
+            self.tasks.send_bytes(b"")
+
+    def kill(self) -> None:
+        with self._lock:
+            self.is_spent = True
+            if not self._is_ended:
+                kill_group(self._pid)
+
+    def end(self, seconds: float) -> Optional[int]:
+        """Give the child this long to exit, then kill it. Returns its exit code if that is known."""
+        with suppress(OSError):
+            self.tasks.poll(max(seconds, 0.0))
+        with self._lock:
+            self._is_ended = True
+            self.renew()
+        try:
+            return self._forker.end(self._pid)
+        except OSError:
+            kill_group(self._pid)
+            return None
+
+
+class Processes:
+    """The children of one worker. Create it before the worker starts a thread."""
+
+    def __init__(
+        self,
+        functions: Mapping[str, TaskFunction[Any, Any, Any]],
+        hooks: Hooks,
+        options: WorkerOptions,
+        fail: Callable[[HiveError], None],
+    ) -> None:
+        """Returns when the start hooks have run in every child. Raises InternalError if a child cannot start.
+        ``fail`` is called later if no child can ever start again."""
+
+        def child_main(files: Sequence[int]) -> None:
+            Child((Connection(files[0]), Connection(files[1])), functions, hooks, options).serve()
+
+        self._fail = fail
+        self._forker = Forker(child_main)
+        self._idle: Deque[_Process] = deque()
+        self._lock = threading.Lock()  # guards _busy and _killed
+        self._busy: Dict[Run, _Process] = {}
+        self._killed: Set[Run] = set()
+        try:
+            self._idle.extend(_Process(self._forker) for _ in range(options.processes))
+            for process in self._idle:
+                process.wait_ready()
+        except (_StartError, OSError, EOFError) as failure:
+            self.close()
+            raise InternalError(f"a worker process did not start: {str(failure) or 'it died'}") from None
+        except BaseException:
+            self._forker.close()
+            raise
+
+    def call(self, run: Run) -> bytes:
+        """Run a task in a child, and return the report of its end. One call per slot at a time."""
+        try:
+            message = marshal.dumps(dict(run.complete_assignment()))
+        except BaseException as failure:
+            return run.failed(failure)
+        try:
+            process = self._send(run, message)
+        except (_StartError, OSError, EOFError) as failure:
+            return self._give_back(run, failure)
+        try:
+            report = self._follow(run, process)
+        except (OSError, EOFError):
+            was_killed = self._release(run)
+            code = process.end(0.0)
+            return run.stopped() if was_killed else run.crashed(_describe_exit(code))
+        self._release(run)
+        self._idle.append(process)
+        return report
+
+    def stop(self, run: Run) -> None:
+        """Pass on the request to stop."""
+        process = self._busy.get(run)
+        if process is not None:
+            process.ask_to_stop(run)
+
+    def kill(self, run: Run) -> None:
+        """Kill the child that runs the task."""
+        with self._lock:
+            if run in self._busy:
+                self._killed.add(run)
+                self._busy[run].kill()
+
+    def close(self) -> None:
+        """Let idle children run the stop hooks, and kill the others."""
+        for run in list(self._busy):
+            self.kill(run)
+        idle = list(self._idle)
+        self._idle.clear()
+        for process in idle:
+            process.ask_to_exit()
+        deadline = time.monotonic() + _STOP_HOOKS_SECONDS
+        for process in idle:
+            process.end(deadline - time.monotonic())
+        self._forker.close()
+
+    def _send(self, run: Run, message: bytes) -> _Process:
+        """Hand the task to an idle child, or to a new one. A child that died while idle is not the task's fault."""
+        while True:
+            process = self._take_idle() or _Process(self._forker)
+            was_idle = process.is_ready
+            with self._lock:
+                self._busy[run] = process
+            try:
+                if not was_idle:
+                    process.wait_ready()
+                process.tasks.send_bytes(message)
+            except (_StartError, OSError, EOFError):
+                was_killed = self._release(run)
+                process.end(0.0)
+                if was_killed or not was_idle:
+                    raise
+            else:
+                if run.stop_reason:
+                    process.ask_to_stop(run)
+                return process
+
+    def _take_idle(self) -> Optional[_Process]:
+        try:
+            process = self._idle.pop()
+        except IndexError:
+            return None
+        if process.is_spent:
+            process.end(_STOP_HOOKS_SECONDS)
+            return None
+        return process
+
+    def _follow(self, run: Run, process: _Process) -> bytes:
+        while True:
+            kind, *details = marshal.loads(process.tasks.recv_bytes())
+            if kind == END:
+                if details[1]:
+                    process.is_spent = True
+                return bytes(details[0])
+            if kind == LOG:
+                run.log(*details)
+            elif kind == PROGRESS:
+                run.tell("progress", details[0])
+
+    def _release(self, run: Run) -> bool:
+        """Whether the task's child was killed."""
+        with self._lock:
+            del self._busy[run]
+            was_killed = run in self._killed
+            self._killed.discard(run)
+        return was_killed
+
+    def _give_back(self, run: Run, failure: Exception) -> bytes:
+        if run.stop_reason:
+            return run.stopped()
+        _log.error("a worker process did not start: %s", str(failure) or "it died")
+        if self._forker.has_died:
+            self._fail(InternalError(str(failure)))
+        time.sleep(_BROKEN_PAUSE_SECONDS)
+        return run.report("returned", {"why": "the worker could not start a process", "is_workers_cause": True})
+
+
+def _connected_pair() -> Tuple[Connection, Connection]:
+    ours, theirs = socket.socketpair()
+    for end in (ours, theirs):
+        end.setblocking(True)  # whatever socket.setdefaulttimeout() says
+    return Connection(ours.detach()), Connection(theirs.detach())
+
+
+def _describe_exit(code: Optional[int]) -> str:
+    if code is None:
+        return "the task's process died"
+    if code >= 0:
+        return f"the task's process exited with code {code}"
+    return f"the task's process was killed by signal {-code} ({signal.strsignal(-code)})"

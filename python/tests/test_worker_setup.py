@@ -1,0 +1,292 @@
+"""A worker's address, grace, type names, hooks, captured output and trace context."""
+
+import asyncio
+import json
+import logging
+import os
+import sys
+import threading
+import urllib.request
+
+import pytest
+from fake_node import FakeNode, run_program
+from lossy_proxy import LossyProxy
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import (
+    AlreadyExistsError,
+    Client,
+    Context,
+    InvalidArgumentError,
+    PlanBuilder,
+    TaskError,
+    TaskFailedError,
+    Worker,
+    create_task,
+    get_client,
+    get_task,
+    set_client,
+    task,
+    wait_all,
+)
+from hive_orchestration.exchange import Reply
+from hive_orchestration.worker_session import _read_claim
+
+# Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+
+MODES = pytest.mark.parametrize("mode", [{"slots": 1}, {"processes": 1}], ids=["threads", "processes"])
+
+module_worker = Worker()  # made before any test has a node
+
+
+@module_worker.task
+def greet(name: str) -> str:
+    return f"hello {name}"
+
+
+@pytest.mark.parametrize("name", ["first", "second"])
+def test_a_module_level_worker_follows_each_test_to_its_node(hive_server, name):
+    with module_worker:
+        assert greet.submit(name).result(SECONDS) == f"hello {name}"
+        with pytest.raises(InvalidArgumentError, match="already running"):
+            module_worker.start()
+
+
+def test_a_worker_follows_set_client_unless_it_has_a_url(hive_server):
+    with LossyProxy(hive_server.url) as proxy:
+        set_client(Client(proxy.url))
+        with Worker(tasks=[greet], url=hive_server.url) as worker:
+            assert worker.wait_active(SECONDS)
+        assert proxy.heard == b""
+        with Worker(tasks=[greet]) as worker:
+            assert worker.wait_active(SECONDS)
+        assert b"POST /api/v1/sessions " in proxy.heard
+
+
+def test_a_worker_with_its_own_grace_outlasts_the_nodes(hive_server):
+    """Both workers lose their connection at the same moment."""
+    with LossyProxy(hive_server.url) as proxy:
+        workers = [
+            Worker("patient", tasks=[greet], url=proxy.url, grace=60),
+            Worker("usual", tasks=[greet], url=proxy.url),
+        ]
+        for worker in workers:
+            worker.start()
+            assert worker.wait_active(SECONDS)
+    proxy.cut()
+    eventually(lambda: get_client().get_worker("usual").status == "lost", "the usual grace is over")
+    assert get_client().get_worker("patient").status == "active"
+    for worker in workers:
+        worker.stop()
+        assert worker.wait(SECONDS)
+
+
+def test_a_session_over_http_gets_the_grace_that_it_asks_for(hive_server):
+    request = urllib.request.Request(f"{hive_server.url}/api/v1/sessions", b'{"name": "w", "grace_ms": 45000}')
+    request.add_header("Content-Type", "application/json")
+    with urllib.request.urlopen(request, timeout=SECONDS) as answer:
+        assert json.load(answer)["grace_ms"] == 45_000
+
+
+def process_in(module, *type_name):
+    def process():
+        return module
+
+    process.__module__ = module
+    return task(*type_name)(process)
+
+
+def test_a_second_worker_with_another_function_of_the_same_name_is_refused(hive_server):
+    with Worker("biller", tasks=[process_in("billing")]) as first:
+        assert first.wait_active(SECONDS)
+        with pytest.raises(AlreadyExistsError) as caught, Worker(tasks=[process_in("mail")]) as second:
+            assert not second.wait_active(SECONDS)
+        assert all(word in str(caught.value) for word in ("process", "billing", "mail", "biller"))
+        for function in (process_in("billing"), process_in("__main__"), process_in("mail", "process")):
+            with Worker(tasks=[function]) as welcome:
+                assert welcome.wait_active(SECONDS)
+
+
+def test_a_worker_leaves_out_what_an_older_node_refuses():
+    assignments = iter([{"task_id": "task-1", "attempt": 1, "spec": {"type": "fails"}}])
+    accepted, is_draining = [], threading.Event()
+
+    def answer(_action, place, body):
+        for field in ("type_modules", "error", "retry_after_ms"):
+            if f'"{field}"' in json.dumps(body):
+                return 400, {"code": "invalid_argument", "detail": "unknown field", "field": field}
+        if place == "reports":
+            accepted.extend(report["failed"] for report in body["reports"] if "failed" in report)
+            return 200, {"items": [{} for _ in body["reports"]]}
+        if place == "drain":
+            is_draining.set()
+        tasks = list(assignments) if place == "claim" else []
+        return 200, {"session_id": "s", "grace_ms": 2000, "tasks": tasks, "is_draining": is_draining.is_set()}
+
+    def fails():
+        raise TaskError("later", retry_after=5)
+
+    with FakeNode(answer) as node, Worker(tasks=[fails], url=node.url):
+        assert eventually(lambda: accepted, "the failure is reported") == [{"message": "later", "is_retryable": True}]
+
+
+def test_an_integer_that_python_refuses_to_read_fails_only_its_task():
+    def assignment(number, name):
+        return b'{"task_id":"task-%d","attempt":1,"spec":{"type":"greet","payload":{"name":%b}}}' % (number, name)
+
+    claim = b'{"tasks":[%b,%b]}' % (assignment(1, b"9" * 5000), assignment(2, b'"Ada"'))
+    first, second = _read_claim(Reply(200, "application/json", claim))["tasks"]
+    assert ("4300" in first.get("unreadable", "")) == hasattr(sys, "get_int_max_str_digits")
+    assert second == {"task_id": "task-2", "attempt": 1, "spec": {"type": "greet", "payload": {"name": "Ada"}}}
+
+
+def test_clients_and_workers_reach_a_node_below_a_path(hive_server):
+    async def ask(client):
+        return await client.get_task("task-0000000000001")
+
+    with LossyProxy(hive_server.url) as proxy:
+        client = Client(f"{proxy.url}/hive/")
+        client.get_task("task-0000000000001")
+        asyncio.run(ask(client))
+        client.close()
+    assert proxy.heard.count(b"GET /hive/api/v1/tasks/") == 2
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_client_follows_its_token_file(hive_server, tmp_path, monkeypatch, is_async):
+    admin, path = hive_server.client, tmp_path / "token"
+    path.write_text(admin.create_token("old", "reader").secret)
+    monkeypatch.setenv("HIVE_CLIENT_TOKEN_FILE", str(path))
+
+    async def ask():
+        return await get_client().list_tasks()
+
+    call = (lambda: asyncio.run(ask())) if is_async else (lambda: get_client().list_tasks())
+    assert call() == []
+    path.write_text("")  # half written
+    get_client().settings.credentials.reread()
+    assert get_client().settings.token
+    path.write_text(admin.create_token("new", "reader").secret)
+    admin.revoke_token("old")
+    assert call() == []
+
+
+@MODES
+def test_hooks_run_in_the_process_of_the_functions(hive_server, tmp_path, mode):
+    worker = Worker(**mode)
+    notes, loops = tmp_path / "notes", []
+
+    def note(text):
+        with notes.open("a") as file:
+            print(text, os.getpid(), file=file)
+
+    @worker.on_start
+    async def connect():
+        loops.append(asyncio.get_running_loop())
+        note("start")
+
+    worker.on_stop(lambda: note("stop"))
+    worker.on_stop(lambda: 1 / 0)
+
+    @worker.around_task
+    def wrap(ctx: Context):
+        note(f"before-{ctx.task_type}")
+        try:
+            yield
+        except ValueError as failure:
+            note("failed")
+            raise TaskError("translated", is_retryable=False) from failure
+        note("after")
+
+    @worker.task
+    async def works():
+        return [loops == [asyncio.get_running_loop()], os.getpid()]
+
+    @worker.task
+    def fails():
+        raise ValueError
+
+    with worker:
+        is_same_loop, pid = works.submit().result(SECONDS)
+        with pytest.raises(TaskFailedError, match="translated"):
+            fails.submit().result(SECONDS)
+    assert is_same_loop
+    words = ("start", "before-works", "after", "before-fails", "failed", "stop")
+    assert notes.read_text().splitlines() == [f"{word} {pid}" for word in words]
+
+
+def test_an_async_hook_around_tasks_is_refused():
+    async def wrap(ctx):
+        yield ctx
+
+    with pytest.raises(InvalidArgumentError, match="cannot be async"):
+        Worker().around_task(wrap)
+
+
+@pytest.mark.parametrize("mode", [{"slots": 4}, {"processes": 2}], ids=["threads", "processes"])
+def test_print_and_logging_go_to_the_log_of_their_own_task(hive_server, mode):
+    worker = Worker(capture_output=True, **mode)
+    stdout = sys.stdout
+
+    def speak(number):
+        print("line", number)
+        logging.getLogger("app").warning("number %d", number)
+        print("unfinished", end="", file=sys.stderr)
+
+    @worker.task
+    async def speak_async(number):
+        await asyncio.sleep(0)
+        speak(number)
+
+    functions = [worker.task(speak), speak_async]
+    with worker:
+        print("not a task's")
+        handles = [functions[number % 2].submit(number) for number in range(8)]
+        wait_all(handles, SECONDS)
+    logs = [get_client().get_task_logs(handle.task_id) for handle in handles]
+    assert logs == [f"line {number}\nWARNING app: number {number}\nunfinished\n" for number in range(8)]
+    assert sys.stdout is stdout
+
+
+TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
+CALLER = f"00-{TRACE}-00f067aa0ba902b7-01"
+
+
+@MODES
+def test_the_trace_reaches_the_function_and_the_work_that_it_creates(hive_server, mode):
+    worker = Worker(**mode)
+
+    @worker.task
+    def parent(ctx: Context):
+        plan = PlanBuilder()
+        plan.step("step", "child")
+        return [ctx.trace_parent, create_task("child"), plan.submit().plan_id]
+
+    with worker:
+        own, *created = get_task(create_task("parent", trace_parent=CALLER), wait=SECONDS).result
+    assert own.startswith(f"00-{TRACE}-")
+    assert own != CALLER  # the span of the attempt
+    for task_id in created:
+        with urllib.request.urlopen(f"{hive_server.url}/api/v1/tasks/{task_id}", timeout=SECONDS) as answer:
+            assert json.load(answer)["spec"]["trace_parent"] == own
+
+
+OPENTELEMETRY = """
+from opentelemetry.sdk.trace import TracerProvider
+from hive_orchestration import Context, Worker, task
+
+tracer = TracerProvider().get_tracer("test")
+
+@task
+def inner(ctx: Context):
+    with tracer.start_as_current_span("work") as span:
+        return [hex(span.parent.trace_id), f"{span.parent.span_id:016x}" in ctx.trace_parent]
+
+with Worker(tasks=[inner]), tracer.start_as_current_span("request") as span:
+    assert inner.submit().result(20) == [hex(span.context.trace_id), True]
+"""
+
+
+def test_opentelemetry_spans_continue_across_a_task(hive_server):
+    run_program(OPENTELEMETRY, hive_server.url)

@@ -1,0 +1,23 @@
+"""Waiting for a condition in tests."""
+
+import time
+
+SECONDS = 20.0
+
+
+def eventually(condition, what):
+    """The first true value of ``condition``."""
+    deadline = time.monotonic() + SECONDS
+    while not (value := condition()):
+        assert time.monotonic() < deadline, f"timed out waiting until {what}"
+        time.sleep(0.05)
+    return value
+
+
+def is_alive(pid):
+    """False for a zombie too: in a container, nobody may reap it."""
+    try:
+        with open(f"/proc/{pid}/stat") as status:
+            return status.read().rpartition(") ")[2][0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
