@@ -1,4 +1,4 @@
-"""The fixture ``hive_server``. pytest finds it by itself once the package is installed."""
+"""The fixtures ``hive_server`` and ``hive_eager``. pytest finds them by itself once the package is installed."""
 
 from __future__ import annotations
 
@@ -16,6 +16,16 @@ def hive_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[object]:
     with Server() as server:
         monkeypatch.setenv("HIVE_URL", server.url)
         monkeypatch.delenv("HIVE_TOKEN", raising=False)
+        monkeypatch.delenv("HIVE_CLIENT_TOKEN_FILE", raising=False)
         set_client(None)
         yield server
         set_client(None)
+
+
+@pytest.fixture
+def hive_eager() -> Iterator[None]:
+    """``submit`` and ``map`` of task functions run in place, without a node."""
+    from .eager import eager
+
+    with eager():
+        yield

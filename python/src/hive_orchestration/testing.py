@@ -6,7 +6,8 @@
         with Server() as server:
             task_id = server.client.create_task("greet", {"name": "you"})
 
-With pytest there is a fixture, ``hive_server``, which also makes the node the default one of the test.
+With pytest there is a fixture, ``hive_server``, which also makes the node the default one of the test. Unit tests
+that need no node use :func:`eager`, or the fixture ``hive_eager``.
 """
 
 from __future__ import annotations
@@ -19,12 +20,17 @@ import socket
 import subprocess
 import tempfile
 import time
+from contextlib import suppress
+from importlib import import_module
 from pathlib import Path
 from types import TracebackType
-from typing import Mapping, Optional, Sequence, Type
+from typing import Mapping, Optional, Sequence, Type, Union
 
 from .client import Client
+from .eager import eager
 from .errors import NotFoundError, UnavailableError
+
+__all__ = ["Server", "eager", "find_program"]
 
 _READY_SECONDS = 20.0
 _END_SECONDS = 10.0
@@ -35,16 +41,25 @@ _FREE_PORTS = {"HIVE_NODE_LISTEN": "127.0.0.1:0", "HIVE_NODE_METRICS_LISTEN": "1
 class Server:
     """A ``hived`` of its own: free ports, a temporary folder that goes with it.
 
-    The program is the one that the variable ``HIVED`` names, or ``hived`` on the PATH.
+    The program is the one that :func:`find_program` finds.
     """
 
-    def __init__(self, arguments: Sequence[str] = (), environment: Optional[Mapping[str, str]] = None) -> None:
+    _has_own_session = False
+
+    def __init__(
+        self,
+        arguments: Sequence[str] = (),
+        environment: Optional[Mapping[str, str]] = None,
+        *,
+        data_dir: Union[str, Path, None] = None,
+    ) -> None:
         """``arguments`` of the program, and its ``environment``, such as ``{"HIVE_WORKERS_GRACE_MS": "500"}``; of this
-        process's variables those for hive are left out."""
+        process's variables those for hive are left out. ``data_dir``: a data directory that outlives the server."""
         self.url = ""
         """Of the HTTP API, once started."""
         self._program = find_program()
         self.folder = Path(tempfile.mkdtemp(prefix="hive-"))
+        self._data = self.folder / "data" if data_dir is None else Path(data_dir)
         self._arguments = list(arguments)
         others = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
         self._environment = {**others, **_FREE_PORTS, **(environment or {})}
@@ -62,8 +77,7 @@ class Server:
         """Starts the node and returns when it serves. After :meth:`kill` or :meth:`stop`: with the same data and
         port."""
         address = self.url.rpartition("/")[2] or "127.0.0.1:0"
-        data = self.folder / "data"
-        (data / "ports.json").unlink(missing_ok=True)
+        data = self._data
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as ready, (self.folder / "log").open("ab") as log:
             notify = str(self.folder / f"ready-{time.monotonic_ns()}")
             ready.bind(notify)
@@ -73,11 +87,12 @@ class Server:
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
+                start_new_session=self._has_own_session,
             )
             self._wait_until(ready)
         ports = json.loads((data / "ports.json").read_text())
         scheme = "https" if "https" in ports else "http"
-        self.url = f"{scheme}://127.0.0.1:{ports[scheme]}"
+        self.url = f"{scheme}://{address.rpartition(':')[0]}:{ports[scheme]}"
         return self
 
     def stop(self) -> None:
@@ -120,7 +135,10 @@ class Server:
                 if self._process.poll() is not None:
                     break
         self.kill()
-        raise UnavailableError(f"{self._program} did not start: {self.log()[-_LOG_TOLD:].strip()}")
+        raise UnavailableError(f"{self._program} did not start: {self._log_tail()}")
+
+    def _log_tail(self) -> str:
+        return self.log()[-_LOG_TOLD:].strip()
 
     def _end(self, by: signal.Signals) -> None:
         if self._process is None:
@@ -135,10 +153,19 @@ class Server:
 
 
 def find_program() -> str:
-    """The path of ``hived``. Raises NotFoundError."""
-    program = os.environ.get("HIVED") or shutil.which("hived")
+    """The path of ``hived``: the variable ``HIVED``, else the package ``hive-orchestration-server``, else the PATH.
+
+    Raises NotFoundError."""
+    program = os.environ.get("HIVED") or _packaged_program() or shutil.which("hived")
     if not program or not os.access(program, os.X_OK):
         raise NotFoundError(
-            f"cannot find the program {program or 'hived'}", next_step="put hived on the PATH, or set HIVED to its path"
+            f"cannot find the program {program or 'hived'}",
+            next_step="install hive-orchestration-server, put hived on the PATH, or set HIVED to its path",
         )
     return os.path.abspath(program)
+
+
+def _packaged_program() -> Optional[str]:
+    with suppress(ImportError):
+        return str(import_module("hive_orchestration_server").program("hived"))
+    return None
