@@ -2,7 +2,7 @@
 """Measures the package beside Celery on Redis, with an fsync before each answer, and beside Dask, in turn.
 
     pip install 'celery[redis]' distributed    and Debian's redis-server; who is not installed is left out
-    bench/compare.py [--tasks N] [--rounds N]
+    bench/compare.py [--tasks N] [--rounds N] [--baseline CHECKOUT [--baseline-hived PROGRAM]]
 
 HIVED names hive's node, TMPDIR the disk. Each figure is the median of the rounds. Dask keeps nothing on disk, and its
 submit has no answer of its own, so "one at a time" is there the whole way to the result.
@@ -23,6 +23,7 @@ from collections import defaultdict
 from concurrent.futures import ProcessPoolExecutor
 from importlib.util import find_spec
 from typing import Any, Callable, Dict, Iterator, List
+from unittest import mock
 
 import figures
 from figures import FOLDER, Figures, rate
@@ -30,17 +31,25 @@ from figures import FOLDER, Figures, rate
 ONE = "creates one at a time, 1/s"
 BATCH = "creates in batches, 1/s"
 LIFE = "noop from create to end, 1/s"
+PLAIN = "plain noop, 8 threads, 1/s"
+FORKED = "plain noop, 8 processes, 1/s"
 START = "call to start, p50 ms"
 POOLS = ("solo", "threads", "prefork")
 STARTS = 300
 
 
 def measure_hive(count: int) -> Figures:
+    return {**measure_threads(count), FORKED: figures.measure_processes(count)}
+
+
+def measure_threads(count: int) -> Figures:
+    """What every release of the package can do."""
     found = figures.measure(count)
     return {
         ONE: found[ONE],
         BATCH: found[BATCH],
         LIFE: max(value for name, value in found.items() if name.startswith("noop")),
+        PLAIN: found["noop from create to end, 8 slots, 1/s"],
         START: found[START],
     }
 
@@ -119,7 +128,10 @@ def measure_celery(count: int) -> Figures:
             arguments = f"-A celery_tasks worker -P {pool} -c 8 --without-gossip --without-mingle --without-heartbeat"
             with process(sys.executable, "-m", "celery", *arguments.split()):
                 celery_tasks.now.delay().get(timeout=60)
-                found[LIFE] = max(found[LIFE], rate(count, run))
+                pool_rate = rate(count, run)
+                found[LIFE] = max(found[LIFE], pool_rate)
+                if pool != "solo":
+                    found[FORKED if pool == "prefork" else PLAIN] = pool_rate
                 found[START] = min(found[START], median_start(lambda: celery_tasks.now.delay().get(timeout=60)))
     return found
 
@@ -144,8 +156,19 @@ def main() -> None:
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("--tasks", type=int, default=5_000, help="a figure (default 5000)")
     options.add_argument("--rounds", type=int, default=3)
+    options.add_argument("--baseline", metavar="CHECKOUT", help="also measure the package of this checkout of hive")
+    options.add_argument("--baseline-hived", metavar="PROGRAM", help="the node for that package (default: the same)")
     chosen = options.parse_args()
     systems: Dict[str, Callable[[int], Figures]] = {"hive": measure_hive}
+    environments: Dict[str, Dict[str, str]] = defaultdict(dict)
+    if chosen.baseline:
+        source = os.path.abspath(os.path.join(chosen.baseline, "python/src"))
+        if not os.path.isdir(source):
+            options.error(f"--baseline: there is no {source}")
+        systems["baseline"] = measure_threads
+        environments["baseline"]["BENCH_SOURCE"] = source
+        if chosen.baseline_hived:
+            environments["baseline"]["HIVED"] = chosen.baseline_hived
     if find_spec("celery") and find_spec("redis") and shutil.which("redis-server"):
         systems["celery"] = measure_celery
     if find_spec("distributed"):
@@ -153,12 +176,16 @@ def main() -> None:
     found: Dict[str, Dict[str, List[float]]] = {name: defaultdict(list) for name in systems}
     for _ in range(chosen.rounds):
         for name, measure in systems.items():
-            with processes(1) as own:
+            with mock.patch.dict(os.environ, environments[name]), processes(1) as own:
                 for figure, value in own.submit(measure, chosen.tasks).result().items():
                     found[name][figure].append(value)
-    print(f"{'':32}" + "".join(f"{name:>32}" for name in systems))
-    for figure in (ONE, BATCH, LIFE, START):
-        print(f"{figure:32}" + "".join(f"{spread(found[name][figure]):>32}" for name in systems))
+    print(f"{'':32}" + "".join(f"{name:>36}" for name in systems))
+    for figure in (ONE, BATCH, LIFE, PLAIN, FORKED, START):
+        print(f"{figure:32}" + "".join(f"{spread(found[name][figure]):>36}" for name in systems))
+    for figure, other in ((PLAIN, "baseline"), (FORKED, "celery")):
+        if other in systems:
+            ratio = statistics.median(found["hive"][figure]) / statistics.median(found[other][figure])
+            print(f"{figure}: hive has {ratio:.2f} times the rate of {other}")
 
 
 def spread(values: List[float]) -> str:

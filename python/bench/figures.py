@@ -22,7 +22,8 @@ from pathlib import Path
 from typing import Callable, Dict, Iterator, List
 
 FOLDER = Path(__file__).resolve().parent
-sys.path.insert(0, str(FOLDER.parent / "src"))
+SOURCE = os.environ.get("BENCH_SOURCE", str(FOLDER.parent / "src"))  # of the package to measure
+sys.path.insert(0, SOURCE)
 
 from hive_orchestration import create_task, create_tasks, get_client, set_client, task  # noqa: E402
 from hive_orchestration.testing import Server  # noqa: E402
@@ -59,6 +60,16 @@ def measure(count: int) -> Figures:
     return figures
 
 
+def measure_processes(count: int) -> float:
+    """No-op tasks a second from create to end, with 8 child processes."""
+    with Server() as server:
+        os.environ["HIVE_URL"] = server.url
+        set_client(None)
+        with worker_process(8, "processes"):
+            now.submit().result(10)
+            return rate(count, partial(run_all, "noop", count))
+
+
 def rate(count: int, work: Callable[[], object]) -> float:
     """How many a second."""
     began = time.perf_counter()
@@ -85,10 +96,10 @@ def call_to_start() -> float:
 
 
 @contextmanager
-def worker_process(slots: int) -> Iterator[None]:
+def worker_process(slots: int, mode: str = "threads") -> Iterator[None]:
     """A Python process that works for the default node."""
-    environment = {**os.environ, "PYTHONPATH": str(FOLDER.parent / "src")}
-    with subprocess.Popen([sys.executable, str(FOLDER / "worker.py"), str(slots)], env=environment) as process:
+    environment = {**os.environ, "PYTHONPATH": SOURCE}
+    with subprocess.Popen([sys.executable, str(FOLDER / "worker.py"), str(slots), mode], env=environment) as process:
         try:
             yield
         finally:

@@ -1,11 +1,12 @@
-"""The worker process that figures.py measures: one process, so many slots."""
+"""The worker process that figures.py measures: so many slots, or with "processes" so many children."""
 
+import logging
 import sys
 import time
 
 from hive_orchestration import Worker
 
-worker = Worker(slots=int(sys.argv[1]))
+worker = Worker(processes=int(sys.argv[1])) if sys.argv[2] == "processes" else Worker(slots=int(sys.argv[1]))
 
 
 @worker.task()
@@ -21,4 +22,5 @@ def now() -> float:
     return time.time()
 
 
+logging.basicConfig()  # only warnings
 worker.run()
