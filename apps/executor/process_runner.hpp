@@ -30,6 +30,7 @@ struct run_identity {
   std::string schedule = {};      // HIVE_SCHEDULE
   std::string fire_time = {};     // HIVE_FIRE_TIME
   std::string trace_parent = {};  // TRACEPARENT; empty: the task has no trace
+  std::string trace_state = {};   // TRACESTATE
 };
 
 struct run_options {
