@@ -27,7 +27,10 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
     if (command.has_register_worker()) command.mutable_register_worker()->mutable_spec()->clear_type_modules();
   }
   if (core::level_of(command) <= level) return std::nullopt;
-  return error{errc::failed_precondition, too_old, {}};
+  // A publisher can do without its metadata, and send the event again.
+  const v1::PublishEvent& event = command.publish_event();
+  const bool has_metadata = !event.task().metadata().empty() || !event.workflow().metadata().empty();
+  return error{errc::failed_precondition, too_old, has_metadata ? "metadata" : ""};
 }
 
 }  // namespace hive

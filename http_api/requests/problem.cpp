@@ -36,6 +36,7 @@ std::string next_step(const error& failure) {
       return "check the resource's current state before you try again";
     case errc::resource_exhausted:
     case errc::unavailable:
+      if (failure.field == "quota") return "remove one that is no longer needed, or raise the maximum";
       return "retry with exponential backoff";
     case errc::deadline_exceeded:
       return "the request may have succeeded; check, or retry with the same idempotency key";

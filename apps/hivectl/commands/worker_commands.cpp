@@ -87,6 +87,7 @@ int get_worker(session& context, const std::string& text) {
 struct new_worker {
   std::string name;
   std::string role;
+  std::string metadata;
   std::vector<std::string> capabilities;
 };
 
@@ -104,6 +105,7 @@ int register_worker(session& context, const new_worker& told) {
   v1::WorkerSpec spec;
   spec.set_name(told.name);
   spec.set_role(told.role);
+  spec.set_metadata(told.metadata);
   for (const auto& one : told.capabilities) spec.add_capabilities(one);
   const auto made = connection->register_worker(std::move(spec));
   if (!made) return fail(context, made.failure());
@@ -146,6 +148,7 @@ void add_commands_by_hand(CLI::App& workers, session& context) {
   auto told = std::make_shared<new_worker>();
   enter->add_option("name", told->name, "Worker name; reusing a name updates that worker")->required();
   enter->add_option("--role", told->role, "Free-form description of the worker's role");
+  enter->add_option("--metadata", told->metadata, "JSON to show with the worker");
   enter->add_option("--capability", told->capabilities, "Capability of the worker; repeatable")
       ->allow_extra_args(false);
   enter->callback([&context, told] { context.action = [&context, told] { return register_worker(context, *told); }; });

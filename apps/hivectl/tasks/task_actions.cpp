@@ -283,7 +283,8 @@ result<v1::TaskSpec> make_spec(const create_task_options& options) {
   if (const auto set = set_fairness(options.fair_key, spec); !set) return set.failure();
   if (const auto set = set_unique(options.unique, spec); !set) return set.failure();
   if (const auto durations = set_durations(options, spec); !durations) return durations.failure();
-  if (const auto items = set_items(options.items, spec); !items) return items.failure();
+  const auto items = options.axes.empty() ? set_items(options.items, spec) : set_matrix(options, spec);
+  if (!items) return items.failure();
   return spec;
 }
 

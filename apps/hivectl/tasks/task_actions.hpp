@@ -36,6 +36,9 @@ struct create_task_options {
   std::string key;
   std::vector<std::string> command;
   item_options items;
+  std::vector<std::string> axes;
+  std::string excluded;
+  std::string included;
   bool is_waiting = false;
   bool is_watching = false;
 };
@@ -142,6 +145,11 @@ void print_explanation(const session& context, task_id id, const v1::ExplainTask
 /// What says which task is to be made, also of `schedule create`: everything of `task create` but its delay, its key,
 /// and whether to wait. The positional `command` comes last.
 void add_spec_options(CLI::App& to, create_task_options& options);
+
+/// --axis, --exclude and --include. The other options of arrays must have been added before.
+void add_matrix_options(CLI::App& to, create_task_options& options);
+/// In place of set_items, if there are axes. The node checks the lists.
+result<void> set_matrix(const create_task_options& options, v1::TaskSpec& spec);
 
 /// Adds each KEY=VALUE to `to`. invalid_argument with `option` as the field.
 result<void> add_pairs(const std::vector<std::string>& texts, const std::string& option,

@@ -29,3 +29,9 @@ TEST_CASE("below rules level 20 a worker registers without the modules of its ty
   CHECK_FALSE(fit_to_level(command, core::level_19).has_value());
   CHECK(command.register_worker().spec().type_modules().empty());
 }
+
+TEST_CASE("below rules level 20 an event's metadata is refused by name") {
+  v1::Command command;
+  command.mutable_publish_event()->mutable_task()->set_metadata("{}");
+  CHECK(fit_to_level(command, core::level_19).value_or(error{}).field == "metadata");
+}

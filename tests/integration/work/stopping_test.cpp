@@ -69,7 +69,10 @@ TEST_CASE("a cancel that was lost with a worker's connection arrives when it rec
 TEST_CASE("a worker with a grace of its own outlasts a pause that loses another") {
   const node server{{"--set", "workers.grace_ms=600"}};
   const auto client = server.connect();
-  auto patient = server.start_process_worker("patient", 1, {}, {"--grace", "10m", "--metadata", R"({"build": 7})"});
+  const process patient{
+      {program("hive-worker"), "--name", "patient", "--grace", "10m", "--metadata", R"({"build": 7})"},
+      server.folder() / "patient.log",
+      server.environment()};
   const auto id = created(server, {}, "sleep 1000");
   REQUIRE(becomes(server, id, "running"));
   auto plain = server.start_process_worker("plain", 1);
