@@ -8,7 +8,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/integration/support/plan_runs.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -17,20 +17,11 @@ using nlohmann::json;
 
 namespace {
 
-constexpr int status_not_completed = 3;
-
-std::string submitted(const node& server, const std::string& text, std::vector<std::string> options = {}) {
+std::string submitted_text(const node& server, const std::string& text, std::vector<std::string> options = {}) {
   const auto path = server.folder() / "plan.yaml";
   std::ofstream{path} << text;
-  options.insert(options.begin(), {"plan", "submit"});
   options.push_back(path.string());
-  return ask(server, std::move(options)).at("plan_id").get<std::string>();
-}
-
-std::string ending_of(const node& server, const std::string& plan) {
-  const auto waited = server.ctl({"task", "wait", plan, "--for", "60s"});
-  CHECK((waited.status == 0 || waited.status == status_not_completed));
-  return ask(server, {"task", "get", plan}).at("status").at("state").get<std::string>();
+  return submitted(server, std::move(options));
 }
 
 json step_of(const node& server, const std::string& plan, const std::string& name) {
@@ -50,8 +41,8 @@ TEST_CASE("of a plan only the targets run, with what they need") {
   const std::string text =
       "steps:\n- {name: a, run: 'true'}\n- {name: b, needs: a, run: 'true'}\n- {name: c, needs: a, run: 'false'}\n"
       "finally:\n- {name: z, run: 'true'}\n";
-  const std::string plan = submitted(server, text, {"--target", "b"});
-  CHECK(ending_of(server, plan) == "completed");
+  const std::string plan = submitted_text(server, text, {"--target", "b"});
+  CHECK(end_of(server, plan) == "completed");
   CHECK(step_of(server, plan, "b").at("state") == "completed");
   CHECK(step_of(server, plan, "c").at("reason") == "not_targeted");
   CHECK(step_of(server, plan, "z").at("state") == "completed");
@@ -74,11 +65,11 @@ TEST_CASE("a secret is looked up by the worker, and shown nowhere") {
   const auto worker = server.start_process_worker("hive-worker", 2, {"PUSH_TOKEN=env-secret-value"},
                                                   {"--secrets-dir", folder.string()});
   const auto run = [&](const std::string& reference) {
-    return submitted(server,
-                     "params: {token: {secret: true, required: true}}\nsteps:\n- name: push\n"
-                     "  env: {TOKEN: '${{ params.token }}'}\n"
-                     "  run: 'echo \"is $TOKEN ${#TOKEN}\"; echo \"err $TOKEN\" >&2'\n",
-                     {"-p", "token=" + reference});
+    return submitted_text(server,
+                          "params: {token: {secret: true, required: true}}\nsteps:\n- name: push\n"
+                          "  env: {TOKEN: '${{ params.token }}'}\n"
+                          "  run: 'echo \"is $TOKEN ${#TOKEN}\"; echo \"err $TOKEN\" >&2'\n",
+                          {"-p", "token=" + reference});
   };
   const auto shown = [&](const std::string& plan) {
     const std::string task = step_of(server, plan, "push").at("task_id");
@@ -87,7 +78,7 @@ TEST_CASE("a secret is looked up by the worker, and shown nowhere") {
   };
   for (const auto& [reference, length] : {std::pair{"env:PUSH_TOKEN", "16"}, std::pair{"file:key", "17"}}) {
     const std::string plan = run(reference);
-    CHECK(ending_of(server, plan) == "completed");
+    CHECK(end_of(server, plan) == "completed");
     const std::string text = shown(plan);
     CHECK(text.find(std::string{"is *** "} + length) != std::string::npos);
     CHECK(text.find("secret-value") == std::string::npos);
@@ -96,7 +87,7 @@ TEST_CASE("a secret is looked up by the worker, and shown nowhere") {
        {std::pair{"env:NO_SUCH_TOKEN", "env:NO_SUCH_TOKEN is not in the environment of this worker"},
         std::pair{"file:nothing", "file:nothing cannot be read on this worker"}, std::pair{"file:open", "chmod 600"}}) {
     const std::string plan = run(reference);
-    CHECK(ending_of(server, plan) == "failed");
+    CHECK(end_of(server, plan) == "failed");
     const json push = step_of(server, plan, "push");
     CHECK(push.at("reason_text").get<std::string>().find(why) != std::string::npos);
     CHECK(push.at("attempt") == 1);
@@ -110,13 +101,13 @@ TEST_CASE("a secret is looked up by the worker, and shown nowhere") {
 TEST_CASE("what a step prints never names a secret") {
   const node server;
   const auto worker = server.start_process_worker("hive-worker", 2, {"PUSH_TOKEN=env-secret-value"});
-  const std::string plan = submitted(server, R"(steps:
+  const std::string plan = submitted_text(server, R"(steps:
 - {name: scan, argv: [echo, '[{"secret": "env:PUSH_TOKEN"}]']}
 - {name: one, needs: scan, env: {X: '${{ steps.scan.json[0] }}'}, run: 'echo "$X"'}
 - {name: each, needs: scan, foreach: '${{ steps.scan.json }}', env: {X: '${{ item }}'}, run: 'echo "$X"'}
 - {name: all, needs: each, argv: [echo, '${{ steps.each.results[0].output }}']}
 )");
-  REQUIRE(ending_of(server, plan) == "completed");
+  REQUIRE(end_of(server, plan) == "completed");
   for (const char* step : {"one", "all"}) {
     const std::string task = step_of(server, plan, step).at("task_id");
     CHECK(server.ctl({"task", "result", task, "--stdout"}).output == "{\"secret\":\"env:PUSH_TOKEN\"}\n");
@@ -126,8 +117,9 @@ TEST_CASE("what a step prints never names a secret") {
 TEST_CASE("an item with a zero byte fails, and is not cut there") {
   const node server;
   const auto worker = server.start_process_worker("hive-worker", 2);
-  const std::string plan = submitted(server, R"(steps: [{name: each, foreach: ["a\0b"], run: 'echo "$HIVE_ITEM"'}])");
-  CHECK(ending_of(server, plan) == "failed");
+  const std::string plan =
+      submitted_text(server, R"(steps: [{name: each, foreach: ["a\0b"], run: 'echo "$HIVE_ITEM"'}])");
+  CHECK(end_of(server, plan) == "failed");
   const std::string array = step_of(server, plan, "each").at("task_id");
   CHECK_THAT(server.ctl({"-o", "json", "task", "list", "--array", array}).output, Catch::Contains("NUL byte"));
 }
@@ -136,8 +128,8 @@ TEST_CASE("an array that its plan's deadline ends says so, and what became of it
   const node server;
   const auto worker = server.start_process_worker("hive-worker", 2);
   const std::string plan =
-      submitted(server, "deadline: 3s\nsteps: [{name: each, array: 1-100, max_parallel: 2, run: sleep 60}]");
-  CHECK(ending_of(server, plan) == "failed");
+      submitted_text(server, "deadline: 3s\nsteps: [{name: each, array: 1-100, max_parallel: 2, run: sleep 60}]");
+  CHECK(end_of(server, plan) == "failed");
   CHECK_THAT(server.ctl({"plan", "status", "--steps", plan}).output,
              Catch::Contains("plan_deadline: 100 items: 2 canceled, 98 not started"));
 }
@@ -145,22 +137,24 @@ TEST_CASE("an array that its plan's deadline ends says so, and what became of it
 TEST_CASE("retry.when is asked after a run timeout, too") {
   const node server;
   const auto worker = server.start_process_worker("hive-worker", 2);
-  const std::string plan = submitted(server, R"(failure_policy: continue
+  const std::string plan = submitted_text(server, R"(failure_policy: continue
 defaults: {timeouts: {run: 200ms}}
 steps:
 - {name: once, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code == 75}}
 - {name: twice, run: sleep 60, retry: {max_attempts: 2, backoff: 1ms, when: exit_code > 1}}
 )");
-  CHECK(ending_of(server, plan) == "failed");
+  CHECK(end_of(server, plan) == "failed");
   CHECK(step_of(server, plan, "once").at("attempt") == 1);
   CHECK(step_of(server, plan, "twice").at("attempt") == 2);
 }
 
 TEST_CASE("only those who are named may approve") {
   const node server;
-  const std::string who =
-      ask(server, {"task", "get", submitted(server, "steps: [{name: a, wait: 1ms}]")}).at("status").at("created_by");
-  const std::string plan = submitted(server, "steps: [{name: ship, wait: {approval: {prompt: ship, by: [release]}}}]");
+  const std::string who = ask(server, {"task", "get", submitted_text(server, "steps: [{name: a, wait: 1ms}]")})
+                              .at("status")
+                              .at("created_by");
+  const std::string plan =
+      submitted_text(server, "steps: [{name: ship, wait: {approval: {prompt: ship, by: [release]}}}]");
   finished refused;
   CHECK(eventually(
       [&] {
@@ -170,10 +164,10 @@ TEST_CASE("only those who are named may approve") {
   CHECK(refused.output.find("only release may answer, not " + who) != std::string::npos);
   const std::string name = who.substr(who.find(' ') + 1);
   for (const std::string& allowed : {who, name}) {
-    const std::string other =
-        submitted(server, "steps: [{name: ship, wait: {approval: {prompt: ship, by: [release, '" + allowed + "']}}}]");
+    const std::string other = submitted_text(
+        server, "steps: [{name: ship, wait: {approval: {prompt: ship, by: [release, '" + allowed + "']}}}]");
     CHECK(eventually([&] { return server.ctl({"plan", "approve", other}).status == 0; }, 10s));
-    CHECK(ending_of(server, other) == "completed");
+    CHECK(end_of(server, other) == "completed");
   }
 }
 
@@ -181,10 +175,10 @@ TEST_CASE("a plan fails with a step under finally that says so") {
   const node server;
   const auto worker = server.start_process_worker("runner", 2);
   const std::string plan =
-      submitted(server,
-                "steps: [{name: a, run: 'true'}]\nfinally:\n- {name: report, run: exit 4, fails_plan: true, "
-                "retry: {max_attempts: 1}}\n");
-  CHECK(ending_of(server, plan) == "failed");
+      submitted_text(server,
+                     "steps: [{name: a, run: 'true'}]\nfinally:\n- {name: report, run: exit 4, fails_plan: true, "
+                     "retry: {max_attempts: 1}}\n");
+  CHECK(end_of(server, plan) == "failed");
   CHECK(ask(server, {"plan", "status", plan})
             .at("status")
             .at("reason_text")
@@ -195,11 +189,11 @@ TEST_CASE("a plan fails with a step under finally that says so") {
 TEST_CASE("a plan tells what it waits for, and what its expressions give") {
   const node server;
   const auto worker = server.start_process_worker("runner", 2);
-  const std::string plan = submitted(server,
-                                     "params: {n: 3}\nsteps:\n- {name: flip-coin, run: echo heads}\n"
-                                     "- {name: ask, needs: flip-coin, wait: {approval: true}}\n"
-                                     "- {name: tell, needs: ask, if: \"steps['flip-coin'].output == 'heads' && "
-                                     "params.n > 2\", run: \"echo ${{ params.n * 2 }}\"}\n");
+  const std::string plan = submitted_text(server,
+                                          "params: {n: 3}\nsteps:\n- {name: flip-coin, run: echo heads}\n"
+                                          "- {name: ask, needs: flip-coin, wait: {approval: true}}\n"
+                                          "- {name: tell, needs: ask, if: \"steps['flip-coin'].output == 'heads' && "
+                                          "params.n > 2\", run: \"echo ${{ params.n * 2 }}\"}\n");
   std::string text;
   CHECK(eventually(
       [&] {
@@ -218,17 +212,17 @@ TEST_CASE("a plan tells what it waits for, and what its expressions give") {
   const json answer = ask(server, {"plan", "explain", plan, "tell"});
   CHECK(answer.at("expressions")[0].at("value") == "true");
   CHECK(server.ctl({"plan", "approve", plan}).status == 0);
-  CHECK(ending_of(server, plan) == "completed");
+  CHECK(end_of(server, plan) == "completed");
   CHECK(server.ctl({"plan", "explain", plan}).output.find("has no unfinished steps") != std::string::npos);
 }
 
 TEST_CASE("explaining a failed plan names the step that failed") {
   const node server;
   const auto worker = server.start_process_worker("runner", 1);
-  const std::string plan = submitted(server,
-                                     "steps:\n- {name: build, run: 'true'}\n"
-                                     "- {name: pack, needs: build, run: 'false', retry: {max_attempts: 1}}\n");
-  CHECK(ending_of(server, plan) == "failed");
+  const std::string plan = submitted_text(server,
+                                          "steps:\n- {name: build, run: 'true'}\n"
+                                          "- {name: pack, needs: build, run: 'false', retry: {max_attempts: 1}}\n");
+  CHECK(end_of(server, plan) == "failed");
   CHECK_THAT(server.ctl({"plan", "explain", plan}).output, Catch::StartsWith(plan + " failed at step `pack`: "));
 }
 
@@ -278,13 +272,13 @@ TEST_CASE("a plan goes on after failures that are allowed, and a retry runs only
   const node server;
   const auto worker = server.start_process_worker("runner", 2);
   const auto flag = (server.folder() / "flag").string();
-  const std::string plan = submitted(server, R"(steps:
+  const std::string plan = submitted_text(server, R"(steps:
 - {name: list, argv: [echo, '{"os": ["linux", "mac", "bsd"], "bits": [64]}']}
 - {name: each, needs: list, foreach: "${{ steps.list.json }}", run: "[ $HIVE_ITEM_INDEX != 1 ]", allow_failure: true}
 - {name: early, needs: each, array: 1-5, run: "exit 5", on_exit: {5: complete}}
-- {name: last, needs: early, argv: [test, -e, ")" +
-                                                 flag + "\"]}\n");
-  CHECK(ending_of(server, plan) == "failed");
+- {name: last, needs: early, argv: [test, -e, ")" + flag +
+                                                      "\"]}\n");
+  CHECK(end_of(server, plan) == "failed");
   const json each = step_of(server, plan, "each");
   INFO(each.dump());
   const auto items = [&] { return ask(server, {"task", "list", "--array", each.at("task_id")}).at("tasks"); };
@@ -297,6 +291,6 @@ TEST_CASE("a plan goes on after failures that are allowed, and a retry runs only
   CHECK(step_of(server, plan, "last").at("state") == "failed");
   std::ofstream{flag} << "there";
   CHECK(server.ctl({"plan", "retry", plan}).status == 0);
-  CHECK(ending_of(server, plan) == "completed");
+  CHECK(end_of(server, plan) == "completed");
   CHECK(items() == first);
 }
