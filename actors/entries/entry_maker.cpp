@@ -10,6 +10,7 @@
 #include "actors/entries/level_check.hpp"
 #include "actors/entries/slot_accounts.hpp"
 #include "core/machine/commands.hpp"
+#include "core/machine/entry_budget.hpp"
 #include "core/machine/limit_rules.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/tables/keys.hpp"
@@ -65,6 +66,7 @@ struct entry_maker::draft {
   entry_result& result;
   std::int64_t now_unix_ms = 0;
   v1::Verdict verdict = {};
+  core::entry_budget budget = {};
 };
 
 entry_maker::entry_maker(service_context_ptr context, entry_machine& machine, commitment when)
@@ -158,7 +160,9 @@ v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_ses
   const auto place = static_cast<std::uint32_t>(made.result.commands);
   const auto& freed = made.result.effects.freed_slots;
   const std::size_t freed_before = freed.size();
+  made.budget.assign(command, machine_.rules());
   v1::Outcome outcome = machine_.execute(command, made.tables, made.result);
+  made.budget.count(machine_.rules());
   account_slots(book_, command, outcome, std::span{freed}.subspan(freed_before), has_session);
   for (const worker_id worker : machine_.rules().changed_workers()) book_.update(worker);
   if (const auto& timer = machine_.rules().failed_at()) {

@@ -9,6 +9,8 @@
 #include "actors/front/ledger_facade.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/queries/queries.hpp"
+#include "core/steps/gate_warnings.hpp"
+#include "core/steps/step_defaults.hpp"
 #include "core/tables/content_hash.hpp"
 #include "core/validation/spec_rules.hpp"
 
@@ -41,6 +43,7 @@ void finish(intake_pointer self, bool is_replay) {
   response.set_first_step_task_id(stored->plan().spec().first_step_task_id());
   response.set_step_count(stored->plan().spec().step_count());
   response.set_is_replay(is_replay);
+  for (const std::string& line : self->state.commands.warnings) response.add_warnings(line);
   self->state.promise.deliver(std::move(response));
   self->quit();
 }
@@ -190,10 +193,9 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   for (int i = 0; queue_defaults != nullptr && i < asked.steps_size(); ++i) {
     auto& step = *asked.mutable_steps(i);
     const v1::RetryPolicy retry = step.task().retry();
-    const bool is_work = !step.task().type().empty() || !step.placement().type().empty();
-    if (is_work && step.placement().queue().empty())
-      core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
+    if (core::takes_queue_defaults(step)) core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
   }
+  prepared.warnings = core::find_gate_warnings(asked);
   const google::protobuf::RepeatedPtrField<v1::LimitUse> held = asked.limits();
   auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);
   if (!validated) return validated.failure();
@@ -212,8 +214,10 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   begin.set_edge_count(validated->edge_count);
   prepared.steps = std::move(validated->steps);
   const std::string& trace = begin.parent_spec().trace_parent();
-  for (std::size_t i = 0; !trace.empty() && i < prepared.steps.size(); ++i)
+  for (std::size_t i = 0; !trace.empty() && i < prepared.steps.size(); ++i) {
     prepared.steps[i].mutable_task()->set_trace_parent(trace);
+    prepared.steps[i].mutable_task()->set_trace_state(begin.parent_spec().trace_state());
+  }
   return prepared;
 }
 

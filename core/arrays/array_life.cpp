@@ -45,8 +45,10 @@ bool has_items_left(const v1::Array& row) { return row.under_way() != 0 || row.s
 bool has_ended_plan(const context& on, const v1::TaskStatus& item) {
   if (item.reason() != v1::REASON_EXIT_RULE || item.plan_id() == 0) return false;
   const auto plan = load_plan(on, plan_id{item.plan_id()});
-  return plan && plan->status.early_end() != v1::PLAN_END_UNSPECIFIED &&
-         plan->status.state() != v1::PLAN_STATE_CANCELING && !plan->status.is_finishing();
+  // A plan that only reruns items has kept the early end of its first run.
+  return plan && plan->status.reason() != v1::REASON_PLAN_ENDED_EARLY &&
+         plan->status.early_end() != v1::PLAN_END_UNSPECIFIED && plan->status.state() != v1::PLAN_STATE_CANCELING &&
+         !plan->status.is_finishing();
 }
 
 void count_ended(v1::Array& row, v1::TaskState state) {
@@ -128,11 +130,13 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
 void open_array(context& on, task_id id, v1::TaskStatus& status) {
   array_record array = require_array(on, status.array_id());
   v1::Array& row = array.row;
-  row.set_again_left(row.again_left() + row.failed() + row.canceled());
-  row.set_again_next(0);
-  row.set_failed(0);
-  row.set_failures_allowed(0);
-  row.set_canceled(0);
+  if (row.set_aside() == 0) {
+    row.set_again_left(row.again_left() + row.failed() + row.canceled());
+    row.set_again_next(0);
+    row.set_failed(0);
+    row.set_failures_allowed(0);
+    row.set_canceled(0);
+  }
   row.clear_ending();
   row.set_sweep(v1::Array::SWEEP_UNSPECIFIED);
   row.set_is_held_up(false);

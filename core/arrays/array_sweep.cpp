@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "core/arrays/arrays.hpp"
+#include "core/machine/row_budget.hpp"
 
 namespace hive::core {
 namespace {
@@ -32,9 +33,16 @@ bool stop_items(context& on, const array_record& array) {
   const std::uint32_t count_max = std::max<std::uint32_t>(1, on.state.limits.sweep_steps_max);
   for (const std::uint32_t index : read_items(on, array.id, item_kind::set_aside, 0, count_max)) {
     stop_item(on, array, index);
+    if (is_budget_spent(on)) return false;
   }
-  const auto items = read_items(on, array.id, item_kind::under_way, array.row.sweep_next(), count_max);
-  for (const std::uint32_t index : items) stop_item(on, array, index);
+  auto items = read_items(on, array.id, item_kind::under_way, array.row.sweep_next(), count_max);
+  bool is_last = items.size() < count_max;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    stop_item(on, array, items[i]);
+    if (i + 1 == items.size() || !is_budget_spent(on)) continue;
+    items.resize(i + 1);
+    is_last = false;
+  }
   if (!items.empty()) {
     // The array may have ended with the last of them, and even have been retried.
     array_record now = require_array(on, array.id);
@@ -42,7 +50,7 @@ bool stop_items(context& on, const array_record& array) {
     now.row.set_sweep_next(items.back() + 1);
     store_array(on, now);
   }
-  return items.size() < count_max && !find_item(on.tables, array.id, item_kind::set_aside);
+  return is_last && !find_item(on.tables, array.id, item_kind::set_aside);
 }
 
 void erase_rows(context& on, table where, std::string_view prefix, std::uint32_t& budget) {
@@ -64,6 +72,7 @@ bool purge_items(context& on, array_record& array) {
     const task_id id{array.id + index};
     if (const auto status = load_status(on, id)) erase_task(on, id, *status);
     array.row.set_sweep_next(index + 1);
+    if (is_budget_spent(on)) return false;
   }
   erase_rows(on, table::array_item, array_key(array.id), budget);
   erase_rows(on, table::array_value, array_key(array.id), budget);

@@ -24,6 +24,7 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
                const array_policy& policy);
 
 /// Does not store the task. Workers may take items from now on: all, or after a retry those that have not ended well.
+/// If a client has retried a single item, only that one starts.
 void open_array(context& on, task_id id, v1::TaskStatus& status);
 /// An item that is to start again does so where its array stands now, which may have been moved. Does not store.
 void follow_array(context& on, v1::TaskStatus& status);
@@ -43,6 +44,9 @@ void cancel_array(context& on, task_id id, v1::TaskStatus& status, const array_s
 void release_array(context& on, const v1::TaskStatus& status);
 /// Its rows and its items go, by and by. A plan may be held.
 void drop_array(context& on, v1::TaskStatus& status);
+
+/// Does not store. Forgets what the earlier attempts of an item have left behind, for a retry.
+void forget_attempts(context& on, task_id id, v1::TaskStatus& status);
 
 /// An item has reached a final state and is stored. May end its array, and change steps.
 void on_item_ended(context& on, task_id id, const v1::TaskStatus& status);

@@ -35,16 +35,6 @@ v1::TaskStatus new_item(context& on, std::uint64_t array, const v1::TaskStatus& 
   return status;
 }
 
-/// As a retry by hand: what earlier attempts have left behind is forgotten.
-void forget_attempts(context& on, task_id id, v1::TaskStatus& status) {
-  if (status.has_result()) on.tables.erase(table::task_result, key{}.u64(id.value));
-  status.set_has_result(false);
-  status.set_failures(0);
-  status.set_workers_lost(0);
-  status.set_returns(0);
-  status.set_round(0);
-}
-
 bool has_item_values(const v1::PlanStep& step) {
   return step.has_templates() || step.has_placement() || !step.failure_condition().empty();
 }
@@ -72,6 +62,15 @@ v1::TaskSpec require_shared_spec(const context& on, std::uint64_t array) {
 }
 
 }  // namespace
+
+void forget_attempts(context& on, task_id id, v1::TaskStatus& status) {
+  if (status.has_result()) on.tables.erase(table::task_result, key{}.u64(id.value));
+  status.set_has_result(false);
+  status.set_failures(0);
+  status.set_workers_lost(0);
+  status.set_returns(0);
+  status.set_round(0);
+}
 
 item_of_array read_item(const context& on, task_id id, const v1::TaskStatus& status) {
   v1::Array array = read_array(on.tables, status.array_id());
@@ -142,7 +141,8 @@ std::optional<started_item> item_source::start_next() {
     name_item(array_.row, item, index, started.message);
     v1::TaskSpec& spec = *started.message.mutable_spec();
     result<void> made;
-    if (was == item_kind::set_aside) {  // it has its values, for all attempts
+    // An item that came back keeps its values for all attempts; one that a client retried gets them anew.
+    if (was == item_kind::set_aside && started.status.reason() != v1::REASON_RETRIED_BY_CLIENT) {
       spec = require_spec(on_, id);
     } else if (has_item_values(step_)) {
       made = fill_item(on_, step_, id, started.status, {item, index, array_.row}, spec);

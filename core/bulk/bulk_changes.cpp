@@ -5,7 +5,10 @@
 #include <vector>
 
 #include "core/arrays/arrays.hpp"
+#include "core/arrays/item_retry.hpp"
+#include "core/bulk/bulk_selection.hpp"
 #include "core/listing/task_filter.hpp"
+#include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -20,9 +23,6 @@ constexpr std::size_t ended_max = 1'000;
 constexpr std::uint32_t rate_max = 1'000'000;
 constexpr std::int64_t kept_ms = 24LL * 3600 * 1000;
 constexpr int refusals_max = 10;
-// Of one tick, so that others have their turn in between.
-constexpr std::size_t looked_at_max = 2'000;
-constexpr std::size_t changed_max = 500;
 constexpr std::int64_t second_ms = 1'000;
 
 void store_change(context& on, const v1::BulkChange& change) {
@@ -49,7 +49,8 @@ bool is_narrow(const v1::ListTasksRequest& filter) {
   return !filter.type().empty() || !filter.queue().empty() || !filter.labels().empty() || filter.plan_id() != 0 ||
          filter.worker_id() != 0 || !filter.title_contains().empty() || filter.created_after_unix_ms() != 0 ||
          filter.created_before_unix_ms() != 0 || filter.finished_after_unix_ms() != 0 ||
-         filter.finished_before_unix_ms() != 0 || !filter.error_group().empty();
+         filter.finished_before_unix_ms() != 0 || !filter.error_group().empty() || !filter.stage().empty() ||
+         !filter.annotations().empty();
 }
 
 std::optional<error> check_change(const v1::BulkChange& change, const core_limits& limits) {
@@ -97,7 +98,7 @@ v1::Outcome change_task(context& on, const v1::BulkChange& change, task_id id, c
       }
       v1::RetryTask retry;
       retry.set_task_id(id.value);
-      return apply_retry_task(on, retry);
+      return apply_retry(on, retry);
     }
     case v1::BulkChange::ACTION_PURGE: {
       v1::PurgeTask purge;
@@ -115,75 +116,27 @@ v1::Outcome change_task(context& on, const v1::BulkChange& change, task_id id, c
   }
 }
 
-/// What a dry run tells of a task that was found. A retried step is what most often cannot be done.
+/// What a dry run tells of a task that was found. A retried step or item is what most often cannot be done.
 v1::Outcome try_task(const context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
-  const bool is_step_retry = change.action() == v1::BulkChange::ACTION_RETRY && status.plan_id() != 0 &&
-                             !status.is_plan_parent() && !is_item(status);
-  if (!is_step_retry) return {};
-  const auto failure = check_step_may_return(on, id, status);
+  if (change.action() != v1::BulkChange::ACTION_RETRY || status.is_plan_parent()) return {};
+  std::optional<error> failure;
+  if ((on.has_level_20() && is_item(status)) || has_completed_with_failures(on, status)) {
+    failure = check_item_retry(on, id, status);
+  } else if (status.plan_id() != 0 && !is_item(status)) {
+    failure = check_step_may_return(on, id, status);
+  }
   return failure ? refuse(*failure) : v1::Outcome{};
 }
 
-/// The tasks of one tick.
-class selection {
- public:
-  selection(const context& on, const v1::BulkChange& change)
-      : on_(on), change_(change), filter_(on.tables, change.filter(), change.created_unix_ms()) {}
-
-  /// Moves `next_task_id` behind what has been looked at.
-  std::vector<task_id> take(v1::BulkChange& progress) {
-    std::vector<task_id> found;
-    const std::size_t count_max =
-        change_.rate() == 0 ? changed_max : std::min<std::size_t>(changed_max, change_.rate());
-    std::vector<std::uint64_t> ids;
-    on_.tables.scan(table::task_status, key{}.u64(progress.next_task_id()), [&](std::string_view at, std::string_view) {
-      if (read_u64(at, 0) > progress.last_task_id()) return false;
-      ids.push_back(read_u64(at, 0));
-      return ids.size() < looked_at_max;
-    });
-    std::size_t looked_at = 0;
-    for (; looked_at < ids.size() && found.size() < count_max; ++looked_at) {
-      if (is_wanted(ids[looked_at])) found.push_back(task_id{ids[looked_at]});
-    }
-    progress.set_looked_at(progress.looked_at() + looked_at);
-    const bool is_over = looked_at == ids.size() && ids.size() < looked_at_max;
-    progress.set_next_task_id(is_over ? progress.last_task_id() + 1 : ids[looked_at - 1] + 1);
-    return found;
-  }
-
- private:
-  bool is_wanted(std::uint64_t id) {
-    const auto status = load_status(on_, task_id{id});
-    const bool is_move = change_.action() == v1::BulkChange::ACTION_MOVE;
-    if (!status) return false;
-    if (!filter_.passes(id, *status) && !(is_move && is_array_in_line(id, *status))) return false;
-    if (filter_.needs_spec() && !filter_.passes(require_spec_without_payload(on_, task_id{id}))) return false;
-    if (is_move) return !status->is_plan_parent() && !is_item(*status);
-    return !goes_with_its_whole(*status);
-  }
-  /// It runs, and items of it are queued.
-  bool is_array_in_line(std::uint64_t id, const v1::TaskStatus& status) {
-    if (!status.is_array() || status.state() != v1::TASK_STATE_RUNNING) return false;
-    const auto& states = change_.filter().states();
-    if (std::find(states.begin(), states.end(), v1::TASK_STATE_QUEUED) == states.end()) return false;
-    return filter_.passes_in_any_state(id, status) && waiting_items(require_array(on_, status.array_id()).row) != 0;
-  }
-  /// A plan or an array that is found, too, takes its parts along.
-  bool goes_with_its_whole(const v1::TaskStatus& status) {
-    std::uint64_t whole = status.plan_id();
-    if (is_item(status)) whole = require_array(on_, status.array_id()).row.task_id();
-    const bool is_asked_by_steps = whole == change_.filter().plan_id();
-    if (whole == 0 || is_asked_by_steps) return false;
-    if (change_.action() == v1::BulkChange::ACTION_PURGE) return true;
-    const auto its_status = load_status(on_, task_id{whole});
-    return its_status && filter_.passes_in_any_state(whole, *its_status) &&
-           (!filter_.needs_spec() || filter_.passes(require_spec_without_payload(on_, task_id{whole})));
-  }
-
-  const context& on_;
-  const v1::BulkChange& change_;
-  views::task_filter filter_;
-};
+v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
+  const auto& states = change.filter().states();
+  const bool is_found_by_items = status.is_array() && status.state() == v1::TASK_STATE_RUNNING &&
+                                 std::find(states.begin(), states.end(), v1::TASK_STATE_RUNNING) == states.end();
+  if (on.has_level_20() && change.action() == v1::BulkChange::ACTION_CANCEL && is_found_by_items)
+    return refuse(errc::failed_precondition,
+                  "the waiting items of a running array cannot be canceled alone: cancel the array");
+  return change.is_dry_run() ? try_task(on, change, id, status) : change_task(on, change, id, status);
+}
 
 /// Refusals are counted together if they have the same code: the same error for the same kind of task, with the same
 /// state of the task or its plan in the way.
@@ -217,16 +170,32 @@ void end_change(context& on, v1::BulkChange& change) {
   arm_timer(on, due_after(on.now, kept_ms), timer_kind::bulk_change, change.id());
 }
 
+void begin_second_pass_if_due(v1::BulkChange& change) {
+  if (change.next_task_id() <= change.last_task_id() || change.is_second_pass() || change.last_running_task_id() == 0)
+    return;
+  change.set_is_second_pass(true);
+  change.set_next_task_id(change.first_running_task_id());
+  change.set_last_task_id(change.last_running_task_id());
+}
+
 void go_on(context& on, v1::BulkChange& change) {
   const v1::BulkChange asked = change;
-  const std::vector<task_id> found = selection{on, asked}.take(change);
+  const std::vector<found_task> found = select_tasks(on, asked, change);
   // Whoever asked for it is who does it.
   const std::string_view by = std::exchange(on.by, asked.created_by());
-  for (const task_id id : found) {
+  std::size_t done = 0;
+  for (; done < found.size(); ++done) {
+    const task_id id = found[done].id;
+    if (done > 0 && is_budget_spent(on)) {
+      change.set_next_task_id(id.value);
+      change.set_looked_at(found[done].looked_at_before);
+      break;
+    }
     const auto status = load_status(on, id);
     if (!status) continue;  // one of the others has taken it along
-    const v1::Outcome outcome =
-        asked.is_dry_run() ? try_task(on, asked, id, *status) : change_task(on, asked, id, *status);
+    const v1::Outcome outcome = change_or_try(on, asked, id, *status);
+    // An item that the retry of its array is about to start.
+    if (outcome.is_replay() && asked.action() == v1::BulkChange::ACTION_RETRY) continue;
     if (is_ok(outcome.status())) {
       change.set_changed(change.changed() + 1);
     } else {
@@ -235,11 +204,11 @@ void go_on(context& on, v1::BulkChange& change) {
     }
   }
   on.by = by;
+  if (on.has_level_20()) begin_second_pass_if_due(change);
   if (change.next_task_id() > change.last_task_id()) {
     end_change(on, change);
   } else {
-    const std::int64_t pause_ms =
-        asked.rate() == 0 ? 0 : static_cast<std::int64_t>(found.size()) * second_ms / asked.rate();
+    const std::int64_t pause_ms = asked.rate() == 0 ? 0 : static_cast<std::int64_t>(done) * second_ms / asked.rate();
     arm_timer(on, due_after(on.now, pause_ms), timer_kind::bulk_change, change.id());
   }
   store_change(on, change);
@@ -308,6 +277,11 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
   change.set_changed(0);
   change.set_refused(0);
   change.clear_refusals();
+  if (on.has_level_20()) {
+    change.clear_first_running_task_id();
+    change.clear_last_running_task_id();
+    change.clear_is_second_pass();
+  }
   if (change.is_dry_run()) change.set_rate(0);  // it does nobody harm
   if (ended >= ended_max) on.tables.erase(table::bulk_change, key{}.u64(oldest_ended));
   arm_timer(on, on.now, timer_kind::bulk_change, change.id());

@@ -39,6 +39,8 @@ void check_item(array_walk& on, std::uint32_t index) {
   const bool is_bad = status->state() == v1::TASK_STATE_FAILED || status->state() == v1::TASK_STATE_CANCELED;
   const bool is_aside = !is_over && has_row(on, item_kind::set_aside, index);
   if (is_aside) ++on.set_aside;
+  const bool is_retried = status->state() == v1::TASK_STATE_BLOCKED && status->reason() == v1::REASON_RETRIED_BY_CLIENT;
+  on.run.expect(!is_retried || is_aside, subject, "was retried, but its array will not start it");
   if (is_bad) ++on.bad;
   const bool starts_again = on.row.again_left() != 0 && index >= on.row.again_next();
   if (status->state() == v1::TASK_STATE_FAILED && status->allows_failure() && !starts_again) ++on.failures_allowed;
@@ -54,6 +56,7 @@ void check_task(const array_walk& on) {
   if (!status) return;
   const bool is_running = status->state() == v1::TASK_STATE_RUNNING;
   on.expect(is_running || startable_items(on.row) == 0, "has items that can start, but its task is not running");
+  on.expect(is_running || on.row.set_aside() == 0, "has items set aside, but its task is not running");
   const bool has_more = waiting_items(on.row) != 0 && !on.row.has_ending();
   on.expect(!is_running || on.row.under_way() != 0 || on.row.set_aside() != 0 || has_more,
             "its items have ended, but its task is still running");

@@ -72,6 +72,12 @@ void check_rules(const plan_walk& on, std::uint32_t index, const v1::PlanStep& s
                 "has rules, but its plan is not marked as having any");
   on.run.expect(on.is_staged() || on.is_finally(index) == step.is_finally(), subject,
                 "its plan has the wrong count of `finally` steps");
+  const bool is_held_back = (step.trigger() == v1::STEP_TRIGGER_UNSPECIFIED && status.has_unapproved_need()) ||
+                            (step.trigger() == v1::STEP_TRIGGER_ALL_COMPLETED && status.has_passed_over_need());
+  const bool has_started = status.state() != v1::TASK_STATE_BLOCKED &&
+                           (!is_final_state(status.state()) || status.state() == v1::TASK_STATE_COMPLETED);
+  on.run.expect(!is_held_back || !has_started || status.is_array(), subject,
+                "was started although a skipped step that it needs holds it back");
   const bool is_bad = on.status.has_rules() && is_final_state(status.state()) &&
                       status.state() != v1::TASK_STATE_COMPLETED && !on.steps[index].is_harmless;
   on.run.expect(is_bad == on.run.has(table::plan_bad_step, key{}.u64(on.id).u32(index)), subject,
@@ -194,9 +200,12 @@ void check_counts(const plan_walk& on) {
   // While a release is under way the plan cannot end yet, even if all its steps have completed.
   const bool is_whole = counts[v1::TASK_STATE_COMPLETED] + harmless == on.spec.step_count();
   const bool is_completed = on.status.state() == v1::PLAN_STATE_COMPLETED;
-  on.expect(
-      on.status.releases_open() != 0 || on.status.early_end() != v1::PLAN_END_UNSPECIFIED || is_completed == is_whole,
-      "its state and the number of completed steps contradict each other");
+  const bool has_bad_result = is_whole && on.status.reason() == v1::REASON_BAD_EXPRESSION;
+  on.expect(on.status.releases_open() != 0 || on.status.early_end() != v1::PLAN_END_UNSPECIFIED || has_bad_result ||
+                is_completed == is_whole,
+            "its state and the number of completed steps contradict each other");
+  on.expect(!on.status.retries_items_only() || !is_final_state(on.status.state()),
+            "has ended, but is marked as retrying items");
 }
 
 void check_parent(const plan_walk& on) {

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/level_20_fields.hpp"
+#include "core/arrays/item_retry.hpp"
 #include "core/bulk/bulk_changes.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
@@ -77,9 +78,15 @@ bool needs_level_19(const v1::CreateTask& task) { return needs_level_19(task.spe
 bool needs_level_19(const v1::UpdateTaskStatus& update) { return !update.answered_as().empty(); }
 bool needs_level_19(const v1::RegisterWorker& worker) { return !worker.spec().queues().empty(); }
 
+bool needs_level_20(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
+  return uses_level_20(steps) || std::any_of(steps.begin(), steps.end(), [](const v1::PlannedStep& one) {
+           return one.step().trigger() == v1::STEP_TRIGGER_ALL_COMPLETED;
+         });
+}
+
 bool needs_level_20(const v1::Command& command) {
   const auto has_new_spec = [](const v1::CreatePlan& plan) {
-    return uses_level_20(plan.begin().parent_spec()) || uses_level_20(plan.steps());
+    return uses_level_20(plan.begin().parent_spec()) || needs_level_20(plan.steps());
   };
   switch (command.body_case()) {
     case body::kCreateTask:
@@ -91,7 +98,7 @@ bool needs_level_20(const v1::Command& command) {
     case body::kBeginPlan:
       return uses_level_20(command.begin_plan().parent_spec());
     case body::kAppendSteps:
-      return uses_level_20(command.append_steps().steps());
+      return needs_level_20(command.append_steps().steps());
     case body::kCreatePlan:
       return has_new_spec(command.create_plan());
     case body::kSetSchedule:
@@ -128,7 +135,7 @@ constexpr std::array kinds{
     command_kind{body::kReport, apply_report_of_worker, always},
     command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, always, false,
                  about<&c::cancel_task, &v1::CancelTask::task_id>(table::task_status)},
-    command_kind{body::kRetryTask, apply_part<&c::retry_task, apply_retry_task>, always, false,
+    command_kind{body::kRetryTask, apply_part<&c::retry_task, apply_retry>, always, false,
                  about<&c::retry_task, &v1::RetryTask::task_id>(table::task_status)},
     command_kind{body::kPurgeTask, apply_part<&c::purge_task, apply_purge_task>, always, false,
                  about<&c::purge_task, &v1::PurgeTask::task_id>(table::task_status)},

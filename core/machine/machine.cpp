@@ -126,6 +126,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   const effects::sizes sizes = out.count();
   const meta_values meta = state_->meta;
   state_->undo.clear();
+  state_->undo.reset_rows();
   state_->timer_at_work.clear();
   state_->failed_at.reset();
   state_->changed_workers.clear();
@@ -135,6 +136,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, meta.rules_level >= level_20);
   const wording_scope wording{meta.rules_level < level_20};
   context on{*state_, noted, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
+  on.has_small_budget = command.has_small_budget();
   try {
     v1::Outcome outcome = apply_command(on, command);
     state_->undo.finish(tables);
@@ -168,6 +170,8 @@ void machine::skip(const v1::Command& command, std::string_view timer, table_tra
   context on{*state_, tables, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
   note_failed_rule(on, command, timer);
 }
+
+std::uint64_t machine::rows_written() const { return state_->undo.rows(); }
 
 void machine::flush(table_transaction& tables) {
   state_->counters.flush(tables);

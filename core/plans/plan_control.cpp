@@ -1,6 +1,8 @@
 #include <string>
 
 #include "core/admission/admission.hpp"
+#include "core/arrays/item_retry.hpp"
+#include "core/machine/rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -55,35 +57,29 @@ v1::Outcome cancel(context& on, plan_record& plan, const stored_text& message, b
   return accept_plan(plan);
 }
 
+/// Whether a completed plan may have an array with failed items. Looking is bounded: for a very large plan, the retry's
+/// sweep finds out.
+bool may_have_failed_items(const context& on, const plan_record& plan) {
+  constexpr std::uint32_t steps_read_max = 10'000;
+  if (!on.has_level_20() || !plan.status.has_rules()) return false;
+  if (plan.spec.step_count() > steps_read_max) return true;
+  for (std::uint32_t index = 0; index < plan.spec.step_count(); ++index) {
+    if (has_completed_with_failures(on, require_step(on, step_task(plan, index)))) return true;
+  }
+  return false;
+}
+
 v1::Outcome retry(context& on, plan_record& plan, const stored_text& message) {
   const v1::PlanState state = plan.status.state();
-  if (state != v1::PLAN_STATE_FAILED && state != v1::PLAN_STATE_CANCELED) return refuse_action(plan, "retried");
+  if (!is_final(state) || (state == v1::PLAN_STATE_COMPLETED && !may_have_failed_items(on, plan)))
+    return refuse_action(plan, "retried");
   auto parent = load_status(on, plan.id);
   if (!parent) return refuse(no_such_plan(plan.id));
   if (const auto taken = retake_unique_key(on, plan.id, *parent)) return refuse(*taken);
-  ask_for_limits(on, plan.id, *parent, nullptr);
-  const v1::Reason obstacle = find_plan_obstacle(on, *parent);
-  set_plan_state(on, plan, obstacle == v1::REASON_UNSPECIFIED ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_WAITING);
-  plan.status.clear_reason();
-  set_reason_text(plan.status, {});
-  plan.status.clear_finished_unix_ms();
-  if (obstacle == v1::REASON_UNSPECIFIED) plan.status.clear_early_end();  // else it stands until the plan begins
-  plan.status.clear_is_finishing();
-  plan.status.clear_finally_due_unix_ms();
-  plan.status.clear_is_cut_short();
-  arm_deadline(on, plan);
-  emit_plan(on, "plan.retried", plan, message.cut(on.state.limits.reason_text_bytes_max));
-  if (parent->has_timeouts()) arm_total_timeout(on, plan.id, *parent, require_spec_without_payload(on, plan.id));
-  if (obstacle != v1::REASON_UNSPECIFIED) {
-    transition(on, plan.id, *parent, v1::TASK_STATE_BLOCKED, obstacle);
-    parent->set_finished_unix_ms(0);
-    store_status(on, plan.id, *parent);
-    store_plan(on, plan);
-    return accept_plan(plan);
+  if (reopen_plan(on, plan, *parent, message)) {
+    start_sweep(on, plan, v1::PlanStatus::SWEEP_RETRY);
+    settle(on, plan);
   }
-  adopt_parent(on, plan.id, *parent);
-  start_sweep(on, plan, v1::PlanStatus::SWEEP_RETRY);
-  settle(on, plan);
   store_plan(on, plan);
   return accept_plan(plan);
 }
@@ -156,6 +152,42 @@ void go_on_finishing(context& on, plan_record& plan) {
 
 }  // namespace
 
+bool reopen_plan(context& on, plan_record& plan, v1::TaskStatus& parent, const stored_text& message) {
+  const bool has_completed = plan.status.state() == v1::PLAN_STATE_COMPLETED;
+  ask_for_limits(on, plan.id, parent, nullptr);
+  const v1::Reason obstacle = find_plan_obstacle(on, parent);
+  const bool runs = obstacle == v1::REASON_UNSPECIFIED;
+  set_plan_state(on, plan, runs ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_WAITING);
+  plan.status.set_retries_items_only(has_completed);
+  // A completed plan keeps its early end, because the steps that this skipped do not run.
+  if (!has_completed || plan.status.early_end() == v1::PLAN_END_UNSPECIFIED) {
+    plan.status.clear_reason();
+    set_reason_text(plan.status, {});
+    if (runs) plan.status.clear_early_end();  // else it stands until the plan begins
+  }
+  plan.status.clear_finished_unix_ms();
+  plan.status.clear_is_finishing();
+  plan.status.clear_finally_due_unix_ms();
+  plan.status.clear_is_cut_short();
+  arm_deadline(on, plan);
+  emit_plan(on, "plan.retried", plan, message.cut(on.state.limits.reason_text_bytes_max));
+  if (parent.has_timeouts()) arm_total_timeout(on, plan.id, parent, require_spec_without_payload(on, plan.id));
+  if (has_completed) {
+    put_result(on, plan.id, parent, {}, {});
+    parent.set_progress_ppm(0);
+  }
+  // A completed task can only go back to blocked.
+  if (!runs || has_completed)
+    transition(on, plan.id, parent, v1::TASK_STATE_BLOCKED, runs ? v1::REASON_DEPENDENCIES : obstacle);
+  if (runs) {
+    adopt_parent(on, plan.id, parent);
+  } else {
+    parent.set_finished_unix_ms(0);
+    store_status(on, plan.id, parent);
+  }
+  return runs;
+}
+
 void begin_failing(context& on, plan_record& plan, v1::Reason reason, const stored_text& text) {
   set_plan_state(on, plan, v1::PLAN_STATE_FAILING);
   plan.status.set_reason(reason);
@@ -198,7 +230,8 @@ std::optional<error> check_parent(const context& on, task_id id) {
   if (status->is_array() || status->array_id() != 0) return unfit("it is an array or an item of one");
   if (status->plan_id() != 0) return unfit("it is a step of plan " + hive::to_string(task_id{status->plan_id()}));
   if (is_final(status->state())) return unfit("it is " + to_string(status->state()));
-  if (status->reason() == v1::REASON_RESTARTING) return unfit("it is waiting for another task to end");
+  if (status->reason() == v1::REASON_RESTARTING || status->reason() == v1::REASON_BACKFILL)
+    return unfit("it is waiting for another task to end");
   if (is_held(status->state()) && status->worker_id() != 0) return unfit("a worker is executing it");
   return std::nullopt;
 }

@@ -249,6 +249,9 @@ void disarm_upload(context& on, const plan_record& plan) {
   on.tables.erase(table::timer, timer_key(due, timer_kind::plan_upload, plan.id.value));
 }
 
+/// Whether the plan is a backfilled run. core/schedules/backfill.cpp starts it, and its deadline.
+bool takes_turns(const context& on) { return on.made_for != nullptr && on.made_for->takes_turns(); }
+
 /// The parent is made at the commit, under the id that was kept for it. It runs at once, unless the plan has to wait
 /// for the end of `after`, or for its limits. True: it runs.
 bool create_parent(context& on, task_id id, const v1::TaskSpec& spec, task_id after) {
@@ -256,7 +259,9 @@ bool create_parent(context& on, task_id id, const v1::TaskSpec& spec, task_id af
   v1::TaskStatus status = new_status(on, spec);
   ask_for_limits(on, id, status, &spec);
   status.set_is_plan_parent(true);
-  const v1::Reason obstacle = after.is_set() ? v1::REASON_RESTARTING : find_plan_obstacle(on, status);
+  const v1::Reason obstacle = takes_turns(on)  ? v1::REASON_BACKFILL
+                              : after.is_set() ? v1::REASON_RESTARTING
+                                               : find_plan_obstacle(on, status);
   const bool runs = obstacle == v1::REASON_UNSPECIFIED;
   status.set_state(runs ? v1::TASK_STATE_RUNNING : v1::TASK_STATE_BLOCKED);
   status.set_reason(runs ? v1::REASON_PLAN : obstacle);
@@ -302,7 +307,7 @@ v1::Outcome start_plan(context& on, plan_record& plan, task_id after) {
   if (!plan.spec.idempotency_key().empty()) {
     put_key_holder(on, plan_idempotency_key(plan.spec.idempotency_key()), plan.id.value, plan.spec.content_hash());
   }
-  arm_deadline(on, plan);
+  if (!takes_turns(on)) arm_deadline(on, plan);
   set_plan_state(on, plan, runs ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_WAITING);
   emit_plan(on, "plan.created", plan);
   if (runs) {

@@ -50,6 +50,8 @@ struct plan_ending {
   const char* event;
 };
 
+constexpr plan_ending failed_ending{v1::PLAN_STATE_FAILED, v1::TASK_STATE_FAILED, "plan.failed"};
+
 /// Its steps have ended.
 plan_ending ending_of(const plan_record& plan) {
   const bool is_decided = plan.status.early_end() != v1::PLAN_END_UNSPECIFIED;
@@ -61,7 +63,7 @@ plan_ending ending_of(const plan_record& plan) {
     case v1::PLAN_STATE_CANCELED:
       return {state, v1::TASK_STATE_CANCELED, "plan.canceled"};
     default:
-      return {v1::PLAN_STATE_FAILED, v1::TASK_STATE_FAILED, "plan.failed"};
+      return failed_ending;
   }
 }
 
@@ -75,15 +77,20 @@ void explain_failure(const context& on, plan_record& plan) {
   set_reason_text(status, hive_text(on, counts));
 }
 
-/// What the plan's `result` says becomes that of its parent. The plan has completed even if it cannot be made.
-void put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
-  if (plan.spec.result().empty() || plan.status.state() != v1::PLAN_STATE_COMPLETED) return;
+/// Stores the value of the plan's `result` as its parent's. Returns false if it has none, and the plan has to fail.
+/// Below level 20 the plan completes all the same.
+bool put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
+  if (plan.spec.result().empty() || plan.status.state() != v1::PLAN_STATE_COMPLETED) return true;
   const result<std::string> made = step_values{on, plan}.evaluate_json(plan.spec.result());
-  if (made) return put_result(on, plan.id, parent, *made, "application/json");
+  if (made) {
+    put_result(on, plan.id, parent, *made, "application/json");
+    return true;
+  }
   plan.status.set_reason(v1::REASON_BAD_EXPRESSION);
   set_reason_text(plan.status,
                   hive_text(on, reworded("the plan's result could not be evaluated: ", "it has no result: ") +
                                     made.failure().message));
+  return !on.has_level_20();
 }
 
 }  // namespace
@@ -94,7 +101,7 @@ void settle(context& on, plan_record& plan) {
   v1::PlanStatus& status = plan.status;
   if (is_final(status.state()) || status.state() == v1::PLAN_STATE_STAGED || !finish(on, plan)) return;
 
-  const plan_ending end = ending_of(plan);
+  plan_ending end = ending_of(plan);
   if (end.plan == v1::PLAN_STATE_FAILED) explain_failure(on, plan);
   if (end.plan == v1::PLAN_STATE_COMPLETED && status.early_end() == v1::PLAN_END_UNSPECIFIED) {
     status.clear_reason();
@@ -103,8 +110,12 @@ void settle(context& on, plan_record& plan) {
   set_plan_state(on, plan, end.plan);
   status.set_finished_unix_ms(on.now);
   status.clear_deadline_unix_ms();
+  status.clear_retries_items_only();
   auto parent = load_status(on, plan.id);
-  if (parent && !is_final(parent->state())) put_plan_result(on, plan, *parent);
+  if (parent && !is_final(parent->state()) && !put_plan_result(on, plan, *parent)) {
+    end = failed_ending;
+    set_plan_state(on, plan, end.plan);
+  }
   emit_plan(on, end.event, plan, reason_text_of(status));
   if (parent && !is_final(parent->state())) {
     end_task(on, plan.id, *parent, {end.parent, status.reason(), reason_text_of(status)});

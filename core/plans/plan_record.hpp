@@ -84,6 +84,7 @@ struct ended_step {
   std::int64_t path_ms = 0;          // longest chain of run times up to its end
   std::uint32_t path_steps = 0;      // steps of that chain, with this one
   std::uint32_t next_dependent = 0;  // dependents below this have been released
+  bool is_unapproved = false;        // skipped because an approval was not given
 };
 ended_step ended_from(const v1::TaskStatus& status);
 /// Whether the chain up to this step's end is longer than one of so much time and so many steps (0: of none at all).
@@ -132,9 +133,12 @@ void hold_back(context& on, const plan_record& plan, std::uint32_t index, v1::Ta
 std::vector<std::uint32_t> read_held_back(const context& on, const plan_record& plan, table where,
                                           std::uint64_t count_max);
 /// How a need has ended, for what becomes of the step.
-void note_need(const plan_record& plan, v1::TaskStatus& status, need_end end);
+void note_need(const context& on, const plan_record& plan, v1::TaskStatus& status, const ended_step& need);
 /// The work of expressions since it was asked last, as rows of a sweep.
 std::uint64_t take_rows_evaluated(const context& on, plan_record& plan);
+/// Fills `batch` with the next dependents of `from`, at most `count_max`; true if there are more.
+bool read_dependents(const context& on, const plan_record& plan, const ended_step& from, std::uint32_t count_max,
+                     std::vector<std::uint32_t>& batch);
 /// Tells the dependents of these steps, and of those skipped on the way; at most limits.release_steps_max
 /// rows, the rest by timers of kind release. The work of expressions counts as rows, too.
 void release_dependents(context& on, plan_record& plan, std::deque<ended_step> ended);
@@ -157,6 +161,9 @@ void settle(context& on, plan_record& plan);
 void run_erasure(context& on, plan_record& plan);
 /// The plan starts, for the first time or again: its deadline counts from now.
 void arm_deadline(context& on, plan_record& plan);
+/// Takes a final plan out of its final state, for a retry. The caller has retaken the parent's unique key, and stores
+/// the plan. Returns false if the plan has to wait for its limits.
+bool reopen_plan(context& on, plan_record& plan, v1::TaskStatus& parent, const stored_text& message);
 /// A staged plan goes: its upload timer first, then its rows in chunks.
 void drop_staged(context& on, plan_record& plan);
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/wording.hpp"
+#include "core/machine/row_budget.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
@@ -13,23 +14,6 @@ namespace {
 
 /// One command evaluates at most a million units over all steps: as many as its rows together.
 constexpr std::uint64_t work_a_row = 500;
-
-/// Fills `batch` with the next dependents of `from`, at most `count_max`; true if there are more.
-bool read_dependents(const context& on, const plan_record& plan, const ended_step& from, std::uint32_t count_max,
-                     std::vector<std::uint32_t>& batch) {
-  batch.clear();
-  bool has_more = false;
-  const key first = edge_key(plan.id, from.index, from.next_dependent);
-  const std::string_view prefix = first.view().substr(0, 12);
-  on.tables.scan(table::plan_edge, first, [&](std::string_view at, std::string_view) {
-    if (!at.starts_with(prefix)) return false;
-    has_more = batch.size() == count_max;
-    if (has_more) return false;
-    batch.push_back(read_u32(at, 12));
-    return true;
-  });
-  return has_more;
-}
 
 void release_one(context& on, plan_record& plan, const ended_step& from, std::uint32_t to,
                  std::deque<ended_step>& ended) {
@@ -41,7 +25,7 @@ void release_one(context& on, plan_record& plan, const ended_step& from, std::ui
     throw table_error{errc::data_loss, "step " + hive::to_string(id) + " was released more often than it has needs"};
   }
   status.set_unmet_needs(status.unmet_needs() - 1);
-  note_need(plan, status, from.end);
+  note_need(on, plan, status, from);
   if (from.is_completed && is_longer(from, status.path_ms(), status.path_steps())) {
     set_path(status, from);
   }
@@ -74,11 +58,28 @@ void end_late_step(context& on, plan_record& plan, v1::TaskStatus& status) {
 
 }  // namespace
 
+bool read_dependents(const context& on, const plan_record& plan, const ended_step& from, std::uint32_t count_max,
+                     std::vector<std::uint32_t>& batch) {
+  batch.clear();
+  bool has_more = false;
+  const key first = edge_key(plan.id, from.index, from.next_dependent);
+  const std::string_view prefix = first.view().substr(0, 12);
+  on.tables.scan(table::plan_edge, first, [&](std::string_view at, std::string_view) {
+    if (!at.starts_with(prefix)) return false;
+    has_more = batch.size() == count_max;
+    if (has_more) return false;
+    batch.push_back(read_u32(at, 12));
+    return true;
+  });
+  return has_more;
+}
+
 ended_step ended_from(const v1::TaskStatus& status) {
   ended_step ended{status.step_index(), end_of(status), status.state() == v1::TASK_STATE_COMPLETED};
   const std::int64_t run_ms = std::max<std::int64_t>(0, status.finished_unix_ms() - status.started_unix_ms());
   ended.path_ms = status.path_ms() + (ended.is_completed && status.started_unix_ms() != 0 ? run_ms : 0);
   ended.path_steps = status.path_steps() + 1;
+  ended.is_unapproved = status.state() == v1::TASK_STATE_SKIPPED && status.reason() == v1::REASON_NOT_APPROVED;
   return ended;
 }
 
@@ -99,11 +100,12 @@ void end_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatu
   count_final_step(on, plan, status, false);
 }
 
-void note_need(const plan_record& plan, v1::TaskStatus& status, need_end end) {
-  if (end == need_end::bad) status.set_is_upstream_failed(true);
+void note_need(const context& on, const plan_record& plan, v1::TaskStatus& status, const ended_step& need) {
+  if (need.end == need_end::bad) status.set_is_upstream_failed(true);
   if (!plan.status.has_rules()) return;
-  if (end == need_end::good) status.set_has_good_need(true);
-  if (end == need_end::passed_over) status.set_has_passed_over_need(true);
+  if (need.end == need_end::good) status.set_has_good_need(true);
+  if (need.end == need_end::passed_over) status.set_has_passed_over_need(true);
+  if (need.is_unapproved && on.has_level_20()) status.set_has_unapproved_need(true);
 }
 
 std::uint64_t take_rows_evaluated(const context& on, plan_record& plan) {
@@ -122,6 +124,7 @@ void release_dependents(context& on, plan_record& plan, std::deque<ended_step> e
     for (; told < batch.size() && budget > 0; ++told) {
       release_one(on, plan, from, batch[told], ended);
       budget -= std::min(budget, 1 + take_rows_evaluated(on, plan));
+      if (is_budget_spent(on)) budget = 0;
     }
     if (!has_more && told == batch.size()) continue;
     const std::uint32_t next = told < batch.size() ? batch[told]

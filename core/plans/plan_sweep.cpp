@@ -3,6 +3,8 @@
 #include <vector>
 
 #include "core/arrays/arrays.hpp"
+#include "core/arrays/item_retry.hpp"
+#include "core/machine/row_budget.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
@@ -110,11 +112,11 @@ void finish_step(context& on, plan_record& plan, std::uint32_t index, std::deque
 }
 
 /// Whether the retry has set back one of its needs. It does so with all that are bad: one that is bad now has been
-/// canceled between two portions of the retry.
+/// canceled between two portions of the retry. An array that had completed, and only reruns items, does not count.
 bool has_new_need(const context& on, const plan_record& plan, const v1::PlanStep& step) {
   return std::any_of(step.needs().begin(), step.needs().end(), [&](std::uint32_t need) {
     const v1::TaskStatus needed = require_step(on, step_task(plan, need));
-    return !is_final(needed.state()) || end_of(needed) == need_end::bad;
+    return (!is_final(needed.state()) || end_of(needed) == need_end::bad) && !is_reopened(on, needed);
   });
 }
 
@@ -132,11 +134,16 @@ bool is_set_back(const context& on, const plan_record& plan, const v1::PlanStep&
   return has_new_need(on, plan, step);
 }
 
-void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status) {
+/// `is_for_items`: the step is a completed array, of which only the failed items run again.
+void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status, bool is_for_items) {
   count_final_step(on, plan, status, true);
   leave_place(plan, status);
   // What went well runs again as a whole, and so does `finally`; else those items do that have not ended well.
-  if (end_of(status) != need_end::bad || is_finally(plan, status.step_index())) drop_array(on, status);
+  if (is_for_items) {
+    mark_reopened(on, status);
+  } else if (end_of(status) != need_end::bad || is_finally(plan, status.step_index())) {
+    drop_array(on, status);
+  }
   status.set_round(0);
   if (plan.status.has_rules()) status.set_total_since_unix_ms(0);  // counts anew when the plan has started
   keep_last_attempt(on, status);
@@ -159,15 +166,20 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
   if (status.state() == v1::TASK_STATE_COMPLETED && !plan.status.has_rules()) return 1;
   const v1::PlanStep step = require_plan_step(on, plan.id, index);
   const std::uint64_t rows = 1 + static_cast<std::uint64_t>(step.needs_size());
-  if (is_final(status.state()) && plan.status.has_rules() && !is_set_back(on, plan, step, status)) return rows;
   const bool is_revived = is_final(status.state());
-  if (is_revived) revive(on, plan, id, status);
+  const bool stands = is_revived && plan.status.has_rules() &&
+                      (plan.status.retries_items_only() || !is_set_back(on, plan, step, status));
+  const bool is_for_items =
+      stands && (plan.status.retries_items_only() || !allows_failures(step)) && has_completed_with_failures(on, status);
+  if (stands && !is_for_items) return rows;
+  if (is_revived) revive(on, plan, id, status, is_for_items);
   if (is_revived && step.has_early_answer()) forget_early_answer(on, status, step);
-  if (is_revived && !step.failure_condition().empty()) status.set_allows_failure(false);
+  if (is_revived && !step.failure_condition().empty() && !is_reopened(on, status)) status.set_allows_failure(false);
   status.set_unmet_needs(is_finally(plan, index) ? 1 : 0);  // these wait for all others, too
   status.set_is_upstream_failed(false);
   status.set_has_good_need(false);
   status.set_has_passed_over_need(false);
+  status.set_has_unapproved_need(false);
   status.set_path_ms(0);
   status.set_path_steps(0);
   status.set_path_need_plus_1(0);
@@ -178,10 +190,10 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
       status.set_unmet_needs(status.unmet_needs() + 1);
       continue;
     }
-    note_need(plan, status, ended.end);  // bad: it has ended again since it was revived
+    note_need(on, plan, status, ended);  // bad: it has ended again since it was revived
     if (ended.is_completed && is_longer(ended, status.path_ms(), status.path_steps())) set_path(status, ended);
   }
-  if (is_revived && status.array_id() != 0 && has_new_need(on, plan, step)) drop_array(on, status);
+  if (is_revived && !is_for_items && status.array_id() != 0 && has_new_need(on, plan, step)) drop_array(on, status);
   store_status(on, id, status);
   if (is_revived) emit_task(on, "task.blocked", id, status);
   return rows;
@@ -230,6 +242,7 @@ void walk(context& on, plan_record& plan, std::uint64_t& budget) {
     }
     plan.status.set_sweep_next(index + 1);
     budget -= std::min(budget, rows + take_rows_evaluated(on, plan));
+    if (is_budget_spent(on)) budget = 0;
   }
   if (is_walk(plan.status.sweep()) && plan.status.sweep_next() >= plan.spec.step_count()) end_walk(on, plan);
   if (!ended.empty()) release_dependents(on, plan, std::move(ended));
@@ -242,6 +255,7 @@ void resume(context& on, plan_record& plan, std::uint64_t budget) {
     v1::TaskStatus status = require_step(on, step_task(plan, index));
     if (status.state() == v1::TASK_STATE_BLOCKED) begin_step(on, plan, index, status, ended);
     if (status.state() == v1::TASK_STATE_RUNNING && status.is_array()) release_array(on, status);
+    if (is_budget_spent(on)) break;
   }
   if (!has_parked(on, plan)) plan.status.set_sweep(v1::PlanStatus::SWEEP_UNSPECIFIED);
   if (!ended.empty()) release_dependents(on, plan, std::move(ended));
@@ -305,11 +319,14 @@ void run_erasure(context& on, plan_record& plan) {
   const bool is_purge = plan.status.sweep() == v1::PlanStatus::SWEEP_PURGE;
   const std::uint32_t batch = std::max<std::uint32_t>(1, on.state.limits.purge_batch_max);
   std::uint32_t budget = batch;
-  for (; budget > 0 && plan.status.sweep_next() < plan.status.steps_arrived(); --budget) {
+  while (budget > 0 && plan.status.sweep_next() < plan.status.steps_arrived()) {
     erase_step(on, plan, plan.status.sweep_next(), is_purge);
     plan.status.set_sweep_next(plan.status.sweep_next() + 1);
+    budget = is_budget_spent(on) ? 0 : budget - 1;
   }
-  const bool is_empty = budget > 0 && erase_edges(on, plan, std::uint64_t{batch} * edges_per_purged_task);
+  const std::uint64_t edges_max =
+      on.has_small_budget ? small_budget_rows : std::uint64_t{batch} * edges_per_purged_task;
+  const bool is_empty = budget > 0 && erase_edges(on, plan, edges_max);
   if (is_empty) return erase_head(on, plan, is_purge);
   store_plan(on, plan);
   arm_timer(on, on.now, timer_kind::plan_sweep, plan.id.value);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/arrays/arrays.hpp"
+#include "core/machine/row_budget.hpp"
 
 namespace hive::core {
 namespace {
@@ -72,8 +73,9 @@ void fill_places(context& on, plan_record& plan) {
     }
     give_place(plan, status);
     begin_step(on, plan, index, status, ended);
+    if (is_budget_spent(on)) break;
   }
-  const bool has_more = free == at_once && plan.status.steps_under_way() < places &&
+  const bool has_more = (free == at_once || is_budget_spent(on)) && plan.status.steps_under_way() < places &&
                         !read_held_back(on, plan, table::plan_waiting, 1).empty();
   if (has_more) arm_timer(on, on.now, timer_kind::plan_sweep, plan.id.value);
 }

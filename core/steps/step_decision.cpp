@@ -2,6 +2,7 @@
 
 #include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/arrays/item_retry.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/steps/places.hpp"
@@ -17,8 +18,14 @@ constexpr std::uint32_t queued_items_max = 100'000;
 v1::Reason skip_reason_of(const v1::TaskStatus& status) {
   const bool has_bad = status.is_upstream_failed();
   const bool has_good = status.has_good_need();
-  const bool was_not_taken = !has_bad && !has_good && status.has_passed_over_need();
+  bool was_not_taken = !has_bad && !has_good && status.has_passed_over_need();
   switch (status.trigger()) {
+    case v1::STEP_TRIGGER_UNSPECIFIED:
+      was_not_taken = was_not_taken || status.has_unapproved_need();
+      break;
+    case v1::STEP_TRIGGER_ALL_COMPLETED:
+      was_not_taken = status.has_passed_over_need();
+      break;
     case v1::STEP_TRIGGER_FAILED:
       return has_bad ? v1::REASON_UNSPECIFIED : v1::REASON_NOTHING_FAILED;
     case v1::STEP_TRIGGER_ENDED:
@@ -33,7 +40,9 @@ v1::Reason skip_reason_of(const v1::TaskStatus& status) {
       break;
   }
   if (has_bad) return v1::REASON_UPSTREAM_FAILED;
-  return was_not_taken ? v1::REASON_BRANCH_NOT_TAKEN : v1::REASON_UNSPECIFIED;
+  if (!was_not_taken) return v1::REASON_UNSPECIFIED;
+  // Passing the reason on holds back the steps further behind the approval, too.
+  return status.has_unapproved_need() ? v1::REASON_NOT_APPROVED : v1::REASON_BRANCH_NOT_TAKEN;
 }
 
 /// Ends a step that no worker has had, and lets its dependents know.
@@ -172,10 +181,16 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
     ended.push_back(ended_from(status));
     return;
   }
+  if (is_reopened(on, status)) return begin_step(on, plan, index, status, ended);  // it was decided before
   v1::PlanStep step;
   if (status.has_rules()) step = require_plan_step(on, plan.id, index);
   const v1::Reason why = step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);
-  if (why != v1::REASON_UNSPECIFIED) return end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, why}, ended);
+  if (why != v1::REASON_UNSPECIFIED) {
+    const stored_text text = why == v1::REASON_NOT_APPROVED
+                                 ? hive_text(on, "an approval before this step timed out", "behind")
+                                 : stored_text{};
+    return end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, why, text}, ended);
+  }
   if (status.has_rules() && !evaluate_step(on, plan, step, status, ended)) return;
   begin_step(on, plan, index, status, ended);
 }

@@ -148,6 +148,7 @@ bool noted_transaction::erase(table where, std::string_view key) {
 }
 
 void noted_transaction::digest_put(table where, std::string_view key, std::string_view value) {
+  changes_.count_row();
   if (digest_ == nullptr) return;
   digest_->add(static_cast<std::uint64_t>(where));
   digest_->add(key);
@@ -156,6 +157,7 @@ void noted_transaction::digest_put(table where, std::string_view key, std::strin
 }
 
 void noted_transaction::digest_erase(table where, std::string_view key) {
+  changes_.count_row();
   if (digest_ == nullptr) return;
   digest_->add(static_cast<std::uint64_t>(where) + erased_mark);
   digest_->add(key);

@@ -14,7 +14,10 @@ constexpr std::size_t gap_bytes = 16;
 bool is_oldest_over(const context& on) {
   const core_limits& limits = on.state.limits;
   const time_gap& oldest = on.state.gaps.front();
-  return purge_due(on, oldest.end_unix_ms - 1, std::max(limits.retention_ms, limits.event_retention_ms)) <= on.now;
+  std::int64_t longest_ms = std::max(limits.retention_ms, limits.event_retention_ms);
+  on.state.signatures.limits().for_each_queue(
+      [&](const v1::Queue& queue) { longest_ms = std::max(longest_ms, queue.retention_ms()); });
+  return purge_due(on, oldest.end_unix_ms - 1, longest_ms) <= on.now;
 }
 
 void store_gaps(context& on) {

@@ -6,6 +6,7 @@
 #include "core/admission/key_state.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/bulk/bulk_changes.hpp"
+#include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -13,6 +14,7 @@
 #include "core/steps/repetition.hpp"
 #include "core/steps/waits.hpp"
 #include "core/tasks/stopping.hpp"
+#include "core/time/retention.hpp"
 
 namespace hive::core {
 namespace {
@@ -94,7 +96,7 @@ void on_cancel_grace(context& on, task_id id, v1::TaskStatus& status) {
 
 void on_retention(context& on, task_id id, v1::TaskStatus& status) {
   if (!is_final(status.state()) || status.plan_id() != 0 || is_item(status)) return;
-  const std::int64_t due = purge_due(on, status.finished_unix_ms(), on.state.limits.retention_ms);
+  const std::int64_t due = purge_due(on, status.finished_unix_ms(), retention_of(on, status));
   // It ended anew, the retention has become longer, or there was a gap.
   if (due > on.now) return arm_timer(on, due, timer_kind::retention, id.value);
   if (status.is_plan_parent()) {
@@ -167,6 +169,29 @@ void fire(context& on, const due_timer& timer) {
   throw table_error(errc::data_loss, "a timer has an unknown kind");
 }
 
+/// Fires timers until the command's budget is spent; the others stay in the table. Returns how many it has popped.
+std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due) {
+  std::size_t popped = 0;
+  for (; popped < due.size() && on.work_done < tick_work_max && !is_budget_spent(on); ++popped) {
+    if (!on.tables.erase(table::timer, due[popped].row)) continue;  // it went with what an earlier timer purged
+    on.state.timer_at_work = due[popped].row;
+    fire(on, due[popped]);
+  }
+  return popped;
+}
+
+/// The same below level 20, where only the work of expressions is bounded.
+std::size_t fire_all(context& on, const std::vector<due_timer>& due) {
+  for (const due_timer& timer : due) on.tables.erase(table::timer, timer.row);
+  std::size_t fired = 0;
+  for (; fired < due.size() && on.work_done < tick_work_max; ++fired) {
+    on.state.timer_at_work = due[fired].row;
+    fire(on, due[fired]);
+  }
+  for (std::size_t i = fired; i < due.size(); ++i) on.tables.put(table::timer, due[i].row, due[i].value);
+  return fired;
+}
+
 }  // namespace
 
 run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
@@ -198,15 +223,8 @@ v1::Outcome apply_tick(context& on, const v1::Tick& command) {
   if (command.limit() == 0) return refuse(errc::invalid_argument, "must be at least 1", "limit");
   // Collected first: what they arm for now waits for the next tick, so that one tick stays bounded.
   const auto due = collect_due(on, std::min(command.limit(), timers_max));
-  for (const due_timer& timer : due) on.tables.erase(table::timer, timer.row);
-  std::size_t fired = 0;
-  for (; fired < due.size() && on.work_done < tick_work_max; ++fired) {
-    on.state.timer_at_work = due[fired].row;
-    fire(on, due[fired]);
-  }
-  for (std::size_t i = fired; i < due.size(); ++i) on.tables.put(table::timer, due[i].row, due[i].value);
   v1::Outcome outcome;
-  outcome.set_count(static_cast<std::uint32_t>(fired));
+  outcome.set_count(static_cast<std::uint32_t>(on.has_level_20() ? fire_within_budget(on, due) : fire_all(on, due)));
   return outcome;
 }
 

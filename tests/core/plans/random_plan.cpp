@@ -51,7 +51,7 @@ planned_step make_step(random_source& random, const std::vector<planned_step>& b
   for (std::size_t need = step.is_finally ? first_finally : 0; need < before.size(); ++need) {
     if (random.is_one_in(3)) step.needs.push_back(need);
   }
-  if (random.is_one_in(2)) step.trigger = static_cast<v1::StepTrigger>(random.below(v1::StepTrigger_ARRAYSIZE));
+  if (random.is_one_in(2)) step.trigger = static_cast<v1::StepTrigger>(random.below(v1::STEP_TRIGGER_ALWAYS + 1));
   step.asks = make_condition(random, step, before);
   step.allows_failure = random.is_one_in(5);
   step.fails_plan = step.is_finally && random.is_one_in(3);
@@ -226,6 +226,12 @@ void random_plan::add_computed_rules(random_source& random) {
     if (!step.is_array()) continue;
     step.items.may_even_fail = !step.allows_failure && random.is_one_in(3);
     if (random.is_one_in(4)) let_items_wait(random, step);
+  }
+}
+
+void random_plan::add_level_20_rules(random_source& random) {
+  for (planned_step& step : steps) {
+    if (random.is_one_in(8)) step.trigger = v1::STEP_TRIGGER_ALL_COMPLETED;
   }
 }
 

@@ -62,6 +62,8 @@ struct random_plan {
   explicit random_plan(random_source& random);
   /// Adds expressions for placement and allow_failure, retry times, cron waits and early answers.
   void add_computed_rules(random_source& random);
+  /// Adds what rules level 19 does not know.
+  void add_level_20_rules(random_source& random);
   [[nodiscard]] v1::PlanDocument document() const;
   static std::string name(std::size_t step) { return "s" + std::to_string(step); }
 

@@ -77,20 +77,25 @@ void rules_model::expect(bool holds, std::size_t step, const std::string& what) 
 
 // ---- one step -------------------------------------------------------------------------------
 
-rules_model::step_end rules_model::end_of(std::size_t i) {
+step_end rules_model::end_of(std::size_t i) {
   const planned_step& step = plan_.steps[i];
   const step_end failed{v1::TASK_STATE_FAILED, step.allows_failure ? need::good : need::bad};
+  if (const auto& kept = story_.steps[i].kept_end) return *kept;
   if (has_ended_with_plan(story_.steps[i])) return end_with_plan(i);
   if (story_.steps[i].reason == v1::REASON_CANCELED_BY_CLIENT) return {v1::TASK_STATE_CANCELED, need::bad};
   if (!is_targeted(i)) return {v1::TASK_STATE_SKIPPED, need::passed_over};
-  if (const auto skipped = end_by_needs(step)) return *skipped;
-  if (step.asks == condition::broken) return failed;
-  if (!holds(step)) return {v1::TASK_STATE_SKIPPED, need::passed_over};
+  if (!story_.steps[i].is_reopened) {
+    if (const auto skipped = end_by_needs(step)) return *skipped;
+    if (step.asks == condition::broken) return failed;
+    if (!holds(step)) return {v1::TASK_STATE_SKIPPED, need::passed_over};
+  }
   const bool is_work = step.does == work::task || step.is_array();
   if (!is_work && step.does != work::approval) return {v1::TASK_STATE_COMPLETED, need::good};
   const auto [state, is_cut_short] = step.is_array() ? end_of_items(i) : is_work ? end_of_task(i) : end_of_approval(i);
   if (state == v1::TASK_STATE_FAILED) return {state, failed.counts_as, is_cut_short};
-  return {state, state == v1::TASK_STATE_COMPLETED ? need::good : need::passed_over, is_cut_short};
+  if (state == v1::TASK_STATE_COMPLETED) return {state, need::good, is_cut_short};
+  const bool is_approval = step.is_array() ? step.items.does == planned_items::work::approval : !is_work;
+  return {state, need::passed_over, is_cut_short, is_approval};
 }
 
 /// With targets only they run, what they need, and `finally`.
@@ -111,11 +116,13 @@ bool rules_model::any_need(const planned_step& step, need what) const {
 }
 
 /// The table under "When a step runs". nullopt: it runs.
-std::optional<rules_model::step_end> rules_model::end_by_needs(const planned_step& step) const {
+std::optional<step_end> rules_model::end_by_needs(const planned_step& step) const {
   constexpr step_end passed_over{v1::TASK_STATE_SKIPPED, need::passed_over};
   constexpr step_end skipped{v1::TASK_STATE_SKIPPED, need::bad};
   const bool has_good = any_need(step, need::good) || step.needs.empty();
   const bool has_bad = any_need(step, need::bad);
+  const bool is_unapproved =
+      std::any_of(step.needs.begin(), step.needs.end(), [&](std::size_t one) { return ends_[one].is_unapproved; });
   switch (step.trigger) {
     case v1::STEP_TRIGGER_ENDED:
     case v1::STEP_TRIGGER_ALWAYS:
@@ -127,11 +134,17 @@ std::optional<rules_model::step_end> rules_model::end_by_needs(const planned_ste
     case v1::STEP_TRIGGER_ANY_COMPLETED:
       if (has_good) return std::nullopt;
       break;
+    case v1::STEP_TRIGGER_ALL_COMPLETED:
+      if (!has_bad && !any_need(step, need::passed_over)) return std::nullopt;
+      break;
+    case v1::STEP_TRIGGER_UNSPECIFIED:
+      if (has_good && !has_bad && !is_unapproved) return std::nullopt;
+      break;
     default:
       if (has_good && !has_bad) return std::nullopt;
       break;
   }
-  return has_bad ? skipped : passed_over;
+  return has_bad ? skipped : step_end{v1::TASK_STATE_SKIPPED, need::passed_over, false, is_unapproved};
 }
 
 bool rules_model::holds(const planned_step& step) const {
@@ -242,7 +255,7 @@ task_end rules_model::end_of_items(std::size_t i) {
 // ---- the end of a plan ----------------------------------------------------------------------
 
 /// The step was ended by the end of its plan. Whether there was one at that time, check_order asks.
-rules_model::step_end rules_model::end_with_plan(std::size_t i) {
+step_end rules_model::end_with_plan(std::size_t i) {
   const planned_step& step = plan_.steps[i];
   const step_story& seen = story_.steps[i];
   const need counts_as = seen.reason == v1::REASON_PLAN_ENDED_EARLY ? need::passed_over : need::bad;
@@ -345,18 +358,44 @@ void rules_model::check_plan() {
 
 // ---- retry ----------------------------------------------------------------------------------
 
+bool rules_model::has_completed_with_failures(std::size_t i) const {
+  const step_story& seen = story_.steps[i];
+  return seen.state == v1::TASK_STATE_COMPLETED && seen.reason != v1::REASON_EXIT_RULE &&
+         seen.items.failed() + seen.items.canceled() != 0;
+}
+
+bool rules_model::may_be_retried() const {
+  for (std::size_t i = 0; i < ends_.size(); ++i) {
+    if (has_completed_with_failures(i)) return true;
+  }
+  return story_.state != v1::PLAN_STATE_COMPLETED;
+}
+
 /// What was bad, all that needs it, directly or through others, and `finally`. What has ended the plan is decided
-/// again, and so is what did not run because of that.
-std::vector<bool> rules_model::set_back() const {
-  std::vector<bool> again;
+/// again, and so is what did not run because of that. A completed array reruns its failed items and leaves the steps
+/// behind it alone; in a completed plan, nothing else runs.
+std::vector<rules_model::rerun> rules_model::set_back() const {
+  std::vector<rerun> again;
+  const auto is_new = [&](std::size_t one) {
+    const bool had_completed = story_.steps[one].is_reopened || has_completed_with_failures(one);
+    return again[one] == rerun::all || (again[one] == rerun::failed_items && !had_completed);
+  };
   for (std::size_t i = 0; i < ends_.size(); ++i) {
     const planned_step& step = plan_.steps[i];
     const bool has_failed_plan =
         step.on_exit == v1::ExitRule::ACTION_FAIL_PLAN && story_.steps[i].reason == v1::REASON_EXIT_RULE;
-    const bool is_by_itself = ends_[i].counts_as == need::bad || step.is_finally || step.does == work::plan_end ||
-                              has_failed_plan || story_.steps[i].reason == v1::REASON_PLAN_ENDED_EARLY;
-    again.push_back(is_by_itself ||
-                    std::any_of(step.needs.begin(), step.needs.end(), [&](std::size_t one) { return again[one]; }));
+    const bool is_bad = ends_[i].counts_as == need::bad;
+    const bool is_by_itself = is_bad || step.is_finally || step.does == work::plan_end || has_failed_plan ||
+                              story_.steps[i].reason == v1::REASON_PLAN_ENDED_EARLY;
+    const bool has_new_needs = std::any_of(step.needs.begin(), step.needs.end(), is_new);
+    if (story_.state == v1::PLAN_STATE_COMPLETED || (!is_by_itself && !has_new_needs)) {
+      const bool is_allowed =
+          story_.state != v1::PLAN_STATE_COMPLETED && (step.allows_failure || step.items.may_even_fail);
+      again.push_back(has_completed_with_failures(i) && !is_allowed ? rerun::failed_items : rerun::nothing);
+    } else {
+      const bool keeps_items = step.is_array() && is_bad && !has_new_needs && !step.is_finally;
+      again.push_back(keeps_items ? rerun::failed_items : rerun::all);
+    }
   }
   return again;
 }
@@ -364,15 +403,17 @@ std::vector<bool> rules_model::set_back() const {
 plan_story rules_model::retried() const {
   plan_story next;
   next.steps = story_.steps;
-  const std::vector<bool> again = set_back();
+  if (story_.state == v1::PLAN_STATE_COMPLETED) next.ended_early = story_.ended_early;
+  const std::vector<rerun> again = set_back();
   for (std::size_t i = 0; i < again.size(); ++i) {
-    if (!again[i]) continue;
+    if (again[i] == rerun::nothing) {
+      next.steps[i].kept_end = ends_[i];
+      continue;
+    }
     const planned_step& step = plan_.steps[i];
-    const bool has_new_needs =
-        std::any_of(step.needs.begin(), step.needs.end(), [&](std::size_t one) { return again[one]; });
-    const bool keeps_items = step.is_array() && ends_[i].counts_as == need::bad && !has_new_needs && !step.is_finally;
     next.steps[i] = {};
-    if (!keeps_items) continue;
+    if (again[i] == rerun::all) continue;
+    next.steps[i].is_reopened = story_.steps[i].is_reopened || has_completed_with_failures(i);
     for (const auto& [index, task] : story_.steps[i].tasks) {
       const bool is_kept = task.has_started && is_good(end_of_attempts(step, task).state);
       next.steps[i].tasks[index] = task;

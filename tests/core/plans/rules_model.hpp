@@ -25,10 +25,20 @@ struct task_story {
   bool was_bad = false;         // before a retry of the plan, which has not come to it
 };
 
+enum class need { good, passed_over, bad };
+struct step_end {
+  v1::TaskState state;
+  need counts_as;
+  bool is_cut_short = false;   // as in task_end, also of an item
+  bool is_unapproved = false;  // skipped because an approval was not given
+};
+
 struct step_story {
   std::map<std::uint32_t, task_story> tasks;  // those that workers have had. A step without items is one, 0
   std::optional<std::uint32_t> printed;       // the numbers up to this, the last time
   bool has_ended_plan = false;
+  std::optional<step_end> kept_end;  // a retry of the plan has left the step alone
+  bool is_reopened = false;          // an array that had completed, and reruns its failed items
   // What the core says of it.
   v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
   v1::Reason reason = v1::REASON_UNSPECIFIED;
@@ -65,15 +75,10 @@ class rules_model {
   /// What remains of the story when the plan is retried: of steps that run again only the items that ended well, unless
   /// they run again, too.
   [[nodiscard]] plan_story retried() const;
+  /// Whether the plan did not complete, or completed with failed items.
+  [[nodiscard]] bool may_be_retried() const;
 
  private:
-  enum class need { good, passed_over, bad };
-  struct step_end {
-    v1::TaskState state;
-    need counts_as;
-    bool is_cut_short = false;  // as in task_end, also of an item
-  };
-
   void expect(bool holds, std::size_t step, const std::string& what);
   [[nodiscard]] bool is_targeted(std::size_t step) const;
   [[nodiscard]] bool any_need(const planned_step& step, need what) const;
@@ -91,7 +96,9 @@ class rules_model {
   [[nodiscard]] bool gives_up_with(std::size_t step, std::uint32_t lost) const;
   void check_order();
   void check_plan();
-  [[nodiscard]] std::vector<bool> set_back() const;
+  enum class rerun { nothing, failed_items, all };
+  [[nodiscard]] bool has_completed_with_failures(std::size_t step) const;
+  [[nodiscard]] std::vector<rerun> set_back() const;
 
   const random_plan& plan_;
   const plan_story& story_;

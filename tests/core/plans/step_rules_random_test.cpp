@@ -27,6 +27,7 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
     random_source random{static_cast<std::uint64_t>(seed)};
     random_plan plan{random};
     if (seed % 2 == 0) plan.add_computed_rules(random);
+    plan.add_level_20_rules(random);
     const bool is_disturbed = random.is_one_in(2);
     plan_life life{random, plan, is_disturbed};
     for (int lives = 1; lives <= lives_max; ++lives) {
@@ -37,7 +38,7 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
         UNSCOPED_INFO(plan.document().DebugString());
         FAIL_CHECK(objection);
       }
-      if (story.state == v1::PLAN_STATE_COMPLETED || !is_disturbed) break;
+      if (!model.may_be_retried() || !is_disturbed) break;
       life.retry(model.retried());
     }
   }

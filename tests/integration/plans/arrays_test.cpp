@@ -172,7 +172,8 @@ TEST_CASE("an array fails with its items, goes on or stops, and runs those again
 
   std::ofstream{ready} << "now";
   const std::string item = ask(server, {"task", "list", "--array", all, "--state", "failed"}).at("tasks")[0].at("id");
-  CHECK(server.ctl({"task", "retry", item}).output.find("retry the array") != std::string::npos);
+  CHECK(server.ctl({"task", "retry", item}).status == 0);
+  CHECK(ended(server, all).at("items").at("failed") == 2);
   CHECK(server.ctl({"task", "purge", item}).output.find("purged with its array") != std::string::npos);
   CHECK(server.ctl({"task", "retry", all}).status == 0);
   CHECK(state_of(ended(server, all)) == "completed");

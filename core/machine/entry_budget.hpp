@@ -1,0 +1,33 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "core/machine/machine.hpp"
+#include "core/machine/rules_level.hpp"
+
+namespace hive::core {
+
+// Both are part of the rules: changing one needs a new rules level.
+/// Rows that a command writes or erases before it leaves the rest of a large change to later ticks.
+inline constexpr std::uint64_t command_budget_rows = 10'000;
+/// The same for a command with Command.has_small_budget. It covers the end of a task and a few dependents.
+inline constexpr std::uint64_t small_budget_rows = 32;
+
+/// Bounds the large changes of one entry, such as a list of plans to cancel. Once its commands have used up one budget
+/// together, the others get a small one. The leader writes that decision into each command, so all members agree.
+class entry_budget {
+ public:
+  /// Call before `rules` applies the command. A tick keeps its budget, because it does what the others have left.
+  void assign(v1::Command& command, const machine& rules) const {
+    command.set_has_small_budget(rows_ >= command_budget_rows && rules.rules_level() >= level_20 &&
+                                 !command.has_tick());
+  }
+  /// Call after `rules` has applied a command. Small commands are free, however many there are.
+  void count(const machine& rules) { rows_ += std::max(rules.rows_written(), small_budget_rows) - small_budget_rows; }
+
+ private:
+  std::uint64_t rows_ = 0;
+};
+
+}  // namespace hive::core

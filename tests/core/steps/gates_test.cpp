@@ -1,0 +1,110 @@
+// Approvals and other gates that must hold back the steps behind them, and a plan's result.
+#include "core/machine/commands.hpp"
+#include "core/steps/gate_warnings.hpp"
+#include "tests/core/plans/current_plan_fixture.hpp"
+
+using namespace hive;
+using namespace hive::core;
+
+namespace {
+
+/// "ship" needs "build" and the approval "ask", which is skipped after a second. "tell" needs "build" and "ship".
+v1::PlanDocument gated_plan() {
+  v1::PlanDocument made =
+      plan_fixture::document({{"build"}, {"ask"}, {"ship", {"build", "ask"}}, {"tell", {"build", "ship"}}});
+  v1::PlanStepSpec& ask = *made.mutable_steps(1);
+  ask.clear_task();
+  ask.mutable_wait()->set_is_approval(true);
+  ask.mutable_wait()->set_timeout_ms(1'000);
+  ask.mutable_wait()->set_on_timeout(v1::ON_LIMIT_SKIP);
+  return made;
+}
+
+step_names run_past_timeout(current_plan_fixture& on, const v1::PlanDocument& document) {
+  on.create(document);
+  on.tick_all();
+  on.now += 1'000;
+  step_names ran = on.run_all();
+  CHECK(on.plan_state() == v1::PLAN_STATE_COMPLETED);
+  return ran;
+}
+
+}  // namespace
+
+TEST_CASE("an unanswered approval holds back every step behind it, whatever else they need") {
+  current_plan_fixture on;
+  v1::PlanDocument document = gated_plan();
+  if (GENERATE(false, true)) on.fan_out(*document.mutable_steps(1)->mutable_task(), 2, 0);
+  CHECK(run_past_timeout(on, document) == step_names{"build"});
+  CHECK(on.status("ship").reason() == v1::REASON_NOT_APPROVED);
+  CHECK(on.status("tell").reason() == v1::REASON_NOT_APPROVED);
+}
+
+TEST_CASE("a step with a 'when' of its own runs past an unanswered approval") {
+  current_plan_fixture on;
+  v1::PlanDocument document = gated_plan();
+  document.mutable_steps(2)->set_trigger(GENERATE(v1::STEP_TRIGGER_COMPLETED, v1::STEP_TRIGGER_NONE_FAILED,
+                                                  v1::STEP_TRIGGER_ANY_COMPLETED, v1::STEP_TRIGGER_ENDED));
+  CHECK(run_past_timeout(on, document) == step_names{"build", "ship", "tell"});
+}
+
+TEST_CASE("all_completed runs a step only if no need was passed over, and needs level 20") {
+  current_plan_fixture on;
+  v1::PlanDocument document = on.document({{"a"}, {"b"}, {"c", {"a", "b"}}});
+  const bool runs = GENERATE(true, false);
+  document.mutable_steps(1)->set_condition(runs ? "true" : "false");
+  document.mutable_steps(2)->set_trigger(v1::STEP_TRIGGER_ALL_COMPLETED);
+  CHECK(run_past_timeout(on, document) == (runs ? step_names{"a", "b", "c"} : step_names{"a"}));
+
+  const v1::Command create = on.create_command(document);
+  v1::Command append;
+  *append.mutable_append_steps()->mutable_steps() = create.create_plan().steps();
+  v1::Command schedule;
+  *schedule.mutable_set_schedule()->mutable_plan() = create.create_plan();
+  for (const v1::Command& command : {create, append, schedule}) CHECK(level_of(command) == level_20);
+}
+
+TEST_CASE("a gate that would not hold a step back gets a warning") {
+  v1::PlanDocument document = gated_plan();
+  CHECK(find_gate_warnings(document).empty());
+  v1::PlanStepSpec& gate = *document.mutable_steps(1);
+  v1::PlanStepSpec& ship = *document.mutable_steps(2);
+  const auto expect_warning = [&](const std::string& part) {
+    const std::vector<std::string> warnings = find_gate_warnings(document);
+    REQUIRE(warnings.size() == 1);
+    CHECK_THAT(warnings[0], Catch::StartsWith("step ship: ") && Catch::Contains(part));
+  };
+  SECTION("an approval with a condition") {
+    gate.set_condition("params.careful");
+    expect_warning("the approval ask is skipped by its 'if'; set 'when: all_completed'");
+    ship.set_trigger(v1::STEP_TRIGGER_ALL_COMPLETED);
+  }
+  SECTION("an approval that may fail") {
+    gate.set_allow_failure(true);
+    ship.set_trigger(GENERATE(v1::STEP_TRIGGER_UNSPECIFIED, v1::STEP_TRIGGER_ALL_COMPLETED));
+    expect_warning("allow_failure");
+    ship.set_condition("steps.ask.json.approved");
+  }
+  SECTION("a poll that may give up") {
+    gate.clear_wait();
+    gate.mutable_repeat()->set_on_max(v1::ON_LIMIT_SKIP);
+    expect_warning("on_max");
+    ship.mutable_needs()->DeleteSubrange(0, 1);  // as the only need, it holds the step back
+  }
+  CHECK(find_gate_warnings(document).empty());
+}
+
+TEST_CASE("a result that cannot be evaluated fails the plan, from level 20") {
+  const std::uint32_t level = GENERATE(level_19, level_20);
+  current_plan_fixture on{level};
+  v1::PlanDocument document = on.document({{"a"}});
+  document.set_result("steps.a.json.total");
+  on.create(document);
+  on.lease();
+  on.complete("a", "not json");
+  const bool fails = level == level_20;
+  CHECK(on.plan_state() == (fails ? v1::PLAN_STATE_FAILED : v1::PLAN_STATE_COMPLETED));
+  CHECK(on.task(on.plan).state() == (fails ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED));
+  CHECK(on.task(on.plan).reason() == v1::REASON_BAD_EXPRESSION);
+  CHECK(on.plan_events().back() == (fails ? "plan.failed" : "plan.completed"));
+}
