@@ -1,15 +1,21 @@
 #include "actors/plans/schedule_requests.hpp"
 
 #include <algorithm>
+#include <deque>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "actors/context/new_trace.hpp"
+#include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
+#include "actors/timers/firing_weight.hpp"
 #include "core/cron/firings.hpp"
 #include "core/queries/queries.hpp"
+#include "core/schedules/run_rows.hpp"
+#include "core/steps/gate_warnings.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
@@ -64,6 +70,7 @@ std::vector<std::string> notes_of(const v1::ScheduleSpec& spec, const cron::cale
   const bool skips = spec.overlap() == v1::OVERLAP_POLICY_SKIP || spec.overlap() == v1::OVERLAP_POLICY_UNSPECIFIED;
   if (spec.catch_up() == v1::CATCH_UP_ALL && skips)
     notes.emplace_back("overlap is skip, so only the first of several missed runs will start");
+  for (std::string& line : core::find_gate_warnings(spec.plan())) notes.push_back(std::move(line));
   return notes;
 }
 
@@ -72,6 +79,8 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
                                         const core::table_reader& tables, std::int64_t now_unix_ms,
                                         v1::SetSchedule& command) {
   v1::ScheduleSpec& spec = *request.mutable_spec();
+  *command.mutable_asked()->mutable_retry() = spec.task().retry();
+  *command.mutable_asked()->mutable_timeouts() = spec.task().timeouts();
   if (auto normal = normalize_work(spec, *command.mutable_plan(), context, tables); !normal)
     return core::within("spec.", normal.failure());
   if (auto checked = core::check_schedule(spec, context.limits); !checked)
@@ -145,22 +154,51 @@ result<std::vector<std::int64_t>> triggered_times(const v1::TriggerScheduleReque
     found.push_back(*at);
   }
   if (found.empty()) return core::invalid("from_unix_ms", "the schedule has no runs in this range");
+  if (schedule.record.status().backfill_waiting() + found.size() > core::backfill_waiting_max) {
+    return error{errc::failed_precondition,
+                 "at most " + std::to_string(core::backfill_waiting_max) +
+                     " backfilled runs of a schedule can wait: try again when more of them have run",
+                 "to_unix_ms"};
+  }
   return found;
 }
 
-caf::message answer_trigger(std::vector<v1::Outcome>&& outcomes) {
+/// A trigger on its way to the ledger. A large backfill takes several requests, so that others get their turn.
+struct trigger_progress {
+  std::deque<ledger_request_ptr> parts;
   v1::TriggerScheduleResponse response;
-  for (const v1::Outcome& outcome : outcomes) {
-    if (is_ok(outcome.status())) {
-      response.add_task_ids(outcome.id());
-      continue;
-    }
-    error why = to_error(outcome.status());
+  caf::typed_response_promise<v1::TriggerScheduleResponse> promise;
+
+  void fail(error why) {
     if (response.task_ids_size() > 0)
       why.message = "after " + std::to_string(response.task_ids_size()) + " runs: " + why.message;
-    return caf::make_message(make_error(why));
+    promise.deliver(make_error(why));
   }
-  return caf::make_message(std::move(response));
+};
+
+void send_next_part(plan_supervisor_state& state, const std::shared_ptr<trigger_progress>& progress) {
+  if (progress->parts.empty()) {
+    progress->promise.deliver(std::move(progress->response));
+    return;
+  }
+  ledger_request_ptr part = std::move(progress->parts.front());
+  progress->parts.pop_front();
+  when_answered(
+      state.self, state.self->request(state.writer, caf::infinite, std::move(part)),
+      [&state, progress](ledger_reply_ptr& reply) {
+        for (const v1::Outcome& outcome : reply->outcomes) {
+          if (!is_ok(outcome.status())) return progress->fail(to_error(outcome.status()));
+          progress->response.add_task_ids(outcome.id());
+        }
+        send_next_part(state, progress);
+      },
+      [progress](caf::error& failure) {
+        if (progress->response.task_ids().empty()) {
+          progress->promise.deliver(std::move(failure));
+        } else {  // some runs exist, so the client must not simply repeat the request
+          progress->fail({errc::deadline_exceeded, to_error(failure).message, {}});
+        }
+      });
 }
 
 }  // namespace
@@ -235,19 +273,28 @@ caf::result<v1::TriggerScheduleResponse> trigger_schedule(plan_supervisor_state&
   if (!schedule) return refuse(*state.context, state.name, schedule.failure());
   const auto times = triggered_times(request, *schedule, log_now_unix_ms(*state.context));
   if (!times) return refuse(*state.context, state.name, times.failure());
-  auto change = std::make_shared<ledger_request>();
+  const auto progress = std::make_shared<trigger_progress>();
+  const std::size_t weight = firing_weight(*state.context->store->read(), schedule->record);
   const askers who{state.self, *state.context, request};
+  auto& parts = progress->parts;
   for (const std::int64_t at : *times) {
-    v1::Command& command = change->commands.emplace_back();
+    if (parts.empty() || parts.back()->commands.size() * weight >= request_weight_max)
+      parts.push_back(std::make_shared<ledger_request>());
+    v1::Command& command = parts.back()->commands.emplace_back();
     command.set_by(who.of());
     v1::FireSchedule& fire = *command.mutable_fire_schedule();
     fire.set_schedule_id(schedule->record.id());
     fire.set_fire_unix_ms(at);
     fire.set_fire_time(schedule->times.zone().text_of(at));
     fire.set_is_by_hand(true);
+    fire.set_is_backfill(request.to_unix_ms() != 0);
   }
-  change->respond = answer_trigger;
-  return submit<v1::TriggerScheduleResponse>(state, std::move(change), request.ByteSizeLong(), false);
+  // The last part holds the ticket, so the request counts until it is answered.
+  if (auto admitted = admit(*state.context, *parts.back(), request.ByteSizeLong()); !admitted)
+    return refuse(*state.context, state.name, admitted.failure());
+  progress->promise = state.self->make_response_promise<v1::TriggerScheduleResponse>();
+  send_next_part(state, progress);
+  return progress->promise;
 }
 
 }  // namespace hive

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/front/front_actor.hpp"
+#include "actors/timers/firing_weight.hpp"
 #include "core/cron/firings.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"
@@ -13,9 +14,6 @@
 namespace hive {
 namespace {
 
-/// Of one request. A plan counts for so many tasks, since it may have 1,000 steps.
-constexpr std::size_t firings_max = 1'000;
-constexpr std::size_t plan_weight = 50;
 constexpr std::size_t reviewed_max = 1'000;
 constexpr std::chrono::milliseconds scheduler_sleep_max{10'000};
 /// After a request of which nothing came (full disk): not at once again.
@@ -26,7 +24,7 @@ std::vector<std::uint64_t> find_due(const core::table_reader& tables, std::int64
   tables.scan(core::table::schedule_due, {}, [&](std::string_view at, std::string_view) {
     if (core::read_u64(at, 0) > static_cast<std::uint64_t>(now_unix_ms)) return false;
     due.push_back(core::read_u64(at, 8));
-    return due.size() < firings_max;
+    return due.size() < request_weight_max;
   });
   return due;
 }
@@ -98,10 +96,12 @@ void scheduler_state::fire_due() {
     const auto schedule = core::views::read_record<v1::Schedule>(*tables, core::table::schedule, core::key{}.u64(id));
     const auto times = schedule ? calendar_of(*schedule) : std::nullopt;
     if (!times) continue;
-    for (auto& firing : cron::due_firings(*schedule, *times, now_unix_ms))
+    const std::size_t each = firing_weight(*tables, *schedule);
+    for (auto& firing : cron::due_firings(*schedule, *times, now_unix_ms)) {
       request->commands.emplace_back().mutable_fire_schedule()->Swap(&firing);
-    weight += schedule->spec().has_plan() ? plan_weight : 1;
-    if (weight >= firings_max || request->commands.size() >= firings_max) break;
+      weight += each;
+      if (weight >= request_weight_max) return propose(std::move(request));
+    }
   }
   propose(std::move(request));
 }

@@ -1,7 +1,13 @@
 #include "core/checker/check_run.hpp"
+#include "core/schedules/run_rows.hpp"
 
 namespace hive::core::views {
 namespace {
+
+bool will_start_next(const check_run& run, std::uint64_t schedule) {
+  return find_run(run.tables, schedule, /*is_waiting=*/false).is_set() ||
+         run.has_timer_of(timer_kind::schedule_start, schedule);
+}
 
 void check_schedule(check_run& run, std::uint64_t id, const v1::Schedule& schedule) {
   const std::string subject = "schedule '" + schedule.spec().name() + "'";
@@ -14,19 +20,33 @@ void check_schedule(check_run& run, std::uint64_t id, const v1::Schedule& schedu
   run.expect(next == 0 || run.has(table::schedule_due, key{}.time(status.next_start_unix_ms()).u64(id)), subject,
              "has a next run time that is missing in table schedule_due");
   run.expect(next == 0 || !status.is_paused(), subject, "is paused, but has a next run time");
-  if (status.waiting().empty()) return;
-  bool is_running = false;
-  run.tables.scan(table::schedule_run, key{}.u64(id), [&](std::string_view at, std::string_view) {
-    is_running = read_u64(at, 0) == id;
-    return false;
-  });
-  run.expect(is_running || run.has_timer_of(timer_kind::schedule_start, id), subject,
+  run.expect(status.waiting().empty() || will_start_next(run, id), subject,
              "has a waiting run, but no active run or timer to start it");
+}
+
+/// Backfilled runs outlive their schedule, so they are checked by their rows.
+void check_backfilled_runs(check_run& run) {
+  std::uint64_t checked_schedule = 0;
+  run.tables.scan(table::schedule_run, "", [&](std::string_view at, std::string_view value) {
+    const auto status = read_status(run.tables, read_u64(at, 8));
+    if (!status) return true;  // check_tasks reports it
+    const std::string subject = check_run::row_name(table::schedule_run, at);
+    const bool is_waiting = value == waiting_run_mark;
+    run.expect(is_waiting ? status->state() == v1::TASK_STATE_BLOCKED : status->reason() != v1::REASON_BACKFILL,
+               subject, "disagrees with its task on whether that waits for its turn");
+    if (is_waiting && checked_schedule != read_u64(at, 0)) {
+      checked_schedule = read_u64(at, 0);
+      run.expect(will_start_next(run, checked_schedule), subject,
+                 "waits for its turn, but there is no active run or timer to start it");
+    }
+    return !run.is_full();
+  });
 }
 
 }  // namespace
 
 void check_schedules(check_run& run) {
+  check_backfilled_runs(run);
   run.for_each<v1::Schedule>(table::schedule, [&](std::string_view at, const v1::Schedule& schedule) {
     ++run.counted["c"];
     check_schedule(run, read_u64(at, 0), schedule);

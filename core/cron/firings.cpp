@@ -39,6 +39,11 @@ std::vector<std::int64_t> choose(const v1::Schedule& schedule, const calendar& t
                                  std::int64_t now) {
   const v1::ScheduleSpec& spec = schedule.spec();
   const std::int64_t first = schedule.status().next_fire_unix_ms();
+  if (now - schedule.status().next_start_unix_ms() <= late_ms_max) {  // none of them was missed
+    std::vector<std::int64_t> all{first};
+    while (all.back() < last) all.push_back(times.next(all.back()).value_or(last));
+    return all;
+  }
   const std::int64_t window = spec.catch_up_window_ms() == 0 ? window_ms_default : spec.catch_up_window_ms();
   const std::int64_t start = last == first ? schedule.status().next_start_unix_ms() : start_of(spec, times, last);
   const bool is_on_time = now - start <= late_ms_max;

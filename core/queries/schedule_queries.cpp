@@ -3,6 +3,7 @@
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/schedules/run_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -15,11 +16,13 @@ constexpr std::uint32_t runs_counted_max = 10'000;
 
 void complete(const table_reader& tables, v1::Schedule& schedule) {
   std::uint32_t runs = 0;
-  tables.scan(table::schedule_run, key{}.u64(schedule.id()), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != schedule.id()) return false;
-    return ++runs < runs_counted_max;
+  std::uint32_t waiting = 0;
+  scan_runs(tables, schedule.id(), [&](task_id, bool is_waiting) {
+    ++(is_waiting ? waiting : runs);
+    return runs < runs_counted_max && waiting <= backfill_waiting_max;
   });
   schedule.mutable_status()->set_under_way(runs);
+  schedule.mutable_status()->set_backfill_waiting(waiting);
   for (auto& firing : *schedule.mutable_status()->mutable_recent()) {
     const auto made = firing.task_id() == 0 ? std::nullopt : read_status(tables, firing.task_id());
     if (made) firing.set_state(made->state());

@@ -6,8 +6,11 @@
 #include "base/wording.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/schedules/backfill.hpp"
+#include "core/schedules/run_rows.hpp"
 #include "core/schedules/schedule_record.hpp"
 #include "core/schedules/schedule_values.hpp"
+#include "core/schedules/schedule_work.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/text_rules.hpp"
@@ -18,17 +21,35 @@ namespace {
 constexpr std::size_t canceled_max = 100;
 
 /// Each time has a trace of its own, if the schedule was made to be traced.
-void begin_trace(const v1::ScheduledTime& time, std::int64_t now, v1::ScheduledWork& work) {
+void begin_trace(const context& on, const v1::ScheduledTime& time, v1::ScheduledWork& work) {
   auto renew = [&, id = std::string{}](v1::TaskSpec& spec) mutable {
     auto context = parse_trace_parent(spec.trace_parent());
     if (!context) return;
-    if (id.empty()) id = derive_trace_id(time.schedule_id(), static_cast<std::uint64_t>(now ^ time.fire_unix_ms()));
+    if (on.has_level_20()) {
+      // No two firings begin at the same task id.
+      const std::string trace = derive_trace_id(on.state.meta.next_task, static_cast<std::uint64_t>(on.now));
+      spec.set_trace_parent(to_trace_parent({trace, root_marker_of(trace)}));
+      spec.clear_trace_state();
+      return;
+    }
+    context->is_sampled = true;  // level 19 always writes the flags 01
+    if (id.empty()) id = derive_trace_id(time.schedule_id(), static_cast<std::uint64_t>(on.now ^ time.fire_unix_ms()));
     context->trace_id = id;
     spec.set_trace_parent(to_trace_parent(*context));
   };
   if (work.has_task()) return renew(*work.mutable_task());
   renew(*work.mutable_create_plan()->mutable_begin()->mutable_parent_spec());
   for (v1::PlannedStep& step : *work.mutable_create_plan()->mutable_steps()) renew(*step.mutable_task());
+}
+
+/// A run that waits for its turn neither claims nor takes its unique key yet.
+v1::Outcome create_scheduled_task(context& on, v1::CreateTask& create) {
+  if (!create.spec().made_for().takes_turns() || !create.spec().has_unique()) return apply_create_task(on, create);
+  const v1::TaskSpec with_key = create.spec();
+  create.mutable_spec()->clear_unique();
+  v1::Outcome outcome = apply_create_task(on, create);
+  if (is_ok(outcome.status())) replace_spec(on, task_id{outcome.id()}, with_key);
+  return outcome;
 }
 
 /// Makes the task or the plan, by the rules that hold for any other.
@@ -40,7 +61,7 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
     create.mutable_spec()->Swap(work.mutable_task());
     const auto filled = fill_scheduled_task(*create.mutable_spec(), time, cost);
     *create.mutable_spec()->mutable_made_for() = time;
-    outcome = filled ? apply_create_task(on, create) : refuse(filled.failure());
+    outcome = filled ? create_scheduled_task(on, create) : refuse(filled.failure());
   } else {
     const auto filled = fill_scheduled_plan(*work.mutable_create_plan(), time, cost);
     outcome = filled ? apply_create_plan(on, work.create_plan()) : refuse(filled.failure());
@@ -54,16 +75,16 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
 }
 
 /// The outcome is that of the task or plan; a refusal has changed nothing.
-v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
-  v1::ScheduledWork work;
-  if (!read_message(on.tables, table::schedule_work, key{}.u64(schedule.id()), work))
-    throw table_error(errc::data_loss, "schedule " + in_quotes(schedule.spec().name()) + " has lost its task or plan");
+v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing,
+                         bool takes_turns = false) {
+  v1::ScheduledWork work = load_work(on, schedule);
   v1::ScheduledTime time;
   time.set_schedule(schedule.spec().name());
   time.set_fire_time(firing.fire_time());
   time.set_schedule_id(schedule.id());
   time.set_fire_unix_ms(firing.fire_unix_ms());
-  begin_trace(time, on.now, work);
+  time.set_takes_turns(takes_turns);
+  begin_trace(on, time, work);
   const std::string_view by = on.by;
   const std::string name = "schedule " + schedule.spec().name();
   if (by.empty()) on.by = name;
@@ -120,9 +141,8 @@ void fire_now(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& fir
 
 void cancel_runs(context& on, const v1::Schedule& schedule) {
   std::vector<std::uint64_t> runs;
-  on.tables.scan(table::schedule_run, key{}.u64(schedule.id()), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != schedule.id()) return false;
-    runs.push_back(read_u64(at, 8));
+  scan_runs(on.tables, schedule.id(), [&](task_id run, bool is_waiting) {
+    if (!is_waiting) runs.push_back(run.value);
     return runs.size() < canceled_max;
   });
   const stored_text why = hive_text(on, "the schedule " + in_quotes(schedule.spec().name()) + " has fired again");
@@ -142,9 +162,12 @@ void wait_in_line(context& on, v1::Schedule& schedule, const v1::ScheduleFiring&
 
 /// A time has come: what becomes of it while an earlier one still runs, or waits itself, is the schedule's to say.
 void fire_by_policy(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
-  const v1::OverlapPolicy policy = schedule.spec().overlap();
+  const v1::OverlapPolicy policy = effective_overlap(schedule);
   const auto is_busy = [&] { return first_run(on, schedule.id()).is_set() || !schedule.status().waiting().empty(); };
-  if (policy == v1::OVERLAP_POLICY_ALLOW || !is_busy()) return fire_now(on, schedule, firing);
+  if (policy == v1::OVERLAP_POLICY_ALLOW || !is_busy()) {
+    schedule.mutable_status()->clear_regular_turns_left();  // no backfilled run delays the regular ones any more
+    return fire_now(on, schedule, firing);
+  }
   switch (policy) {
     case v1::OVERLAP_POLICY_QUEUE_ONE:
       return wait_in_line(on, schedule, firing, 1);
@@ -183,10 +206,14 @@ std::optional<error> check_fire(const v1::FireSchedule& command, const v1::Sched
   return std::nullopt;
 }
 
-v1::Outcome fire_by_hand(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
-  v1::Outcome made = start_firing(on, schedule, firing);
+v1::Outcome fire_by_hand(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, bool is_backfill) {
+  const bool takes_turns = is_backfill && schedule.spec().overlap() != v1::OVERLAP_POLICY_ALLOW;
+  v1::Outcome made = start_firing(on, schedule, firing, takes_turns);
   if (!is_ok(made.status())) return made;
-  note_fired(on, schedule, firing, made.id(), hive_text(on, reworded("triggered manually", "by hand")));
+  note_fired(
+      on, schedule, firing, made.id(),
+      is_backfill ? hive_text(on, "backfilled", "backfill") : hive_text(on, reworded("triggered manually", "by hand")));
+  if (takes_turns) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
   store_schedule(on, schedule);
   return made;
 }
@@ -199,7 +226,7 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   v1::ScheduleFiring firing;
   firing.set_fire_unix_ms(command.fire_unix_ms());
   firing.set_fire_time(command.fire_time());
-  if (command.is_by_hand()) return fire_by_hand(on, *schedule, firing);
+  if (command.is_by_hand()) return fire_by_hand(on, *schedule, firing, on.has_level_20() && command.is_backfill());
   if (const auto wrong = check_fire(command, *schedule)) return refuse(*wrong);
   const std::uint64_t firings = schedule->status().firings();
   if (command.missed() != 0) {
@@ -225,25 +252,30 @@ void note_run(context& on, task_id id, const v1::TaskStatus& status, v1::TaskSta
   const bool was_open = from != v1::TASK_STATE_UNSPECIFIED && !is_final(from);
   const bool is_open = !is_final(status.state());
   if (was_open == is_open) return;
-  const key row = key{}.u64(status.schedule_id()).u64(id.value);
-  if (is_open) return on.tables.put(table::schedule_run, row, {});
+  const std::uint64_t schedule_id = status.schedule_id();
+  const key row = run_key(schedule_id, id);
+  if (is_open)
+    return on.tables.put(table::schedule_run, row, status.reason() == v1::REASON_BACKFILL ? waiting_run_mark : "");
   on.tables.erase(table::schedule_run, row);
-  if (first_run(on, status.schedule_id()).is_set()) return;
-  const auto schedule = load_schedule(on, status.schedule_id());
-  if (schedule && !schedule->status().waiting().empty())
-    arm_timer(on, on.now, timer_kind::schedule_start, schedule->id());
+  if (first_run(on, schedule_id).is_set()) return;
+  const auto schedule = load_schedule(on, schedule_id);
+  if ((schedule && !schedule->status().waiting().empty()) || first_waiting_run(on, schedule_id).is_set())
+    arm_timer(on, on.now, timer_kind::schedule_start, schedule_id);
 }
 
 void on_schedule_start(context& on, std::uint64_t id) {
   auto schedule = load_schedule(on, id);
+  if (start_backfilled_run(on, id, schedule)) return;
   if (!schedule || schedule->status().waiting().empty() || first_run(on, id).is_set()) return;
+  if (const std::uint32_t turns = schedule->status().regular_turns_left(); turns != 0)
+    schedule->mutable_status()->set_regular_turns_left(turns - 1);
   auto& waiting = *schedule->mutable_status()->mutable_waiting();
   const v1::ScheduleFiring next = waiting.Get(0);
   waiting.DeleteSubrange(0, 1);
   fire_now(on, *schedule, next);
   // It was refused: the one behind it has its turn.
-  if (!schedule->status().waiting().empty() && !first_run(on, id).is_set())
-    arm_timer(on, on.now, timer_kind::schedule_start, id);
+  const bool has_more = !schedule->status().waiting().empty() || first_waiting_run(on, id).is_set();
+  if (has_more && !first_run(on, id).is_set()) arm_timer(on, on.now, timer_kind::schedule_start, id);
   store_schedule(on, *schedule);
 }
 

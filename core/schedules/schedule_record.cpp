@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/schedules/run_rows.hpp"
 #include "core/schedules/schedules.hpp"
 
 namespace hive::core {
@@ -37,12 +38,7 @@ void set_next(context& on, v1::Schedule& schedule, std::int64_t fire_unix_ms, st
 }
 
 task_id first_run(const context& on, std::uint64_t schedule) {
-  task_id found;
-  on.tables.scan(table::schedule_run, key{}.u64(schedule), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) == schedule) found = task_id{read_u64(at, 8)};
-    return false;
-  });
-  return found;
+  return find_run(on.tables, schedule, /*is_waiting=*/false);
 }
 
 v1::ScheduleEvent& begin_event(v1::Event& event, const char* name, const v1::Schedule& schedule) {

@@ -16,7 +16,8 @@ void store_schedule(context& on, const v1::Schedule& schedule);
 /// When it fires next, and when that starts; 0: never. Does not store.
 void set_next(context& on, v1::Schedule& schedule, std::int64_t fire_unix_ms, std::int64_t start_unix_ms);
 
-/// The first task or plan that it made and that has not ended; not set if there is none.
+/// The first task or plan that it made and that has not ended; not set if there is none. Backfilled runs that wait
+/// for their turn do not count.
 task_id first_run(const context& on, std::uint64_t schedule);
 
 /// An event about it, with the fields that all have.

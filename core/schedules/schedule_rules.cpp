@@ -2,7 +2,9 @@
 #include <string>
 #include <utility>
 
+#include "core/schedules/backfill.hpp"
 #include "core/schedules/schedule_record.hpp"
+#include "core/schedules/schedule_work.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/text_rules.hpp"
@@ -22,23 +24,6 @@ v1::Outcome accept(const v1::Schedule& schedule, bool is_replay = false) {
 
 v1::Outcome no_such_schedule(std::string_view name) {
   return refuse(errc::not_found, "there is no schedule " + in_quotes(name), "name");
-}
-
-/// What it makes stands apart, so that a firing does not write it again. What is left tells a list what it makes.
-v1::ScheduledWork split_work(v1::ScheduleSpec& spec, const v1::SetSchedule& command) {
-  v1::ScheduledWork work;
-  if (spec.has_task()) {
-    *work.mutable_task() = spec.task();
-    spec.mutable_task()->clear_payload();
-    spec.mutable_task()->clear_fan_out();
-  } else {
-    *work.mutable_plan() = spec.plan();
-    *work.mutable_create_plan() = command.plan();
-    spec.mutable_plan()->clear_steps();
-    spec.mutable_plan()->clear_arguments();
-    spec.mutable_plan()->clear_parameters();
-  }
-  return work;
 }
 
 std::optional<error> check_set(const context& on, const v1::SetSchedule& command) {
@@ -62,6 +47,43 @@ void take_next(context& on, v1::Schedule& schedule, std::int64_t fire_unix_ms, s
   set_next(on, schedule, is_none ? 0 : fire_unix_ms, start_unix_ms);
 }
 
+bool has_same_times(const v1::ScheduleSpec& one, const v1::ScheduleSpec& other) {
+  return one.every_ms() == other.every_ms() && one.offset_ms() == other.offset_ms() &&
+         one.time_zone() == other.time_zone() &&
+         std::equal(one.cron().begin(), one.cron().end(), other.cron().begin(), other.cron().end());
+}
+
+/// Whether the next time has come and has not fired yet, most often because it waits for its jitter.
+bool has_due_time(const context& on, const v1::Schedule& schedule) {
+  const std::int64_t next = schedule.status().next_fire_unix_ms();
+  return on.has_level_20() && next != 0 && next <= on.now;
+}
+
+/// Reports that time as skipped, if there is one. Call before it is dropped. Does not store.
+void skip_due_time(context& on, v1::Schedule& schedule, const stored_text& why) {
+  if (!has_due_time(on, schedule)) return;
+  v1::ScheduleFiring due;
+  due.set_fire_unix_ms(schedule.status().next_fire_unix_ms());
+  skip_times(on, schedule, std::move(due), 1, why);
+}
+
+/// Sets the next time of an updated schedule. The command's time is the first after the request, so it would pass over
+/// a time that is due. It may also have fired while the request was under way.
+void update_next(context& on, v1::Schedule& schedule, const v1::ScheduleSpec& before, const v1::SetSchedule& command) {
+  const v1::ScheduleSpec& spec = schedule.spec();
+  const std::int64_t next = schedule.status().next_fire_unix_ms();
+  const bool is_outdated =
+      on.has_level_20() && next != 0 && command.next_fire_unix_ms() != 0 && command.next_fire_unix_ms() <= on.now;
+  const bool is_still_wanted = has_same_times(before, spec) && !has_fired_enough(schedule) &&
+                               (spec.end_unix_ms() == 0 || next <= spec.end_unix_ms());
+  if (is_still_wanted && (is_outdated || has_due_time(on, schedule))) {
+    return set_next(on, schedule, next,
+                    std::min(schedule.status().next_start_unix_ms(), due_after(next, spec.jitter_ms())));
+  }
+  skip_due_time(on, schedule, hive_text(on, "the schedule's times were changed before this run started", "changed"));
+  take_next(on, schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
+}
+
 }  // namespace
 
 v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
@@ -69,15 +91,8 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   const std::string& name = command.spec().name();
   const auto known = find_schedule(on, name);
   if (!known && !command.expected_revision().empty()) return no_such_schedule(name);
-  v1::Schedule schedule = known ? *known : v1::Schedule{};
-  v1::ScheduleSpec& spec = *schedule.mutable_spec();
-  spec = command.spec();
-  const std::string work = split_work(spec, command).SerializeAsString();
   if (known) {
-    const auto known_work = on.tables.get(table::schedule_work, key{}.u64(known->id()));
-    const bool is_same =
-        known_work && *known_work == work && spec.SerializeAsString() == known->spec().SerializeAsString();
-    if (is_same) return accept(*known, true);
+    if (is_same_schedule(on, *known, command)) return accept(*known, true);
     if (command.is_new())
       return refuse(errc::already_exists, "the schedule " + in_quotes(name) + " already exists", "spec.name");
     if (!command.expected_revision().empty() && command.expected_revision() != known->revision())
@@ -88,6 +103,9 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
     return refuse(errc::failed_precondition,
                   "there are " + std::to_string(schedules_max) + " schedules already: delete unused ones first");
   }
+  schedule_content content = content_of(on, command);
+  v1::Schedule schedule = known ? *known : v1::Schedule{};
+  *schedule.mutable_spec() = std::move(content.spec);
   const std::uint64_t event = on.state.meta.next_event;  // of this change: no other one has it
   schedule.set_revision(std::to_string(event));
   if (!known) {
@@ -97,9 +115,11 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
     on.tables.put(table::schedule_name, key{}.bytes(name), key{}.u64(schedule.id()));
     on.state.counters.add(schedules_counter, 1);
   }
-  on.tables.put(table::schedule_work, key{}.u64(schedule.id()), work);
+  on.tables.put(table::schedule_work, key{}.u64(schedule.id()), content.work.SerializeAsString());
   emit_schedule(on, known ? "schedule.changed" : "schedule.created", schedule);
-  take_next(on, schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
+  update_next(on, schedule, known ? known->spec() : schedule.spec(), command);
+  // The new overlap policy may let backfilled runs start.
+  if (first_waiting_run(on, schedule.id()).is_set()) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
   store_schedule(on, schedule);
   return accept(schedule);
 }
@@ -107,6 +127,9 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
 v1::Outcome apply_delete_schedule(context& on, const v1::DeleteSchedule& command) {
   auto schedule = find_schedule(on, command.name());
   if (!schedule) return no_such_schedule(command.name());
+  const stored_text deleted = hive_text(on, "the schedule was deleted", "deleted");
+  if (on.has_level_20()) drop_waiting(on, *schedule, deleted);
+  skip_due_time(on, *schedule, deleted);
   set_next(on, *schedule, 0, 0);
   on.tables.erase(table::schedule, key{}.u64(schedule->id()));
   on.tables.erase(table::schedule_work, key{}.u64(schedule->id()));
@@ -128,7 +151,11 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   status.set_pause_text(command.is_paused() ? std::string{why} : "");
   status.set_paused_by(command.is_paused() ? std::string{on.by} : "");
   emit_schedule(on, command.is_paused() ? "schedule.paused" : "schedule.resumed", *schedule, user_text(why));
-  if (command.is_paused()) drop_waiting(on, *schedule, hive_text(on, "the schedule was paused", "paused"));
+  if (command.is_paused()) {
+    const stored_text paused = hive_text(on, "the schedule was paused", "paused");
+    drop_waiting(on, *schedule, paused);
+    skip_due_time(on, *schedule, paused);
+  }
   take_next(on, *schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
   store_schedule(on, *schedule);
   return accept(*schedule);

@@ -45,6 +45,10 @@ result<void> set_times(const schedule_time_options& options, v1::ScheduleSpec& s
     spec.set_offset_ms(*offset);
   }
   if (options.until.empty()) return {};
+  if (options.until == "none" || options.until == "never") {
+    spec.clear_end_unix_ms();
+    return {};
+  }
   const auto until = parse_time(options.until);
   if (!until) return error{errc::invalid_argument, until.failure().message, "--until"};
   spec.set_end_unix_ms(*until);
@@ -67,7 +71,7 @@ result<void> set_policies(const set_schedule_options& options, v1::ScheduleSpec&
     spec.set_jitter_ms(*jitter);
   }
   if (options.catch_up_max != 0) spec.set_catch_up_max(options.catch_up_max);
-  if (options.firings_max != 0) spec.set_max_firings(options.firings_max);
+  if (options.firings_max) spec.set_max_firings(*options.firings_max);
   return {};
 }
 
@@ -138,7 +142,10 @@ void print_set(const session& context, const v1::SetScheduleResponse& made, bool
   context.out.print_line(one_line(made.schedule().spec().name()) + "  " + next +
                          (is_dry_run ? "  (valid; nothing was changed)" : ""));
   if (is_dry_run) print_times(context, made.next());
-  for (const std::string& note : made.notes()) std::cerr << "note: " << one_line(note) << "\n";
+  for (const std::string& note : made.notes()) {
+    // Warnings about steps were printed when the plan file was read.
+    if (!note.starts_with("step ")) std::cerr << "note: " << one_line(note) << "\n";
+  }
 }
 
 /// What is wrong with a request, told by the option that said it.
@@ -247,6 +254,7 @@ int show_schedule(session& context, const std::string& name) {
        std::to_string(status.firings()) + (spec.max_firings() == 0 ? "" : " of " + std::to_string(spec.max_firings()))},
       {"skipped", std::to_string(status.skipped())},
       {"running", status.under_way() == 0 ? "" : std::to_string(status.under_way())},
+      {"backfill", status.backfill_waiting() == 0 ? "" : std::to_string(status.backfill_waiting()) + " waiting"},
       {"created", short_time(status.created_unix_ms())},
       {"by", status.created_by()},
   });

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,7 @@ struct set_schedule_options {
   std::string catch_up_window;
   std::uint32_t catch_up_max = 0;
   std::string jitter;
-  std::uint64_t firings_max = 0;
+  std::optional<std::uint64_t> firings_max;  // 0: no limit
   create_task_options task;
   std::string plan_file;
   std::vector<std::string> parameters;

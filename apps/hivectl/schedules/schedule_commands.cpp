@@ -13,7 +13,7 @@ void add_time_options(CLI::App& to, schedule_time_options& options) {
   to.add_option("--time-zone", options.time_zone, "Time zone for --cron, such as Europe/Berlin (default UTC)");
   to.add_option("--every", options.every, "Fixed interval, such as 10m, aligned to the Unix epoch");
   to.add_option("--offset", options.offset, "Shift the times of --every by this much, such as 2m");
-  to.add_option("--until", options.until, "Stop firing after this time, such as 2027-12-31T00:00:00Z");
+  to.add_option("--until", options.until, "Stop firing after this time, such as 2027-12-31T00:00:00Z; none for no end");
 }
 
 void add_set(CLI::App& schedules, session& context, const char* name, const char* about, bool is_new) {
@@ -32,8 +32,9 @@ void add_set(CLI::App& schedules, session& context, const char* name, const char
       ->check(CLI::Range(1, 1'000));
   command->add_option("--jitter", options->jitter,
                       "Delay every run by the same random time, up to this long, such as 5m");
-  command->add_option("--max-firings", options->firings_max, "End the schedule after this many runs")
-      ->check(CLI::PositiveNumber);
+  command->add_option("--max-firings", options->firings_max, "End the schedule after this many runs; none for no limit")
+      ->transform([](const std::string& text) { return text == "none" ? "0" : text; })
+      ->check(CLI::NonNegativeNumber);
   command->add_option("--plan", options->plan_file, "Run this plan file instead of a task; - for standard input");
   command->add_option("-p,--param", options->parameters, "Set a plan parameter, as NAME=VALUE; repeatable")
       ->allow_extra_args(false);
@@ -91,7 +92,7 @@ void add_trigger(CLI::App& schedules, session& context) {
 
 void add_backfill(CLI::App& schedules, session& context) {
   auto* command = schedules.add_subcommand(
-      "backfill", "Run a schedule for each of its times in a past range, ignoring its overlap policy.");
+      "backfill", "Run a schedule for each of its times in a past range; one at a time, unless overlap is allowed.");
   auto options = std::make_shared<trigger_schedule_options>();
   command->add_option("name", options->name, "Schedule name")->required();
   command->add_option("--from", options->from, "Start of the range (inclusive), such as 2027-01-01T00:00:00Z")

@@ -81,8 +81,12 @@ explanation explain(const v1::GetScheduleResponse& found) {
     why.details.push_back("The run due at " + short_time(status.waiting(0).fire_unix_ms()) +
                           " is waiting for the end of " + name_those_that_run(status) + ".");
   } else if (status.under_way() != 0 && status.next_fire_unix_ms() != 0) {
-    why.details.push_back(name_those_that_run(status) + " has not finished: " + explain_overlap(spec.overlap()) + ".");
+    const bool is_delayed = status.regular_turns_left() != 0 && spec.overlap() != v1::OVERLAP_POLICY_ALLOW;
+    why.details.push_back(name_those_that_run(status) + " has not finished: " +
+                          explain_overlap(is_delayed ? v1::OVERLAP_POLICY_QUEUE_ONE : spec.overlap()) + ".");
   }
+  if (status.backfill_waiting() != 0)
+    why.details.push_back("Backfilled runs waiting for their turn: " + std::to_string(status.backfill_waiting()) + ".");
   explain_last(status, why.details);
   return why;
 }

@@ -197,3 +197,20 @@ TEST_CASE("a time whose jitter is not over is not due yet, though an earlier one
   CHECK(commands[0].next_fire_unix_ms() == last);
   CHECK(commands[0].next_start_unix_ms() == cron::start_of(one.spec(), *times, last));
 }
+
+TEST_CASE("after a downtime of up to a minute every time fires, whatever catch_up says") {
+  scene one("* * * * *", "2026-05-05T10:00:00Z");
+  one.spec().clear_cron();
+  one.spec().set_every_ms(2'000);
+  one.spec().set_catch_up(GENERATE(v1::CATCH_UP_NONE, v1::CATCH_UP_LAST, v1::CATCH_UP_ALL));
+  one.spec().set_catch_up_max(2);
+  const std::int64_t first = time_of("2026-05-05T10:00:00Z");
+  const std::int64_t down_ms = GENERATE(12'000, 60'000);
+  const auto commands = one.at(first + down_ms);
+  REQUIRE(commands.size() == static_cast<std::size_t>(down_ms / 2'000 + 1));
+  for (std::size_t i = 0; i < commands.size(); ++i) {
+    CHECK(commands[i].fire_unix_ms() == first + static_cast<std::int64_t>(i) * 2'000);
+    CHECK(commands[i].missed() == 0);
+  }
+  CHECK(one.at(first + 60'001).front().missed() >= 29);
+}

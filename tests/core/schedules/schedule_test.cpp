@@ -237,7 +237,7 @@ TEST_CASE("a schedule that is deleted leaves its tasks alone") {
   const auto first = hive.fire(id, 2'000'000, 3'000'000).id();
   hive.fire(id, 3'000'000, 4'000'000);
   REQUIRE(is_ok(hive.remove("s").status()));
-  CHECK(hive.told() == names{"schedule.deleted"});
+  CHECK(hive.told() == names{"schedule.skipped", "schedule.deleted"});  // the run that waited
   CHECK(hive.status(first).state() == v1::TASK_STATE_QUEUED);
   CHECK(hive.runs() == std::vector{first});
   CHECK(hive.rules.next_schedule_unix_ms(hive.tables) == -1);

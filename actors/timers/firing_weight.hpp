@@ -1,0 +1,22 @@
+#pragma once
+
+#include <cstddef>
+
+#include "core/tables/keys.hpp"
+#include "core/tables/table.hpp"
+#include "hive/v1/schedule.pb.h"
+
+namespace hive {
+
+/// A request to the ledger ends with the firing that brings its weight to this, so that it makes a short commit.
+inline constexpr std::size_t request_weight_max = 1'000;
+
+/// Estimates what one firing writes, as a number of small tasks, from the size of the stored task or plan.
+inline std::size_t firing_weight(const core::table_reader& tables, const v1::Schedule& schedule) {
+  constexpr std::size_t step_bytes_min = 48;
+  constexpr std::size_t task_bytes_per_weight = 4'096;
+  const std::size_t bytes = tables.get(core::table::schedule_work, core::key{}.u64(schedule.id())).value_or("").size();
+  return 1 + bytes / (schedule.spec().has_plan() ? step_bytes_min : task_bytes_per_weight);
+}
+
+}  // namespace hive

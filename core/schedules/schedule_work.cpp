@@ -1,0 +1,113 @@
+#include "core/schedules/schedule_work.hpp"
+
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "core/queries/queries.hpp"
+#include "core/steps/step_defaults.hpp"
+#include "core/validation/spec_rules.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+/// Calls `visit` with each step's task that takes its queue's defaults, and with that task as the client wrote it.
+void for_each_defaulted_step(v1::ScheduledWork& work,
+                             const std::function<void(v1::TaskSpec&, const v1::TaskSpec& written)>& visit) {
+  if (!work.has_create_plan()) return;
+  for (v1::PlannedStep& planned : *work.mutable_create_plan()->mutable_steps()) {
+    const std::uint32_t position = planned.step().position();
+    if (position >= static_cast<std::uint32_t>(work.plan().steps_size())) continue;
+    const v1::PlanStepSpec& written = work.plan().steps(static_cast<int>(position));
+    if (takes_queue_defaults(written)) visit(*planned.mutable_task(), written.task());
+  }
+}
+
+/// Takes all defaults out of the task again. `asked`: a message with the client's retry policy and timeouts.
+template <class Policies>
+void restore_policies(v1::TaskSpec& task, const Policies& asked) {
+  task.clear_retry();
+  task.clear_timeouts();
+  if (asked.retry().ByteSizeLong() != 0) *task.mutable_retry() = asked.retry();
+  if (asked.timeouts().ByteSizeLong() != 0) *task.mutable_timeouts() = asked.timeouts();
+}
+
+/// Fills in what the task leaves open: from its queue first, and then from the node.
+void apply_defaults(const context& on, v1::TaskSpec& task) {
+  const v1::RetryPolicy asked = task.retry();
+  take_queue_defaults(on.tables, asked, task);
+  v1::TaskSpec policies;  // the other fields are in their stored form already
+  policies.set_type("task");
+  *policies.mutable_retry() = task.retry();
+  if (normalize_spec(policies, on.state.limits, "task.")) *task.mutable_retry() = policies.retry();
+}
+
+schedule_content split_content(const v1::SetSchedule& command, bool defers_defaults) {
+  schedule_content content{command.spec(), {}};
+  v1::ScheduleSpec& spec = content.spec;
+  v1::ScheduledWork& work = content.work;
+  work.set_takes_queue_defaults(defers_defaults);
+  if (spec.has_task()) {
+    if (defers_defaults) restore_policies(*spec.mutable_task(), command.asked());
+    *work.mutable_task() = spec.task();
+    spec.mutable_task()->clear_payload();
+    spec.mutable_task()->clear_fan_out();
+  } else {
+    *work.mutable_plan() = spec.plan();
+    *work.mutable_create_plan() = command.plan();
+    if (defers_defaults) for_each_defaulted_step(work, restore_policies<v1::TaskSpec>);
+    spec.mutable_plan()->clear_steps();
+    spec.mutable_plan()->clear_arguments();
+    spec.mutable_plan()->clear_parameters();
+  }
+  return content;
+}
+
+/// The bytes by which two contents are compared. From level 20 only the presence of a trace counts: each request
+/// brings a new one, and each firing replaces it.
+std::pair<std::string, std::string> comparable(const context& on, schedule_content content) {
+  const auto hide_trace = [](v1::TaskSpec& task) {
+    if (!task.trace_parent().empty()) task.set_trace_parent("traced");
+    task.clear_trace_state();
+  };
+  if (on.has_level_20() && content.work.has_task()) {
+    hide_trace(*content.spec.mutable_task());
+    hide_trace(*content.work.mutable_task());
+  } else if (on.has_level_20()) {
+    v1::CreatePlan& plan = *content.work.mutable_create_plan();
+    hide_trace(*plan.mutable_begin()->mutable_parent_spec());
+    for (v1::PlannedStep& step : *plan.mutable_steps()) hide_trace(*step.mutable_task());
+  }
+  return {content.spec.SerializeAsString(), content.work.SerializeAsString()};
+}
+
+v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) {
+  v1::ScheduledWork work;
+  if (!read_message(on.tables, table::schedule_work, key{}.u64(schedule.id()), work))
+    throw table_error(errc::data_loss, "schedule " + in_quotes(schedule.spec().name()) + " has lost its task or plan");
+  return work;
+}
+
+}  // namespace
+
+schedule_content content_of(const context& on, const v1::SetSchedule& command) {
+  return split_content(command, on.has_level_20() && command.has_asked());
+}
+
+bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::SetSchedule& command) {
+  schedule_content stored{known.spec(), require_work(on, known)};
+  // A schedule of an earlier release is compared in that release's form, so setting it again leaves it as it is.
+  schedule_content asked = split_content(command, stored.work.takes_queue_defaults() && command.has_asked());
+  return comparable(on, std::move(stored)) == comparable(on, std::move(asked));
+}
+
+v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule) {
+  v1::ScheduledWork work = require_work(on, schedule);
+  if (!work.takes_queue_defaults()) return work;
+  if (work.has_task()) apply_defaults(on, *work.mutable_task());
+  for_each_defaulted_step(work, [&](v1::TaskSpec& task, const v1::TaskSpec&) { apply_defaults(on, task); });
+  return work;
+}
+
+}  // namespace hive::core
