@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useErrorBoundary, useState } from "preact/hooks";
-import { Route, Switch, useLocation } from "wouter-preact";
+import { Route, Switch, useLocation, useSearch } from "wouter-preact";
 import { caller } from "./api/caller";
 import { cluster, link, now, status } from "./api/live";
 import { loginNeeded } from "./api/request";
@@ -53,15 +53,15 @@ function Navigation() {
   const lead = cluster.value && cluster.value.role !== "standalone" ? `${cluster.value.cluster ?? ""} · node ${cluster.value.node_id} (${cluster.value.role})` : "";
   return (
     <header class="top">
-      <a href="/" class="brand">
-        <img src="/icon.svg" alt="" width="24" height="24" /> hive
+      <a href="." class="brand">
+        <img src="icon.svg" alt="" width="24" height="24" /> hive
       </a>
       <button type="button" class="menu" aria-expanded={isOpen} aria-controls="views" onClick={() => setOpen(!isOpen)}>
         Menu
       </button>
       <nav id="views" class={isOpen ? "open" : ""} aria-label="Views" onClick={() => setOpen(false)}>
         {views.map(([href, name]) => (
-          <a key={href} href={href} aria-current={isHere(href) ? "page" : undefined}>
+          <a key={href} href={`.${href}`} aria-current={isHere(href) ? "page" : undefined}>
             {name}
           </a>
         ))}
@@ -85,7 +85,7 @@ function Guarded({ children }: { children: ComponentChildren }) {
         {String(fault)}
       </p>
       <p>
-        <a href="/" target="_self">
+        <a href="." target="_self">
           Go to the overview
         </a>
       </p>
@@ -95,10 +95,11 @@ function Guarded({ children }: { children: ComponentChildren }) {
 
 export function App() {
   const [path] = useLocation();
+  useSearch(); // the skip link repeats the address
   if (loginNeeded.value !== null) return <LoginPage why={loginNeeded.value} />;
   return (
     <>
-      <a class="skip" href="#main">
+      <a class="skip" href={`${location.pathname}${location.search}#main`}>
         Skip to content
       </a>
       <Navigation />
@@ -130,7 +131,7 @@ export function App() {
             <Route>
               <Page title="Page not found" name="Not found">
                 <p>
-                  <a href="/">Go to the overview</a>
+                  <a href=".">Go to the overview</a>
                 </p>
               </Page>
             </Route>

@@ -1,11 +1,14 @@
 import { render } from "preact";
+import { Router } from "wouter-preact";
 import { startCaller } from "./api/caller";
 import { startLive } from "./api/live";
 import { App } from "./app";
-import { followLinks } from "./parts/address";
+import { basePath, followLinks } from "./parts/address";
+import { isolateText } from "./parts/direction";
 import "./style.css";
 
 startLive();
 startCaller();
 followLinks();
-render(<App />, document.getElementById("app")!);
+isolateText();
+render(<Router base={basePath}><App /></Router>, document.getElementById("app")!);

@@ -2,6 +2,7 @@
 import { render } from "preact";
 import { useState } from "preact/hooks";
 import type { Plan, StepColumns } from "./api/types";
+import { isolateText } from "./parts/direction";
 import { Facts, Tabs } from "./parts/page";
 import { State, StepCounts } from "./parts/state";
 import { count, duration, plainText, words } from "./parts/text";
@@ -71,4 +72,5 @@ function ReportPage({ report }: { report: Report }) {
 
 const report = JSON.parse(document.getElementById("data")!.textContent!) as Report;
 document.title = `${report.plan.spec.name || report.plan.id}: report`;
+isolateText();
 render(<ReportPage report={report} />, document.getElementById("app")!);

@@ -155,6 +155,7 @@ test("a link opens a view in place, and what is no view as a page of its own", a
 test("an approval is answered, and the plan goes on", async () => {
   const { page } = await show(`/plans/${example.report}`);
   await page.getByRole("button", { name: "Approve" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Approve" }).click();
   await tell(page, "Approved");
   await page.locator("h1 .completed").waitFor();
   expect(await stateOf(example.report)).toBe("completed");
@@ -165,7 +166,10 @@ test("items are approved each by itself", async () => {
   const steps = [{ name: "ask", wait: { is_approval: true }, task: { fan_out: { items: ["eu", "us"] } } }];
   const { plan_id } = await system.node.api<{ plan_id: string }>("POST", "/plans", { document: { steps } });
   const { page } = await show(`/plans/${plan_id}`);
-  for (const region of ["us", "eu"]) await page.locator(".ask", { hasText: `"${region}"` }).getByRole("button", { name: "Approve" }).click();
+  for (const region of ["us", "eu"]) {
+    await page.locator(".ask", { hasText: `"${region}"` }).getByRole("button", { name: "Approve" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Approve" }).click();
+  }
   await page.locator("h1 .completed").waitFor();
   expect(await stateOf(plan_id)).toBe("completed");
   await page.close();

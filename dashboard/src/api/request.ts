@@ -1,4 +1,5 @@
 import { signal } from "@preact/signals";
+import { parseResponse } from "./json";
 
 /** What the API says is wrong, or that it could not be reached. */
 export class Problem extends Error {
@@ -30,7 +31,7 @@ export async function send(method: string, path: string, options: { body?: unkno
   if (token) headers.Authorization = `Bearer ${token}`;
   let response: Response;
   try {
-    response = await fetch("/api/v1" + path, {
+    response = await fetch("api/v1" + path, {
       method,
       headers,
       signal: options.signal,
@@ -49,7 +50,7 @@ export async function send(method: string, path: string, options: { body?: unkno
 export async function request<T>(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
   const response = await send(method, path, { body, signal });
   const text = await response.text();
-  return (text === "" ? {} : JSON.parse(text)) as T;
+  return (text === "" ? {} : parseResponse(text)) as T;
 }
 
 export const get = <T>(path: string, signal?: AbortSignal) => request<T>("GET", path, undefined, signal);

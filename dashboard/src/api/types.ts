@@ -1,4 +1,5 @@
 // What the HTTP API answers, as far as the pages use it. Fields that are not set are left out.
+import type { JsonText } from "./json";
 
 export type TaskState = "scheduled" | "blocked" | "queued" | "leased" | "running" | "completed" | "failed" | "canceled" | "skipped";
 export type Counts = Record<string, number>;
@@ -37,6 +38,7 @@ export interface Status {
   is_storage_full: boolean;
   data_dir: string;
   activity: Activity[];
+  webhooks?: { name: string; state: string; failing_since_at?: Timestamp; events_given_up: number }[];
 }
 
 export interface Member {
@@ -100,6 +102,10 @@ export interface TaskStatus {
   log_bytes: number;
   created_by?: string;
   past_attempts: PastAttempt[];
+  updated_at?: Timestamp;
+  stage?: string;
+  annotations?: Record<string, string>;
+  error?: { type?: string; traceback?: string; attempt: number };
 }
 
 export interface Task {
@@ -107,7 +113,8 @@ export interface Task {
   spec: {
     title?: string;
     type: string;
-    payload?: unknown;
+    description?: string;
+    payload?: JsonText;
     priority: number;
     queue?: string;
     labels: Record<string, string>;
@@ -117,11 +124,12 @@ export interface Task {
     timeouts?: { queue_ms: number; run_ms: number; total_ms: number };
   };
   status: TaskStatus;
-  result?: { payload?: unknown; content_type?: string };
+  result?: { payload?: JsonText; content_type?: string };
   step_name?: string;
   items?: ItemCounts;
   item_states?: string;
-  item?: unknown;
+  item?: JsonText;
+  approvers?: string[];
   array_task_id?: string;
 }
 
@@ -165,7 +173,7 @@ export interface Explanation {
 
 export interface Plan {
   id: string;
-  spec: { name?: string; failure_policy?: string; step_count: number; first_step_task_id: string; arguments?: Record<string, unknown> };
+  spec: { name?: string; failure_policy?: string; step_count: number; first_step_task_id: string; arguments?: JsonText };
   status: {
     state: string;
     reason_text?: string;
@@ -202,13 +210,14 @@ export interface PlanPage {
 
 export interface Worker {
   id: string;
-  spec: { name: string; role?: string; slots: number; task_types: string[]; capabilities: string[]; labels: Record<string, string>; queues: string[] };
+  spec: { name: string; role?: string; slots: number; task_types: string[]; capabilities: string[]; labels: Record<string, string>; queues: string[]; grace_ms?: number; metadata?: JsonText };
   state: string;
   registered_at: Timestamp;
   ended_at?: Timestamp;
   last_heartbeat_at?: Timestamp;
   slots_used: number;
   tasks_ahead: number;
+  hung?: { task_id: string }[];
   clock_skew_ms: number;
 }
 
@@ -300,6 +309,8 @@ export interface Webhook {
   is_paused: boolean;
   pause_text?: string;
   events_delivered: number;
+  events_given_up?: number;
+  warnings?: string[];
   failures: number;
   failing_since_at?: Timestamp;
   recent: WebhookPost[];

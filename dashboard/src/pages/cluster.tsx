@@ -58,11 +58,11 @@ export function ClusterPage() {
         ]}
       />
       <p>
-        <a href="/api/v1/" target="_self">
+        <a href="api/v1/" target="_self">
           Try the HTTP API
         </a>{" "}
         ·{" "}
-        <a href="/metrics" target="_self">
+        <a href="metrics" target="_self">
           Prometheus metrics
         </a>
       </p>

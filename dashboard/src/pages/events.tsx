@@ -20,10 +20,11 @@ const bodyOf = (event: HiveEvent) => (parts.map((part) => event[part]).find(Bool
 
 function About({ event }: { event: HiveEvent }) {
   const body = bodyOf(event);
+  if (body.subject) return <span>{body.subject}</span>;
   if (body.task_id && event.task) return <TaskLink id={body.task_id} />;
-  if (body.plan_id) return <a href={`/plans/${body.plan_id}`}>{body.plan_name ?? body.plan_id}</a>;
-  if (body.worker_id) return <a href={`/workers?open=${body.worker_id}`}>{body.worker_name ?? body.worker_id}</a>;
-  if (body.schedule_name) return <a href={`/schedules/${encodeURIComponent(body.schedule_name)}`}>{body.schedule_name}</a>;
+  if (body.plan_id) return <a href={`plans/${body.plan_id}`}>{body.plan_name ?? body.plan_id}</a>;
+  if (body.worker_id) return <a href={`workers?open=${body.worker_id}`}>{body.worker_name ?? body.worker_id}</a>;
+  if (body.schedule_name) return <a href={`schedules/${encodeURIComponent(body.schedule_name)}`}>{body.schedule_name}</a>;
   return <span>{body.queue_name ?? body.limit_name ?? body.hold_name ?? body.webhook_name ?? body.token_name ?? body.command}</span>;
 }
 

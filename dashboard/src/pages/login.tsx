@@ -18,7 +18,7 @@ export function LoginPage({ why }: { why: string }) {
   return (
     <main id="main" class="login">
       <h1>
-        <img src="/icon.svg" alt="" width="32" height="32" /> hive
+        <img src="icon.svg" alt="" width="32" height="32" /> hive
       </h1>
       <form onSubmit={logIn}>
         <label>

@@ -50,7 +50,8 @@ function Trouble() {
   const node = cluster.value;
   const isLeaderless = node !== null && node.role !== "standalone" && !node.leader_id;
   if (!told) return null;
-  const isFine = groups.length === 0 && holds.length === 0 && told.workers_lost === 0 && told.workers_active > 0 && !isLeaderless;
+  const webhooks = told.webhooks?.filter((one) => one.state === "failing" || one.events_given_up > 0) ?? [];
+  const isFine = webhooks.length === 0 && groups.length === 0 && holds.length === 0 && told.workers_lost === 0 && told.workers_active > 0 && !isLeaderless;
   return (
     <section>
       <h2>Needs attention</h2>
@@ -62,27 +63,33 @@ function Trouble() {
       <ul class="trouble">
         {isLeaderless && (
           <li>
-            <a href="/cluster">No leader</a>: writes stop until one is elected.
+            <a href="cluster">No leader</a>: writes stop until one is elected.
           </li>
         )}
         {told.workers_active === 0 && (
           <li>
-            <a href="/workers">{["No workers", "The only worker is draining"][told.workers_draining] ?? `All ${count(told.workers_draining)} workers are draining`}</a>: tasks stay queued until a worker is available.
+            <a href="workers">{["No workers", "The only worker is draining"][told.workers_draining] ?? `All ${count(told.workers_draining)} workers are draining`}</a>: tasks stay queued until a worker is available.
           </li>
         )}
         {told.workers_lost > 0 && (
           <li>
-            <a href="/workers">{plural(told.workers_lost, "worker")} lost</a>
+            <a href="workers">{plural(told.workers_lost, "worker")} lost</a>
           </li>
         )}
+        {webhooks.map((one) => (
+          <li key={one.name}>
+            <a href="events?view=webhooks">Webhook {one.name}</a> is {one.state}
+            {one.events_given_up > 0 && `, and gave up ${plural(one.events_given_up, "event")}`}
+          </li>
+        ))}
         {holds.map((one) => (
           <li key={one.name}>
-            <a href="/queues">{one.name}</a> is on hold{one.reason && `: ${one.reason}`}
+            <a href="queues">{one.name}</a> is on hold{one.reason && `: ${one.reason}`}
           </li>
         ))}
         {groups.slice(0, 5).map((one) => (
           <li key={one.id}>
-            <a href={`/tasks?state=failed&error_group=${one.id}`}>{plural(one.count, `${one.type} task`)} failed</a>: {one.message || words(one.reason)} (<Ago at={one.last_at} />)
+            <a href={`tasks?state=failed&error_group=${one.id}`}>{plural(one.count, `${one.type} task`)} failed</a>: {one.message || words(one.reason)} (<Ago at={one.last_at} />)
           </li>
         ))}
       </ul>
@@ -108,7 +115,7 @@ export function OverviewPage() {
       <ul class="cards">
         {["queued", "running", "scheduled", "blocked", "failed", "completed"].map((state) => (
           <li key={state}>
-            <a href={`/tasks?state=${state}`}>
+            <a href={`tasks?state=${state}`}>
               <b>{short((all[state] ?? 0) + (state === "running" ? (all.leased ?? 0) : 0))}</b>
               <State state={state} />
               {state === "queued" && heldUp > 0 && <small>{short(heldUp)} held by limits</small>}
@@ -116,7 +123,7 @@ export function OverviewPage() {
           </li>
         ))}
         <li>
-          <a href="/workers">
+          <a href="workers">
             <b>{count(told.workers_active)}</b>
             <span>{told.workers_active === 1 ? "worker" : "workers"}</span>
             {told.workers_draining > 0 && <small>{count(told.workers_draining)} draining</small>}
@@ -124,14 +131,14 @@ export function OverviewPage() {
           </a>
         </li>
         <li>
-          <a href="/plans">
+          <a href="plans">
             <b>{short(activePlans)}</b>
             <span>{activePlans === 1 ? "active plan" : "active plans"}</span>
           </a>
         </li>
         {cluster.value && cluster.value.role !== "standalone" && (
           <li>
-            <a href="/cluster">
+            <a href="cluster">
               <b>{cluster.value.leader_id ? `Node ${cluster.value.leader_id}` : "None"}</b>
               <span>leader</span>
               {cluster.value.leader_id === cluster.value.node_id && <small>max lag: {short(Math.max(...cluster.value.members.map((one) => one.lag)))} entries</small>}
@@ -171,7 +178,7 @@ export function OverviewPage() {
               .slice(0, 50)
               .map((one) => (
                 <li key={one.type}>
-                  <a href={`/tasks?type=${encodeURIComponent(one.type)}`}>{one.type}</a>
+                  <a href={`tasks?type=${encodeURIComponent(one.type)}`}>{one.type}</a>
                   <StateBar counts={one.by_state} label={one.type} />
                   <span class="quiet">{short(Object.values(one.by_state).reduce((sum, value) => sum + value, 0))}</span>
                 </li>

@@ -7,6 +7,7 @@ import { isFinal } from "../api/types";
 import { workerName } from "../api/workers";
 import { Action } from "../parts/actions";
 import { useFields } from "../parts/address";
+import { Approval, ApprovalById } from "../parts/approval";
 import { Missing, Page, Tabs } from "../parts/page";
 import { TaskLink } from "../parts/links";
 import { State, StepCounts } from "../parts/state";
@@ -34,7 +35,7 @@ function Failures({ id, countFailed }: { id: string; countFailed: number }) {
         ))}
         {countFailed > failed.length && (
           <li>
-            <a href={`/plans/${id}?tab=steps`}>and {count(countFailed - failed.length)} more</a>
+            <a href={`plans/${id}?tab=steps`}>and {count(countFailed - failed.length)} more</a>
           </li>
         )}
       </ul>
@@ -42,23 +43,11 @@ function Failures({ id, countFailed }: { id: string; countFailed: number }) {
   );
 }
 
-function Approval({ id, name, onDone }: { id: string; name: string; onDone: () => void }) {
-  return (
-    <p class="ask">
-      <TaskLink id={id}>{name}</TaskLink> is waiting for approval.
-      <span class="actions">
-        <Action isMain label="Approve" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "completed" }} done="Approved" onDone={onDone} />
-        <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={onDone} ask="The step will fail, which may fail the plan." />
-      </span>
-    </p>
-  );
-}
-
 const approvalsMax = 10;
 
-function ItemApprovals({ array, name }: { array: string; name: string }) {
+function ItemApprovals({ array, plan }: { array: string; plan: Plan }) {
   const query = useQuery<TaskList>(`/tasks?array_id=${array}&state=blocked&limit=${approvalsMax}`);
-  return <>{query.data?.tasks.map((item) => <Approval key={item.id} id={item.id} name={`${name} (${JSON.stringify(item.item)})`} onDone={query.reload} />)}</>;
+  return <>{query.data?.tasks.map((item) => <Approval key={item.id} task={item} plan={plan} onDone={query.reload} />)}</>;
 }
 
 function Approvals({ outline: { plan, shape, progress }, onDone }: { outline: Outline; onDone: () => void }) {
@@ -67,10 +56,10 @@ function Approvals({ outline: { plan, shape, progress }, onDone }: { outline: Ou
   return (
     <>
       {progress.approvals.slice(0, approvalsMax).map((step) => (
-        <Approval key={step} id={stepTask(plan, step)} name={shape.names[step]} onDone={onDone} />
+        <ApprovalById key={step} id={stepTask(plan, step)} planId={plan.id} onDone={onDone} />
       ))}
       {arrays.slice(0, approvalsMax).map((step) => (
-        <ItemApprovals key={step} array={stepTask(plan, step)} name={shape.names[step]} />
+        <ItemApprovals key={step} array={stepTask(plan, step)} plan={plan} />
       ))}
     </>
   );
@@ -115,7 +104,7 @@ export function PlanPage({ id }: { id: string }) {
       ]}
     >
       <p class="crumbs">
-        <a href={`/tasks/${id}`}>
+        <a href={`tasks/${id}`}>
           <code>{id}</code>
         </a>{" "}
         · created <Ago at={plan.status.created_at} /> {plan.status.created_by && `by ${plan.status.created_by}`} · {isOver ? "took" : "elapsed"} <Span from={plan.status.created_at} to={plan.status.finished_at} />

@@ -13,7 +13,7 @@ const states = ["running", "waiting", "paused", "failing", "canceling", "complet
 const pageRows = 200;
 
 const columns: Column<Plan>[] = [
-  { name: "Plan", width: "minmax(12rem, 2fr)", cell: (one) => <a href={`/plans/${one.id}`}>{one.spec.name || one.id}</a> },
+  { name: "Plan", width: "minmax(12rem, 2fr)", cell: (one) => <a href={`plans/${one.id}`}>{one.spec.name || one.id}</a> },
   { name: "State", width: "7.5rem", cell: (one) => <State state={one.status.state} /> },
   { name: "Steps", width: "minmax(8rem, 2fr)", cell: (one) => <StateBar counts={one.steps_by_state} total={one.spec.step_count} label="Steps" /> },
   { name: "", width: "5rem", cell: (one) => count(one.spec.step_count), isNumber: true, isExtra: true },

@@ -16,7 +16,7 @@ export function QueuesPage() {
   const holds = useQuery<{ holds: Hold[] }>("/holds?limit=1000");
   const reload = () => (queues.reload(), holds.reload());
   const queueColumns: Column<QueueView>[] = [
-    { name: "Queue", width: "minmax(8rem, 1fr)", cell: (one) => <a href={`/tasks?queue=${encodeURIComponent(one.queue.name)}`}>{one.queue.name}</a> },
+    { name: "Queue", width: "minmax(8rem, 1fr)", cell: (one) => <a href={`tasks?queue=${encodeURIComponent(one.queue.name)}`}>{one.queue.name}</a> },
     { name: "Waiting", width: "6rem", cell: (one) => count(one.waiting), isNumber: true },
     { name: "Running", width: "minmax(7rem, 1fr)", cell: (one) => <Meter used={one.running} of={one.queue.max_running} label={`Running tasks in ${one.queue.name}`} /> },
     { name: "Oldest", width: "8.5rem", cell: (one) => (one.oldest_queued_at ? <Ago at={one.oldest_queued_at} /> : ""), isExtra: true },
@@ -34,7 +34,7 @@ export function QueuesPage() {
     },
   ];
   const limitColumns: Column<LimitView>[] = [
-    { name: "Limit", width: "minmax(8rem, 1fr)", cell: (one) => <a href={`/limits/${encodeURIComponent(one.limit.name)}`}>{one.limit.name}</a> },
+    { name: "Limit", width: "minmax(8rem, 1fr)", cell: (one) => <a href={`limits/${encodeURIComponent(one.limit.name)}`}>{one.limit.name}</a> },
     { name: "In use", width: "minmax(8rem, 1fr)", cell: (one) => <Meter used={one.used} of={one.limit.total || (one.keys_in_use <= 1 ? one.limit.max_running : 0)} label={`Usage of ${one.limit.name}`} /> },
     { name: "Waiting", width: "6rem", cell: (one) => count(one.waiting), isNumber: true },
     { name: "Keys", width: "5rem", cell: (one) => count(one.keys_in_use), isNumber: true, isExtra: true },

@@ -15,7 +15,7 @@ const readable = (time: string) => time.replace("T", " ").replace(/(Z|[+-]\d\d:\
 const whatOf = ({ spec }: Schedule) => (spec.plan ? `plan ${spec.plan.name ?? ""}` : spec.task?.title || spec.task?.type);
 
 const columns: Column<Schedule>[] = [
-  { name: "Schedule", width: "minmax(9rem, 1fr)", cell: (one) => <a href={`/schedules/${encodeURIComponent(one.spec.name)}`}>{one.spec.name}</a> },
+  { name: "Schedule", width: "minmax(9rem, 1fr)", cell: (one) => <a href={`schedules/${encodeURIComponent(one.spec.name)}`}>{one.spec.name}</a> },
   { name: "When", width: "minmax(9rem, 1fr)", cell: whenOf, isExtra: true },
   { name: "Next run", width: "8.5rem", cell: (one) => (one.status.is_paused ? <State state="paused" /> : one.status.next_fire_at ? <Ago at={one.status.next_fire_at} /> : "ended") },
   { name: "Last run", width: "8.5rem", cell: (one) => (one.status.last_fire_at ? <Ago at={one.status.last_fire_at} /> : "") },

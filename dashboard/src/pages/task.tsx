@@ -4,12 +4,13 @@ import { useQuery } from "../api/query";
 import { Problem, send } from "../api/request";
 import { isFinal, type Explanation, type PastAttempt, type Task, type TaskStatus } from "../api/types";
 import { Action } from "../parts/actions";
+import { ApprovalById } from "../parts/approval";
+import { Items } from "../parts/items";
 import { Facts, Json, Missing, Page } from "../parts/page";
 import { Sentence, TaskLink, WorkerLink } from "../parts/links";
-import { State, StateBar } from "../parts/state";
-import { bytes, count, duration, plainText, words } from "../parts/text";
+import { State } from "../parts/state";
+import { bytes, duration, pairs, plainText, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
-import { Cells } from "../plan/cells";
 
 const logCharactersMax = 1_000_000;
 
@@ -166,10 +167,10 @@ function Why({ id }: { id: string }) {
 }
 
 /** A process that is a script alone is read as one. */
-function scriptOf(payload: unknown): string | undefined {
-  const fields = payload as Record<string, unknown> | null;
+function scriptOf(payload: string): string | undefined {
+  const fields = JSON.parse(payload) as Record<string, unknown> | null;
   const isAlone = typeof fields === "object" && fields !== null && Object.keys(fields).length === 1;
-  return isAlone && typeof fields.script === "string" ? fields.script : undefined;
+  return isAlone && typeof fields.script === "string" ? JSON.stringify(fields.script) : undefined;
 }
 
 export function TaskPage({ id }: { id: string }) {
@@ -187,8 +188,7 @@ export function TaskPage({ id }: { id: string }) {
   const isAsked = status.reason === "waits_for_approval";
   const actions = (
     <>
-      {isAsked && <Action isMain label="Approve" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "completed" }} done="Approved" onDone={query.reload} />}
-      {isAsked && <Action label="Reject" operation="UpdateTaskStatuses" method="PATCH" path={`/tasks/${id}`} body={{ state: "failed" }} done="Rejected" onDone={query.reload} ask="The step will fail, which may fail the plan." />}
+      {status.state === "completed" && (task.items?.failed ?? 0) > 0 && <Action isMain label="Retry failed items" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Retrying failed items" onDone={query.reload} />}
       {(status.state === "failed" || status.state === "canceled") && !status.plan_id && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={query.reload} />}
       {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="Cancellation requested" onDone={query.reload} ask={status.worker_id ? "The worker will be asked to stop the task." : "The task will not run."} />}
     </>
@@ -200,13 +200,13 @@ export function TaskPage({ id }: { id: string }) {
         {status.plan_id && (
           <>
             {" "}
-            · step {task.step_name} of <a href={`/plans/${status.plan_id}`}>its plan</a>
+            · step {task.step_name} of <a href={`plans/${status.plan_id}`}>its plan</a>
           </>
         )}
         {status.is_plan_parent && (
           <>
             {" "}
-            · <a href={`/plans/${id}`}>its plan</a>
+            · <a href={`plans/${id}`}>its plan</a>
           </>
         )}
         {task.array_task_id && (
@@ -216,43 +216,50 @@ export function TaskPage({ id }: { id: string }) {
           </>
         )}
       </p>
+      {spec.description && <p class="description">{spec.description}</p>}
+      {isAsked && status.plan_id && <ApprovalById id={id} planId={status.plan_id} onDone={query.reload} />}
       {!isOver && <Why id={id} />}
       {status.state === "failed" && <p class="problem">{status.reason_text || words(status.reason)}</p>}
+      {status.error?.traceback && status.state !== "completed" && (
+        <section>
+          <h2>
+            {status.error.type ?? "Error"} in attempt {status.error.attempt}
+          </h2>
+          <pre tabIndex={0}>{status.error.traceback}</pre>
+        </section>
+      )}
       {status.progress_ppm > 0 && !isOver && (
         <p>
           <progress max={1_000_000} value={status.progress_ppm} aria-label="Progress" /> {(status.progress_ppm / 10_000).toFixed(0)} % {status.progress_message}
         </p>
       )}
       {!status.is_array && <Attempts task={task} />}
-      {task.items && (
-        <section>
-          <h2>{count(task.items.total)} items</h2>
-          <StateBar label="Items" total={task.items.total} counts={{ queued: task.items.waiting, running: task.items.under_way, completed: task.items.completed, failed: task.items.failed, canceled: task.items.canceled, skipped: task.items.skipped }} />
-          {task.item_states && <Cells states={task.item_states} nameOf={(at) => `item ${at}`} />}
-        </section>
-      )}
+      {task.items && <Items array={task} items={task.items} />}
       <div class="columns">
         <section>
           <h2>Details</h2>
           <Facts
             facts={[
               ["Type", spec.type],
+              ["Stage", status.stage],
               ["Queue", spec.queue ?? "default"],
               ["Priority", spec.priority || undefined],
               ["Created", <><Ago at={status.created_at} /> {status.created_by && `by ${status.created_by}`}</>],
+              ["Updated", status.updated_at && <Ago at={status.updated_at} />],
               ["Duration", !status.is_array && status.started_at && <Span from={status.started_at} to={status.finished_at} />],
               ["Worker", status.worker_id && <WorkerLink id={status.worker_id} />],
               ["Required capabilities", spec.required_capabilities.join(", ")],
-              ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={`/limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
-              ["Labels", Object.entries(spec.labels).map(([key, value]) => `${key}=${value}`).join(", ")],
+              ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={`limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
+              ["Labels", pairs(spec.labels)],
+              ["Annotations", pairs(status.annotations)],
               ["Attempts", !status.is_array && spec.retry && `${status.attempt} of ${spec.retry.max_attempts}`],
             ]}
           />
         </section>
         <section>
           <h2>Payload</h2>
-          {task.item !== undefined && <Json value={{ item: task.item }} />}
-          {spec.payload === undefined ? <p class="empty">None</p> : <Json value={scriptOf(spec.payload) ?? spec.payload} />}
+          {task.item !== undefined && <Json text={`{"item":${task.item}}`} />}
+          {spec.payload === undefined ? <p class="empty">None</p> : <Json text={scriptOf(spec.payload) ?? spec.payload} />}
         </section>
       </div>
       {!status.is_plan_parent && !status.is_array && (
@@ -264,7 +271,7 @@ export function TaskPage({ id }: { id: string }) {
       {task.result?.payload !== undefined && (
         <section>
           <h2>Result</h2>
-          <Json value={task.result.payload} />
+          <Json text={task.result.payload} />
         </section>
       )}
     </Page>

@@ -15,13 +15,13 @@ export const taskColumns: Column<Task>[] = [
   { name: "Task", width: "minmax(12rem, 2fr)", cell: (one) => <TaskLink id={one.id}>{one.spec.title || one.step_name || one.id}</TaskLink> },
   { name: "State", width: "7.5rem", cell: (one) => <State state={one.status.state} /> },
   { name: "Type", width: "minmax(6rem, 1fr)", cell: (one) => one.spec.type, isExtra: true },
-  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => one.status.reason_text || words(one.status.reason), isExtra: true },
+  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => [one.status.stage, one.status.reason_text || words(one.status.reason)].filter(Boolean).join(": "), isExtra: true },
   { name: "Duration", width: "6rem", cell: (one) => <Span from={one.status.started_at} to={one.status.finished_at} />, isExtra: true },
   { name: "Created", width: "8.5rem", cell: (one) => <Ago at={one.status.created_at} />, isExtra: true },
 ];
 
 /** Filters that the API knows by the same names. */
-const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group"];
+const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group", "array_id", "stage"];
 
 function Errors({ fields }: { fields: Record<string, string> }) {
   const groups = useQuery<TaskList>("/tasks" + queryOf({ ...fields, with_error_groups: true, limit: 1 }));
@@ -43,7 +43,7 @@ function Errors({ fields }: { fields: Record<string, string> }) {
                   {one.type} · {words(one.reason)} · last seen <Ago at={one.last_at} /> · first seen <Ago at={one.first_at} />
                 </p>
                 <p class="actions">
-                  <a href={"/tasks" + queryOf({ ...own, state: "failed" })}>Show {one.count === 1 ? "task" : `all ${count(one.count)}`}</a>
+                  <a href={"tasks" + queryOf({ ...own, state: "failed" })}>Show {one.count === 1 ? "task" : `all ${count(one.count)}`}</a>
                   <TaskLink id={one.task_id}>Newest</TaskLink>
                   <BulkActions filter={own} actions={["retry", "purge"]} isOne={one.count === 1} what={`${plural(one.count, "task")} with this error`} />
                 </p>
@@ -94,6 +94,7 @@ export function TasksPage() {
         </label>
         {field("title_contains", "Title", "contains…")}
         {field("queue", "Queue", "name")}
+        {field("stage", "Stage", "name")}
         {field("label", "Label", "key=value")}
         {field("created_after", "Created within", "1h")}
         {!isErrors && (
@@ -104,6 +105,11 @@ export function TasksPage() {
               <option value="oldest">oldest first</option>
             </select>
           </label>
+        )}
+        {filter.array_id && (
+          <button type="button" onClick={() => change({ array_id: null })}>
+            Items of {filter.array_id} ✕
+          </button>
         )}
         {filter.error_group && (
           <button type="button" onClick={() => change({ error_group: null })}>

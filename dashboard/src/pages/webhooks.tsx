@@ -1,6 +1,8 @@
+import { may } from "../api/caller";
 import { useQuery } from "../api/query";
+import { request } from "../api/request";
 import type { Webhook, WebhookPost } from "../api/types";
-import { Action } from "../parts/actions";
+import { Action, attempt, tell } from "../parts/actions";
 import { Missing } from "../parts/page";
 import { State } from "../parts/state";
 import { count, duration, plural } from "../parts/text";
@@ -17,6 +19,12 @@ const Posts = ({ posts }: { posts: WebhookPost[] }) => (
     ))}
   </ul>
 );
+
+async function sendTest(path: string) {
+  const { post } = await request<{ post: WebhookPost }>("POST", `${path}/test`, {});
+  const isDelivered = post.status >= 200 && post.status < 300;
+  tell(isDelivered ? `Test event delivered in ${duration(post.took_ms)}` : `Test event failed: ${post.error || `status ${post.status}`}`, !isDelivered);
+}
 
 /** Where events are posted to, and whether they arrive. */
 export function Webhooks() {
@@ -43,11 +51,17 @@ export function Webhooks() {
                 ) : (
                   <Action label="Pause" operation="PauseWebhook" path={`${path}/pause`} body={{ message: "requested in the dashboard" }} done={`Webhook ${one.name} paused`} onDone={list.reload} />
                 )}
+                {may("TestWebhook") && (
+                  <button type="button" onClick={() => attempt(() => sendTest(path))}>
+                    Send test event
+                  </button>
+                )}
                 {lost && <Action label="Redeliver failed events" operation="ResumeWebhook" path={`${path}/resume`} body={{ after_seq: one.given_up[0].first_seq - 1 }} done="Redelivery started" onDone={list.reload} ask="Every event since the first failed delivery will be posted again." />}
               </span>
             </h2>
             <p>
               <code>{one.url}</code> · {plural(one.events_delivered, "event")} delivered
+              {!!one.events_given_up && ` · ${count(one.events_given_up)} given up`}
               {one.failing_since_at && (
                 <>
                   {" "}
@@ -56,6 +70,11 @@ export function Webhooks() {
               )}
               {one.pause_text && ` · ${one.pause_text}`}
             </p>
+            {one.warnings?.map((text) => (
+              <p key={text} class="problem">
+                {text}
+              </p>
+            ))}
             <Posts posts={one.recent} />
             {one.given_up.length > 0 && (
               <>

@@ -3,10 +3,11 @@ import { queryOf } from "../api/request";
 import type { TaskList, Worker } from "../api/types";
 import { Action } from "../parts/actions";
 import { useFields } from "../parts/address";
-import { Facts, Missing, Page } from "../parts/page";
+import { TaskLink } from "../parts/links";
+import { Facts, Json, Missing, Page } from "../parts/page";
 import { Meter, State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
-import { count, duration, plural } from "../parts/text";
+import { count, duration, pairs, plural } from "../parts/text";
 import { Ago } from "../parts/time";
 import { taskColumns } from "./tasks";
 
@@ -32,7 +33,10 @@ function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void 
           ["Task types", spec.task_types.join(", ") || "any type"],
           ["Queues", spec.queues.join(", ") || "all"],
           ["Capabilities", spec.capabilities.join(", ")],
-          ["Labels", Object.entries(spec.labels).map(([key, value]) => `${key}=${value}`).join(", ")],
+          ["Labels", pairs(spec.labels)],
+          ["Grace period", spec.grace_ms ? duration(spec.grace_ms) : undefined],
+          ["Hung tasks", worker.hung?.length ? worker.hung.map((one) => <p key={one.task_id}><TaskLink id={one.task_id} /></p>) : undefined],
+          ["Metadata", spec.metadata && <Json text={spec.metadata} />],
           ["Clock skew", Math.abs(worker.clock_skew_ms) > 1_000 && `${duration(Math.abs(worker.clock_skew_ms))} ${worker.clock_skew_ms > 0 ? "ahead" : "behind"}`],
         ]}
       />

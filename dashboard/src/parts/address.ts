@@ -14,8 +14,11 @@ export const followLinks = () =>
     navigate(link.pathname + link.search);
   });
 
+/** The path that the dashboard is published under, without the final slash: "" or "/hive". */
+export const basePath = new URL(document.baseURI).pathname.slice(0, -1);
+
 /** The name at the end of "/limits/NAME". wouter decodes the path by half, so that its own word for it is no name. */
-export const nameInPath = () => decodeURIComponent(window.location.pathname.split("/")[2]);
+export const nameInPath = () => decodeURIComponent(window.location.pathname.slice(basePath.length).split("/")[2]);
 
 /**
  * The fields of the address, which is the state of the view: it can be sent to somebody, and the back button works.

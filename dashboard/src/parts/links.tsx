@@ -1,8 +1,8 @@
 import { workerName } from "../api/workers";
 
-export const TaskLink = ({ id, children }: { id: string; children?: preact.ComponentChildren }) => <a href={`/tasks/${id}`}>{children ?? <code>{id}</code>}</a>;
+export const TaskLink = ({ id, children }: { id: string; children?: preact.ComponentChildren }) => <a href={`tasks/${id}`}>{children ?? <code>{id}</code>}</a>;
 
-export const WorkerLink = ({ id }: { id: string }) => <a href={`/workers?open=${id}`}>{workerName(id)}</a>;
+export const WorkerLink = ({ id }: { id: string }) => <a href={`workers?open=${id}`}>{workerName(id)}</a>;
 
 const parts = /((?:task|worker)-[0-9a-hjkmnp-tv-z]{13}|\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/;
 

@@ -1,11 +1,13 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { indentJson, type JsonText } from "../api/json";
 import type { Problem } from "../api/request";
+import { showControls } from "./direction";
 
 /** The head of a view, which names the tab and the browser's history too. */
 export function Page({ title, name, actions, children }: { title: ComponentChildren; name: string; actions?: ComponentChildren; children: ComponentChildren }) {
   useEffect(() => {
-    document.title = `${name} · hive`;
+    document.title = `${showControls(name)} · hive`;
   }, [name]);
   return (
     <>
@@ -50,9 +52,7 @@ export const Facts = ({ facts }: { facts: [string, ComponentChildren][] }) => (
   </dl>
 );
 
-export const Json = ({ value }: { value: unknown }) => (
-  <pre tabIndex={0}>{typeof value === "string" ? value : JSON.stringify(value, null, 2)}</pre>
-);
+export const Json = ({ text }: { text: JsonText }) => <pre tabIndex={0}>{useMemo(() => indentJson(text), [text])}</pre>;
 
 /** Views of one thing beside each other; which one is open stands in the address. */
 export function Tabs({ names, open, onOpen }: { names: Record<string, string>; open: string; onOpen: (key: string) => void }) {

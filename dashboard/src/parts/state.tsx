@@ -25,13 +25,13 @@ export function StateBar({ counts, total, label }: { counts: Counts; total?: num
   );
 }
 
-/** The steps of a plan, as a bar and in words. */
-export function StepCounts({ plan }: { plan: Plan }) {
+/** Counts by state, as a bar and in words. */
+export function StateCounts({ counts, total, label }: { counts: Counts; total: number; label: string }) {
   return (
     <>
-      <StateBar label="Steps" counts={plan.steps_by_state} total={plan.spec.step_count} />
+      <StateBar label={label} counts={counts} total={total} />
       <p class="quiet">
-        {Object.entries(plan.steps_by_state)
+        {Object.entries(counts)
           .filter(([, value]) => value > 0)
           .map(([one, value]) => `${count(value)} ${words(one)}`)
           .join(" · ")}
@@ -39,6 +39,8 @@ export function StepCounts({ plan }: { plan: Plan }) {
     </>
   );
 }
+
+export const StepCounts = ({ plan }: { plan: Plan }) => <StateCounts label="Steps" counts={plan.steps_by_state} total={plan.spec.step_count} />;
 
 /** How much of something is used; without an end there is only the number. */
 export function Meter({ used, of, label }: { used: number; of: number; label: string }) {

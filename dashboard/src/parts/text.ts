@@ -42,6 +42,12 @@ export function bytes(value: number): string {
 /** "waits_for_worker" as a person would write it. */
 export const words = (name: string | undefined) => (name ?? "").replaceAll("_", " ");
 
+/** "a=1, b=2". */
+export const pairs = (map: Record<string, string> = {}) =>
+  Object.entries(map)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(", ");
+
 export const plural = (value: number, one: string, many = one + "s") => `${count(value)} ${value === 1 ? one : many}`;
 
 /** Terminal output without what would move a cursor or set a colour, and with what a carriage return overwrites gone. */
