@@ -43,6 +43,13 @@ function Failures({ id, countFailed }: { id: string; countFailed: number }) {
   );
 }
 
+/** A plan completes with failed items if its steps allow that many failures. */
+function RetryItems({ id, onDone }: { id: string; onDone: () => void }) {
+  const ended = useQuery<TaskList>(`/tasks?plan_id=${id}&state=failed&state=canceled&limit=200`).data?.tasks ?? [];
+  if (!ended.some((one) => one.array_task_id)) return null;
+  return <Action isMain label="Retry failed items" operation="ControlPlan" path={`/plans/${id}/retry`} done="Retrying failed items" onDone={onDone} ask="The failed and canceled items will run again. Steps that have already run are not repeated." />;
+}
+
 const approvalsMax = 10;
 
 function ItemApprovals({ array, plan }: { array: string; plan: Plan }) {
@@ -98,6 +105,7 @@ export function PlanPage({ id }: { id: string }) {
       name={name}
       actions={[
         state === "running" && control("Pause", "pause", "Plan paused: no new steps will start"),
+        state === "completed" && <RetryItems key="items" id={id} onDone={query.reload} />,
         plan.status.is_paused && !isOver && control("Resume", "resume", "Plan resumed", { isMain: true }),
         !isOver && control("Cancel", "cancel", "Cancellation requested", { ask: "Waiting steps will not run. Workers will be asked to stop the running steps." }),
         (state === "failed" || state === "canceled") && control("Retry failed steps", "retry", "Retrying failed steps", { isMain: true, ask: `${plural((plan.steps_by_state.failed ?? 0) + (plan.steps_by_state.canceled ?? 0) + (plan.steps_by_state.skipped ?? 0), "failed, canceled or skipped step")} will run again. Completed steps keep their results.` }),

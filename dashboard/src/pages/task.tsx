@@ -188,8 +188,8 @@ export function TaskPage({ id }: { id: string }) {
   const isAsked = status.reason === "waits_for_approval";
   const actions = (
     <>
-      {status.state === "completed" && (task.items?.failed ?? 0) > 0 && <Action isMain label="Retry failed items" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Retrying failed items" onDone={query.reload} />}
-      {(status.state === "failed" || status.state === "canceled") && !status.plan_id && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={query.reload} />}
+      {status.state === "completed" && task.items && task.items.failed + task.items.canceled > 0 && <Action isMain label="Retry failed items" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Retrying failed items" onDone={query.reload} />}
+      {(status.state === "failed" || status.state === "canceled") && (!status.plan_id || task.array_task_id) && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={query.reload} />}
       {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="Cancellation requested" onDone={query.reload} ask={status.worker_id ? "The worker will be asked to stop the task." : "The task will not run."} />}
     </>
   );
