@@ -7,6 +7,9 @@ import { basePath, followLinks } from "./parts/address";
 import { isolateText } from "./parts/direction";
 import "./style.css";
 
+// A direct visit, past the proxy, lacks the path that links are relative to.
+if (!`${location.pathname}/`.startsWith(`${basePath}/`)) history.replaceState(null, "", basePath + location.pathname + location.search);
+
 startLive();
 startCaller();
 followLinks();
