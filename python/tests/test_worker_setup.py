@@ -29,8 +29,6 @@ from hive_orchestration import (
     task,
     wait_all,
 )
-from hive_orchestration.exchange import Reply
-from hive_orchestration.worker_session import _read_claim
 
 # Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
@@ -131,14 +129,15 @@ def test_a_worker_leaves_out_what_an_older_node_refuses():
         assert eventually(lambda: accepted, "the failure is reported") == [{"message": "later", "is_retryable": True}]
 
 
-def test_an_integer_that_python_refuses_to_read_fails_only_its_task():
-    def assignment(number, name):
-        return b'{"task_id":"task-%d","attempt":1,"spec":{"type":"greet","payload":{"name":%b}}}' % (number, name)
-
-    claim = b'{"tasks":[%b,%b]}' % (assignment(1, b"9" * 5000), assignment(2, b'"Ada"'))
-    first, second = _read_claim(Reply(200, "application/json", claim))["tasks"]
-    assert ("4300" in first.get("unreadable", "")) == hasattr(sys, "get_int_max_str_digits")
-    assert second == {"task_id": "task-2", "attempt": 1, "spec": {"type": "greet", "payload": {"name": "Ada"}}}
+def test_an_integer_that_python_refuses_to_read_fails_only_its_task(hive_server):
+    body = b'{"type": "greet", "payload": {"name": %b}}' % (b"9" * 5000)
+    request = urllib.request.Request(f"{hive_server.url}/api/v1/tasks", body, {"Content-Type": "application/json"})
+    with urllib.request.urlopen(request, timeout=SECONDS):
+        handle = greet.submit("Ada")
+    with Worker(tasks=[greet], slots=2):
+        assert handle.result(SECONDS) == "hello Ada"
+        (failed,) = eventually(lambda: get_client().list_tasks(status="failed"), "the other task has failed")
+    assert (failed.attempt, "cannot be read" in failed.message) == (1, True)
 
 
 def test_clients_and_workers_reach_a_node_below_a_path(hive_server):

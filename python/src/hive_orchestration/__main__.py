@@ -105,6 +105,8 @@ def _worker_arguments(chosen: Dict[str, Any]) -> Optional[List[str]]:
 def _work(options: Dict[str, Any]) -> int:
     target, level = options.pop("module"), options.pop("log_level", None)
     watcher = ChangeWatcher() if options.pop("exit_on_change", False) else None
+    if "url" in options:
+        os.environ["HIVE_URL"] = options["url"]  # for the tasks that the functions create
     if "labels" in options:
         options["labels"] = dict(options["labels"])
     if "slots" in options:

@@ -126,8 +126,8 @@ class Engine:
             self.failure = InternalError(f"internal error in hive_orchestration: {type(fault).__name__}: {fault}")
             self.failure.__cause__ = fault
             _log.exception("the worker has failed name=%s", self._name)
+            self.end_within(0.0)
             self._registration.close()
-            self.done.set()
 
     def _fail(self, failure: HiveError) -> None:
         _log.error("the worker cannot continue name=%s: %s", self._name, failure)
@@ -223,7 +223,7 @@ class Engine:
 
     # ---- tells the node, and looks after what is held
 
-    def _tell(self) -> None:
+    def _report_until_over(self) -> None:
         is_drain_logged = False
         while not self._is_over():
             has_work = self._held or self.is_ending
@@ -236,8 +236,11 @@ class Engine:
                 self._give_back(self._slots.take_waiting(), "the worker is stopping")
             self._look_after_tasks()
             self._send_reports()
-        self._registration.end()
-        self._cleanup.close()
+
+    def _tell(self) -> None:
+        self._guard(self._report_until_over)
+        self._guard(self._registration.end)
+        self._guard(self._cleanup.close)
         if self._last_resort is not None:
             self._last_resort.cancel()
         _log.info("the worker has stopped name=%s tasks_unfinished=%d", self._name, len(self._held))

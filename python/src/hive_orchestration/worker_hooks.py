@@ -6,11 +6,13 @@ import asyncio
 import inspect
 import logging
 from dataclasses import dataclass, field
-from typing import Any, Awaitable, Callable, ContextManager, List
+from typing import Any, Awaitable, Callable, ContextManager, List, Optional
 
 from .context import Context
 
 _log = logging.getLogger("hive_orchestration.worker")
+
+_ASYNC_STOP_SECONDS = 10.0  # a hung function may be blocking the loop
 
 Around = Callable[[Context], ContextManager[Any]]
 """Makes the context manager that one task runs in."""
@@ -36,15 +38,15 @@ class Hooks:
         """Runs the last hook first. A failure is logged, and the other hooks still run."""
         for hook in reversed(self.stop):
             try:
-                _call(hook, loop)
+                _call(hook, loop, _ASYNC_STOP_SECONDS)
             except BaseException:
                 _log.exception("a stop hook failed")
 
 
-def _call(hook: Callable[[], Any], loop: LoopSource) -> None:
+def _call(hook: Callable[[], Any], loop: LoopSource, timeout: Optional[float] = None) -> None:
     returned = hook()
     if inspect.isawaitable(returned):
-        asyncio.run_coroutine_threadsafe(_awaited(returned), loop()).result()
+        asyncio.run_coroutine_threadsafe(_awaited(returned), loop()).result(timeout)
 
 
 async def _awaited(awaitable: Awaitable[Any]) -> None:

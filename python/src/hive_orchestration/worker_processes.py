@@ -83,7 +83,8 @@ class _Process:
         try:
             return self._forker.end(self._pid)
         except OSError:
-            kill_group(self._pid)
+            if self._forker.has_died:
+                kill_group(self._pid)
             return None
 
 
@@ -130,6 +131,8 @@ class Processes:
             process = self._send(run, message)
         except (_StartError, OSError, EOFError) as failure:
             return self._give_back(run, failure)
+        if process is None:
+            return run.stopped()
         try:
             report = self._follow(run, process)
         except (OSError, EOFError):
@@ -166,8 +169,9 @@ class Processes:
             process.end(deadline - time.monotonic())
         self._forker.close()
 
-    def _send(self, run: Run, message: bytes) -> _Process:
-        """Hand the task to an idle child, or to a new one. A child that died while idle is not the task's fault."""
+    def _send(self, run: Run, message: bytes) -> Optional[_Process]:
+        """Hand the task to an idle child, or to a new one. A child that died while idle is not the task's fault.
+        Returns None if the task was asked to stop meanwhile."""
         while True:
             process = self._take_idle() or _Process(self._forker)
             was_idle = process.is_ready
@@ -176,6 +180,10 @@ class Processes:
             try:
                 if not was_idle:
                     process.wait_ready()
+                if run.stop_reason:  # a later request finds the child in _busy
+                    self._release(run)
+                    self._idle.append(process)
+                    return None
                 process.tasks.send_bytes(message)
             except (_StartError, OSError, EOFError):
                 was_killed = self._release(run)
@@ -183,8 +191,6 @@ class Processes:
                 if was_killed or not was_idle:
                     raise
             else:
-                if run.stop_reason:
-                    process.ask_to_stop(run)
                 return process
 
     def _take_idle(self) -> Optional[_Process]:

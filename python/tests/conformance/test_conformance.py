@@ -1,8 +1,10 @@
 """What every kind of worker must do: the C++ library, hive-worker, Python in both modes, and plain HTTP."""
 
 import datetime
+import json
 import signal
 import subprocess
+import urllib.request
 from contextlib import ExitStack
 from types import SimpleNamespace
 
@@ -114,6 +116,20 @@ class TestNodeFaults:
         check_cancel_arrives(scene.before[kind])
         scene.subjects[kind].check_works()
         scene.during[kind].check_first_attempt_runs()  # the returning node has not revived its old session
+
+
+def test_a_node_that_cannot_reach_the_leader_tells_its_http_workers_to_move():
+    def post(path, body):
+        request = urllib.request.Request(f"{node.url}/api/v1{path}", body, {"Content-Type": "application/json"})
+        with urllib.request.urlopen(request, timeout=SECONDS) as answer:
+            return json.load(answer)
+
+    with Cluster() as cluster:
+        node = next(node for node in cluster.nodes if not _leads(node))
+        heartbeat = f"/sessions/{post('/sessions', json.dumps({'name': 'w'}).encode())['session_id']}/heartbeat"
+        assert post(heartbeat, b"{}")["should_move"] is False
+        with frozen([other._process for other in cluster.nodes if other is not node]):
+            eventually(lambda: post(heartbeat, b"{}")["should_move"], "the node says so")
 
 
 class TestSignals:
