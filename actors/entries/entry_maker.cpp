@@ -210,12 +210,18 @@ void entry_maker::execute_offers(draft& made) {
   std::uint64_t entry_bytes = 0;
   // Slots that are offered count, not leases: an offer may spend them on steps that it sets aside.
   for (std::uint64_t slots_left = limits.batch_commands_max; slots_left > 0;) {
-    auto offers = plan_offers(slots_left);
+    auto offers = plan_offers(std::min(slots_left, window_.slots()));
     if (offers.empty()) return;
     const auto first =
         std::lower_bound(offers.begin(), offers.end(), credit_book::offer{std::exchange(left_out_, {}), {}});
     std::rotate(offers.begin(), first, offers.end());
+    const std::size_t leased_before = assignments.size();
+    bool has_run_out = false;
     for (const auto& offer : offers) {
+      if (!machine_.rules().has_ready_for(offer.worker)) {
+        has_run_out = true;
+        continue;
+      }
       if (entry_bytes >= bytes_max) {
         left_out_ = offer.worker;
         has_more_ = true;
@@ -239,6 +245,7 @@ void entry_maker::execute_offers(draft& made) {
       if (count < offer.slots && bytes < core::offer_bytes_max && ready - machine_.rules().startable() <= count)
         satisfied_.insert(offer.worker);
     }
+    window_.note_round(assignments.size() - leased_before, has_run_out);
   }
   has_more_ = !plan_offers(1).empty();
 }

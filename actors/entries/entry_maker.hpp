@@ -11,6 +11,7 @@
 
 #include "actors/entries/credit_book.hpp"
 #include "actors/entries/entry_machine.hpp"
+#include "actors/entries/offer_window.hpp"
 #include "persistence/recent/overlay.hpp"
 
 namespace hive {
@@ -89,6 +90,7 @@ class entry_maker {
   entry_machine& machine_;
   const commitment commitment_;
   credit_book book_;
+  offer_window window_;
   std::deque<entry> flight_;  // the oldest first
   std::string payload_;
   std::set<worker_id> satisfied_;  // took less than they were offered, and nothing has changed since

@@ -258,6 +258,26 @@ TEST_CASE_METHOD(entry_fixture, "an entry leases up to a size, and says that mor
   CHECK(maker->has_more());
 }
 
+TEST_CASE_METHOD(entry_fixture, "a limit with room for one task causes one offer, however many workers are idle") {
+  for (int i = 0; i < 40; ++i) write(register_command("w" + std::to_string(i)));
+  v1::Command set;
+  set.mutable_set_limit()->mutable_limit()->set_name("db");
+  set.mutable_set_limit()->mutable_limit()->set_max_running(1);
+  write(set);
+  v1::Command limited = create_command();
+  v1::LimitUse& use = *limited.mutable_create_task()->mutable_spec()->add_limits();
+  use.set_name("db");
+  use.set_units(1);
+  propose({100, limited});
+  CHECK(batch_of(flight.front()).commands_size() == 101);
+  commit();
+  CHECK(leases() == 1);
+  // The smaller rounds that follow still fill every slot in one entry.
+  set.mutable_set_limit()->mutable_limit()->set_max_running(0);
+  write(set);
+  CHECK(leases() == 80);
+}
+
 TEST_CASE_METHOD(entry_fixture, "offers beyond that size, of a leader that did not execute first, are left out") {
   v1::CommandBatch batch;
   for (auto& command : prepare_large_tasks()) *batch.add_commands() = std::move(command);
