@@ -129,10 +129,10 @@ TEST_CASE_METHOD(schedule_fixture, "a full store loses no time: it fires when th
   CHECK(store.commits() - commits < 60);
   store.set_nearly_full(false);
   advance(milliseconds(1'100));
-  CHECK(fired().size() == 1);
-  CHECK(status("s").skipped() == 1);  // the newest of two counts
+  CHECK(fired().size() == 2);  // both are less than a minute late
+  CHECK(status("s").skipped() == 0);
   advance(milliseconds(10'000));
-  CHECK(fired().size() == 2);
+  CHECK(fired().size() == 3);
 }
 
 TEST_CASE_METHOD(schedule_fixture, "a commit that fails is a firing that has not happened, and happens then") {
