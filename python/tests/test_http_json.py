@@ -46,6 +46,25 @@ def test_a_payload_and_a_result_stay_exact(hive_server):
     assert as_yaml.count("id: 18446744073709551617\n") == as_yaml.count("price: 12345678901234567.89\n") == 2
 
 
+def test_keys_stay_text_in_yaml(hive_server):
+    task = ask(hive_server, "POST", "/tasks", task_with('{"1": 1, "No": 2, "name": 3}')).json()["task_id"]
+    assert '"1": 1 "No": 2 name: 3' in " ".join(hivectl(hive_server, "task", "get", task, "-o", "yaml").split())
+
+
+def test_items_and_step_inputs_stay_exact(hive_server):
+    session = ask(hive_server, "POST", "/sessions", {"name": "w", "task_types": ["item"]}).json()["session_id"]
+    text_of(hive_server, "POST", "/tasks", f'{{"type": "item", "fan_out": {{"items": [{EXACT}]}}}}')
+    claimed = text_of(hive_server, "POST", f"/sessions/{session}/claim?wait=20s")
+    assert "18446744073709551617" in claimed
+    assert "12345678901234567.89" in claimed
+    steps = [{"name": "a", "task": {"type": "t"}}, {"name": "b", "needs": ["a"], "task": {"type": "t"}}]
+    plan = ask(hive_server, "POST", "/plans", {"document": {"name": "p", "steps": steps}}).json()["plan_id"]
+    first, second = (one["task_id"] for one in ask(hive_server, "GET", f"/plans/{plan}?with_steps").json()["steps"])
+    text_of(hive_server, "PATCH", f"/tasks/{first}", {"state": "running"})
+    text_of(hive_server, "PATCH", f"/tasks/{first}", f'{{"state": "completed", "result": {EXACT}}}')
+    assert EXACT in text_of(hive_server, "GET", f"/tasks/{second}/inputs")
+
+
 def test_event_data_stays_exact_and_on_one_line():
     with closing(Receiver()) as receiver, Server(["--set", "webhooks.allow_private_addresses=true"]) as server:
         text_of(server, "POST", "/webhooks", {"name": "w", "url": receiver.url, "filter": {"names": ["my.*"]}})

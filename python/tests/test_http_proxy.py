@@ -1,10 +1,12 @@
 """The API and the dashboard behind a real nginx with its default settings, on loopback."""
 
 import os
+import re
 import shutil
 import socket
 import subprocess
 from dataclasses import dataclass
+from urllib.parse import urljoin
 
 import pytest
 from raw_http import RawConnection, ask, event_stream, port_of, request
@@ -69,6 +71,19 @@ def test_only_pages_of_the_public_origin_may_make_changes(proxy):
 
     assert create(ORIGIN) == 201
     assert {create(other) for other in ("http://hive.example", ORIGIN + ":8443", ORIGIN + ".example", "null")} == {403}
+
+
+def test_the_dashboard_and_the_description_stay_below_the_public_path(proxy):
+    page = proxy.request("GET", "/tasks/task-0000000000001").content.decode()
+    base = re.search('<base href="(.*?)"', page)[1]
+    assert base == proxy.prefix + "/"
+    files = re.findall('<(?:script|link) [^>]*(?:src|href)="(.*?)"', page)
+    assert files
+    for link in files:
+        answer = request(proxy.port, "GET", urljoin(base, link))
+        assert answer.status == 200
+        assert "html" not in answer.headers["content-type"]
+    assert proxy.request("GET", "/api/v1/openapi.json").json()["servers"] == [{"url": proxy.prefix + "/api/v1"}]
 
 
 def test_live_logs_and_events_are_not_held_back(proxy):
