@@ -7,7 +7,7 @@ import ssl
 import time
 from collections import deque
 from contextlib import suppress
-from typing import Deque, Dict, Set, Tuple, TypeVar
+from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 
 from .credentials import Credentials
 from .errors import HiveError, UnavailableError
@@ -34,10 +34,10 @@ class BlockingConnections:
         self._idle: Dict[str, Deque[Tuple[HttpConnection, Credentials]]] = {url: deque() for url in nodes.urls}
         self._busy: Set[HttpConnection] = set()
 
-    def run(self, steps: Steps[T]) -> T:
-        """Sends each request of ``steps`` in turn and returns their value."""
+    def run(self, steps: Steps[T], first: Optional[Request] = None) -> T:
+        """Sends each request of ``steps`` in turn and returns their value. ``first``: one that it has already yielded."""
         try:
-            request = next(steps)
+            request = first or next(steps)
             while True:
                 try:
                     reply = self.send(request)

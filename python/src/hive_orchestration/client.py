@@ -12,7 +12,6 @@ from .blocking import BlockingConnections
 from .bulk_calls import BulkCalls
 from .cluster_calls import ClusterCalls
 from .creating import BlockingCreator, create_alone
-from .errors import HiveError
 from .exchange import Request, Steps, once
 from .forks import lock_of_module, renew_in_children
 from .lazy_call import LazyCall
@@ -26,12 +25,15 @@ from .schedule_calls import ScheduleCalls
 from .settings import DEFAULT_TIMEOUT, read_settings
 from .specs import Spec
 from .task_calls import TaskCalls
+from .webhook_calls import WebhookCalls
 from .worker_calls import WorkerCalls
 
 T = TypeVar("T")
 
 
-class Client(TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleCalls, ClusterCalls, PlatformCalls):
+class Client(
+    TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleCalls, ClusterCalls, WebhookCalls, PlatformCalls
+):
     """Talks to one node or a cluster. Safe for many threads and event loops at once; one a process is enough.
 
     Every method blocks and returns its value where no event loop runs; inside ``async def`` it returns an awaitable
@@ -98,7 +100,7 @@ class Client(TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleC
         first = next(steps, None)
         if first is None or first.method == "GET":
             return None
-        return functools.partial(self.blocking.run, _resumed(first, steps))
+        return functools.partial(self.blocking.run, steps, first)
 
     def _begin(self) -> None:
         self.blocking = BlockingConnections(self.settings, self._nodes)
@@ -119,21 +121,6 @@ def is_loop_running() -> bool:
 
 def _parsed(request: Request, parse: Callable[[Any], T]) -> Steps[T]:
     return parse((yield from once(request)))
-
-
-def _resumed(request: Request, steps: Steps[T]) -> Steps[T]:
-    """The rest of an operation that has already yielded ``request``."""
-    try:
-        while True:
-            try:
-                reply = yield request
-            except HiveError as failure:
-                request = steps.throw(failure)
-            else:
-                request = steps.send(reply)
-    except StopIteration as end:
-        value: T = end.value
-        return value
 
 
 _default: Optional[Client] = None
