@@ -1,0 +1,79 @@
+"""The examples for FastAPI and Django run with the commands that they give."""
+
+import contextlib
+import http.client
+import json
+import os
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from hive_orchestration import get_client, get_task
+
+EXAMPLES = Path(__file__).parents[2] / "examples/python"
+SECONDS = 60
+
+
+@pytest.fixture
+def start(hive_server, tmp_path):
+    """Starts Python with some arguments in a temporary folder, until the end of the test."""
+    path = os.pathsep.join([str(EXAMPLES), *sys.path])
+    environment = {**os.environ, "PYTHONPATH": path, "PYTHONDONTWRITEBYTECODE": "1"}
+    with contextlib.ExitStack() as processes:
+
+        def run(*arguments):
+            command = [sys.executable, *map(str, arguments)]
+            process = processes.enter_context(subprocess.Popen(command, cwd=tmp_path, env=environment))
+            processes.callback(process.kill)
+            return process
+
+        yield run
+
+
+@pytest.fixture
+def port():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return listener.getsockname()[1]
+
+
+def request(port, method, path, body=None, content_type="application/json"):
+    """The status and the JSON of the answer. Tries again until the app listens."""
+    deadline = time.monotonic() + SECONDS
+    while True:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=SECONDS)) as connection:
+            try:
+                connection.request(method, path, body, {"content-type": content_type})
+            except ConnectionRefusedError:
+                assert time.monotonic() < deadline, "the app did not start"
+                time.sleep(0.05)
+                continue
+            answer = connection.getresponse()
+            return answer.status, json.loads(answer.read() or "null")
+
+
+def test_fastapi_starts_an_export_once_and_returns_its_typed_result(start, port):
+    start("-m", "uvicorn", "fastapi_app:app", "--host", "127.0.0.1", "--port", port)
+    order = json.dumps({"customer": "acme", "month": "2027-01-01"})
+    status, started = request(port, "POST", "/exports", order)
+    assert (status, started) == request(port, "POST", "/exports", order) == (202, started)
+    start("-m", "hive_orchestration", "worker", "fastapi_app")
+    assert get_task(started["task_id"], wait=SECONDS).status == "completed"
+    exported = {"file": "acme/2027-01.csv", "total": "19.90"}
+    assert request(port, "GET", f"/exports/{started['task_id']}") == (200, exported)
+    assert request(port, "GET", "/exports/unknown")[0] == 404
+
+
+def test_django_sends_a_mail_only_for_a_committed_sign_up(start, port, tmp_path):
+    assert start(EXAMPLES / "django_app.py", "migrate").wait(SECONDS) == 0
+    start(EXAMPLES / "django_app.py", "runserver", "--noreload", f"127.0.0.1:{port}")
+    start("-m", "hive_orchestration", "worker", "django_app")
+    form = ("name=ada&email=ada@example.com", "application/x-www-form-urlencoded")
+    assert [request(port, "POST", "/users", *form)[0] for _ in range(2)] == [201, 409]
+    [sent] = get_client().list_tasks()
+    assert get_task(sent.id, wait=SECONDS).status == "completed"
+    [mail] = (tmp_path / "mail").iterdir()
+    assert "Hello ada" in mail.read_text()
