@@ -106,3 +106,7 @@ def test_a_schedule_takes_a_task_function_or_a_built_plan(hive_server):
     assert (fired.result, fired.priority, spec_of(fired.id)["retry"]["max_attempts"]) == ("January datetime", 5, 7)
     with pytest.raises(TypeError, match="missing a required argument: 'at'"):
         client.set_schedule("wrong", report, {"day": date(2025, 1, 2)}, every=3600)
+
+
+def test_a_queue_has_its_own_retention(hive_server):
+    assert hive_server.client.set_queue("reports", retention=3600).retention_ms == 3_600_000

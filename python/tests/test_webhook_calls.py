@@ -23,5 +23,3 @@ def test_a_webhook_is_set_tested_paused_and_deleted():
         client.delete_webhook("alerts")
         with pytest.raises(NotFoundError):
             client.test_webhook("alerts")
-
-
