@@ -1,5 +1,6 @@
 #include "base/duration.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -25,22 +26,25 @@ result<std::int64_t> parse_duration_ms(std::string_view text) {
   const error malformed{
       errc::invalid_argument, "must be a duration such as 500ms, 2s, 1.5s, 5m, 2h or 7d, not " + shown, {}};
   if (text == "0") return std::int64_t{0};
-  double amount = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), amount, std::chars_format::fixed);
-  if (code != std::errc{} || !std::isfinite(amount) || std::signbit(amount)) return malformed;
-  const std::string_view suffix = text.substr(static_cast<std::size_t>(end - text.data()));
-  for (const duration_unit& unit : units) {
-    if (unit.suffix != suffix) continue;
-    const double duration_ms = amount * static_cast<double>(unit.ms);
-    if (duration_ms > static_cast<double>(duration_ms_max)) {
-      return error{errc::invalid_argument, "must be at most 36500d, not " + shown, {}};
-    }
-    if (amount > 0 && duration_ms < 1) {
-      return error{errc::invalid_argument, "must be 0 or at least 1ms, not " + shown, {}};
-    }
-    return static_cast<std::int64_t>(std::llround(duration_ms));
-  }
-  return malformed;
+  double total_ms = 0;
+  auto smaller = units.end();  // parts go from large units to small ones, as in 1h30m
+  do {
+    double amount = 0;
+    const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), amount, std::chars_format::fixed);
+    if (code != std::errc{} || !std::isfinite(amount) || std::signbit(amount)) return malformed;
+    text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+    const auto unit = std::find_if(units.begin(), units.end(),
+                                   [&](const duration_unit& one) { return text.starts_with(one.suffix); });
+    if (unit >= smaller) return malformed;
+    smaller = unit;
+    total_ms += amount * static_cast<double>(unit->ms);
+    text.remove_prefix(unit->suffix.size());
+    if (text.size() > 1 && text.front() == ' ') text.remove_prefix(1);
+  } while (!text.empty());
+  if (total_ms > static_cast<double>(duration_ms_max))
+    return error{errc::invalid_argument, "must be at most 36500d, not " + shown, {}};
+  if (total_ms > 0 && total_ms < 1) return error{errc::invalid_argument, "must be 0 or at least 1ms, not " + shown, {}};
+  return static_cast<std::int64_t>(std::llround(total_ms));
 }
 
 std::string format_duration_ms(std::int64_t duration_ms) {

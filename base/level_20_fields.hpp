@@ -9,8 +9,8 @@
 namespace hive {
 
 inline bool uses_level_20(const v1::TaskSpec& spec) {
-  return !spec.description().empty() || !spec.stage().empty() || !spec.annotations().empty() ||
-         !spec.trace_state().empty();
+  if (spec.fan_out().range_digits() != 0 || !spec.fan_out().number_spellings().empty()) return true;
+  return !spec.description().empty() || !spec.stage().empty() || !spec.annotations().empty();
 }
 
 /// `Update` is a TaskStatusUpdate, or the command that is made from one.

@@ -42,15 +42,16 @@ std::optional<int> take_fraction(std::string_view& text) {
   return digits > 0 ? std::optional(ms) : std::nullopt;
 }
 
-/// "Z" or "+01:00", in minutes.
+/// "Z", "UTC", "+01:00", "+0100" or "+01", in minutes. A time without a zone is in UTC.
 std::optional<int> take_zone(std::string_view& text) {
-  if (take(text, "Zz")) return 0;
+  if (text.size() > 1) take(text, " ");
+  if (text == "UTC" || text == "utc") text = {};
+  if (text.empty() || take(text, "Zz")) return 0;
   const int sign = text.starts_with('-') ? -1 : 1;
   if (!take(text, "+-")) return std::nullopt;
   const auto hours = take_number(text, 2);
-  const bool has_colon = take(text, ":");
-  const auto minutes = take_number(text, 2);
-  if (!hours || !has_colon || !minutes || *hours > 23 || *minutes > 59) return std::nullopt;
+  const auto minutes = take(text, ":") || !text.empty() ? take_number(text, 2) : 0;
+  if (!hours || !minutes || *hours > 23 || *minutes > 59) return std::nullopt;
   return sign * (*hours * 60 + *minutes);
 }
 
@@ -61,13 +62,14 @@ std::optional<std::int64_t> read_time(std::string_view text) {
   const auto month_number = take_number(text, 2);
   if (!take(text, "-")) return std::nullopt;
   const auto day_number = take_number(text, 2);
+  if (text.empty()) text = "T00:00";
   if (!take(text, "Tt ")) return std::nullopt;
   const auto hour = take_number(text, 2);
   if (!take(text, ":")) return std::nullopt;
   const auto minute = take_number(text, 2);
-  if (!take(text, ":")) return std::nullopt;
-  const auto second = take_number(text, 2);
-  const auto fraction_ms = take_fraction(text);
+  const bool has_seconds = take(text, ":");
+  const auto second = has_seconds ? take_number(text, 2) : 0;
+  const auto fraction_ms = has_seconds ? take_fraction(text) : 0;
   const auto zone_minutes = take_zone(text);
   if (!year_number || !month_number || !day_number || !hour || !minute || !second || !fraction_ms || !zone_minutes)
     return std::nullopt;

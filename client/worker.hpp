@@ -102,6 +102,8 @@ class task_context {
   [[nodiscard]] const std::string& step_name() const;
   /// Of an item of an array: its value as JSON; empty for all other tasks.
   [[nodiscard]] const std::string& item() const;
+  /// The item as it was written, if it is a number whose spelling JSON lacks, such as "007"; otherwise empty.
+  [[nodiscard]] const std::string& item_text() const;
   /// Its number, from 0.
   [[nodiscard]] std::uint32_t item_index() const;
   /// How many items the array has; 0 for all other tasks.

@@ -24,7 +24,7 @@ find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(libyaml REQUIRED)
 # Time zones, with the zone data of the system.
-find_package(date REQUIRED)
+find_package(absl REQUIRED)
 
 # Only the tests need Catch2. Debian 12 has version 2, Debian 13 version 3.
 find_package(Catch2 QUIET)

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "base/nearest_name.hpp"
+#include "base/text_file.hpp"
 
 namespace hive::config {
 
@@ -303,10 +304,14 @@ result<void> read_file(const std::string& path, std::vector<setting>& settings,
   if (text.size() > file_bytes_max) {
     return error{errc::invalid_argument, path + ": larger than " + std::to_string(file_bytes_max) + " bytes", {}};
   }
+  auto decoded = decode_text_file(text);
+  if (!decoded) return error{errc::invalid_argument, path + ": " + decoded.failure().message, {}};
+  if (decoded->find('\n') == std::string::npos) std::replace(decoded->begin(), decoded->end(), '\r', '\n');
   try {
-    return read_tables(path, toml::parse(text, path), settings, foreign_sections);
+    return read_tables(path, toml::parse(*decoded, path), settings, foreign_sections);
   } catch (const toml::parse_error& syntax) {
-    return refuse(line_of(path, syntax.source()), "not valid TOML: " + std::string(syntax.description()), {});
+    const std::string hint = describe_pasted_text(*decoded, syntax.source().begin.line);
+    return refuse(line_of(path, syntax.source()), "not valid TOML: " + std::string(syntax.description()) + hint, {});
   }
 }
 

@@ -7,9 +7,12 @@
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/flattener.hpp"
+#include "plan_files/argo/locks.hpp"
+#include "plan_files/argo/schedule.hpp"
 #include "plan_files/default_limits.hpp"
 #include "plan_files/file_text.hpp"
 #include "plan_files/steps/rule_fields.hpp"
+#include "plan_files/yaml/json_escapes.hpp"
 
 // Source: the fields of Argo Workflows, https://argo-workflows.readthedocs.io/en/latest/fields/
 
@@ -18,7 +21,7 @@ namespace {
 
 const argo_keys spec_keys = {"activeDeadlineSeconds", "arguments",        "entrypoint",  "hooks",
                              "nodeSelector",          "onExit",           "parallelism", "priority",
-                             "retryStrategy",         "templateDefaults", "templates"};
+                             "retryStrategy",         "templateDefaults", "templates",   "synchronization"};
 
 std::map<std::string, std::string> read_texts_by_name(const std::optional<field>& map) {
   std::map<std::string, std::string> texts;
@@ -30,7 +33,8 @@ std::map<std::string, std::string> read_texts_by_name(const std::optional<field>
 /// Reads one file into a plan.
 class argo_reader {
  public:
-  argo_reader(std::string_view file_name, const argo_options& options) : file_name_(file_name), findings_(options) {}
+  argo_reader(std::string_view file_name, const argo_options& options)
+      : file_name_(file_name), findings_(options), schedule_(options.schedule) {}
 
   packed_plan read(std::string_view text) {
     const tree_visitor visitor{[](const yaml_node&, const yaml_node&) {}, [](std::size_t, const yaml_node&) {}};
@@ -54,11 +58,7 @@ class argo_reader {
     const std::string name = read_text(kind);
     if (name == "CronWorkflow") {
       const argo_map spec{root.require("spec")};
-      for (const char* key : {"schedule", "schedules", "when", "stopStrategy"}) {
-        if (const auto found = spec.find(key))
-          findings_.leave_out(*found,
-                              "a plan runs once, when it is submitted; use hivectl schedule create to repeat it");
-      }
+      read_argo_schedule(spec, findings_, schedule_);
       return spec.require("workflowSpec");
     }
     if (name != "Workflow" && name != "WorkflowTemplate" && name != "ClusterWorkflowTemplate") {
@@ -117,6 +117,7 @@ class argo_reader {
     if (const auto most = spec.find("parallelism")) {
       flattener.limit_parallel(static_cast<std::uint32_t>(read_integer(*most, 1, limits.plan_steps_max)));
     }
+    read_argo_locks(spec, argo_scope{globals_}, false, findings_, *plan_.head().mutable_limits());
     if (!spec.has("workflowTemplateRef")) flattener.add_entrypoint(spec.require("entrypoint"));
     if (const auto handler = spec.find("onExit")) flattener.add_exit_handler(*handler);
     if (const auto hooks = spec.find("hooks")) {
@@ -143,8 +144,8 @@ class argo_reader {
       if (!is_list) continue;
       parameter.set_type(v1::PlanParameter::TYPE_LIST);
       if (parameter.default_value().empty()) continue;
-      const json list = json::parse(json::parse(parameter.default_value()).get<std::string>(), nullptr, false);
-      if (list.is_array()) parameter.set_default_value(list.dump());
+      const auto list = read_exact_json(json::parse(parameter.default_value()).get<std::string>());
+      if (list && list->is_array()) parameter.set_default_value(json_text(*list));
     }
   }
 
@@ -167,6 +168,7 @@ class argo_reader {
 
   std::string_view file_name_;
   argo_findings findings_;
+  v1::ScheduleSpec* schedule_;
   argo_globals globals_;
   packed_plan plan_;
 };
@@ -175,7 +177,8 @@ class argo_reader {
 
 result<packed_plan> read_argo(std::string_view text, const std::string& file_name, const argo_options& options) {
   try {
-    return argo_reader{file_name, options}.read(text);
+    const auto converted = json_as_yaml(text);
+    return argo_reader{file_name, options}.read(converted ? std::string_view{*converted} : text);
   } catch (const refusal& refused) {
     return refused.failure;
   }

@@ -6,6 +6,8 @@
 
 #include "base/packed_plan.hpp"
 #include "base/result.hpp"
+#include "hive/v1/limit.pb.h"
+#include "hive/v1/schedule.pb.h"
 
 namespace hive::plan_files {
 
@@ -18,6 +20,11 @@ struct argo_options {
   /// Gets such a line for what is said otherwise than in Argo, without changing what the steps do: that images are not
   /// used, say.
   std::vector<std::string>* notices = nullptr;
+  /// Gets the limits that stand for the workflow's locks; the cluster must have them. `max_running` is 0 where the file
+  /// does not say it.
+  std::vector<v1::Limit>* limits = nullptr;
+  /// Gets the times and policies of a CronWorkflow. Without it, a CronWorkflow is read as one run.
+  v1::ScheduleSpec* schedule = nullptr;
 };
 
 /// Reads a Workflow, WorkflowTemplate, ClusterWorkflowTemplate or CronWorkflow of Argo (YAML or JSON) as a plan:

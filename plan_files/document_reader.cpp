@@ -14,6 +14,7 @@
 #include "plan_files/plan_files.hpp"
 #include "plan_files/steps/rule_fields.hpp"
 #include "plan_files/steps/step_reader.hpp"
+#include "plan_files/yaml/json_escapes.hpp"
 
 namespace hive::plan_files {
 namespace {
@@ -23,45 +24,6 @@ v1::FailurePolicy read_failure_policy(const field& where) {
   if (text == "fail_fast") return v1::FAILURE_POLICY_FAIL_FAST;
   if (text == "continue") return v1::FAILURE_POLICY_CONTINUE;
   refuse(where, "must be fail_fast or continue, not " + kind_of(where.node));
-}
-
-/// JSON writes letters beyond 16 bits as two escapes; YAML knows one long escape only. Lines stay where they are.
-std::string with_long_escapes(std::string_view text) {
-  const auto hex_at = [&](std::size_t at) -> unsigned {
-    if (at + 6 > text.size() || text[at] != '\\' || text[at + 1] != 'u') return 0;
-    unsigned value = 0;
-    for (std::size_t i = at + 2; i < at + 6; ++i) {
-      const auto digit = std::string_view{"0123456789abcdef"}.find(
-          static_cast<char>(text[i] >= 'A' && text[i] <= 'F' ? text[i] + 32 : text[i]));
-      if (digit == std::string_view::npos) return 0;
-      value = value * 16 + static_cast<unsigned>(digit);
-    }
-    return value;
-  };
-  std::string converted;
-  converted.reserve(text.size());
-  for (std::size_t i = 0; i < text.size();) {
-    const unsigned high = hex_at(i);
-    const unsigned low = high >= 0xD800 && high < 0xDC00 ? hex_at(i + 6) : 0;
-    if (low >= 0xDC00 && low < 0xE000) {
-      char escape[16];
-      std::snprintf(escape, sizeof escape, "\\U%08X", 0x10000 + ((high - 0xD800) << 10) + (low - 0xDC00));
-      converted += escape;
-      i += 12;
-      continue;
-    }
-    const std::size_t length = text[i] == '\\' && i + 1 < text.size() ? 2 : 1;  // "\\u" is no escape of a letter
-    converted += text.substr(i, length);
-    i += length;
-  }
-  return converted;
-}
-
-/// JSON with an escape of half a letter.
-bool needs_long_escapes(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos || text[first] != '{') return false;
-  return text.find("\\ud") != std::string_view::npos || text.find("\\uD") != std::string_view::npos;
 }
 
 using key_names = std::vector<std::pair<std::string, std::vector<const char*>>>;
@@ -88,6 +50,10 @@ const key_names step_field_names = {{".condition", {"if"}},
                                     {".repeat", {"repeat"}},
                                     {".on_exit", {"on_exit"}},
                                     {".ends_plan", {"end_plan"}},
+                                    {".description", {"description"}},
+                                    {".stage", {"stage"}},
+                                    {".annotations", {"annotations"}},
+                                    {".delay_ms", {"delay", "start_at"}},
                                     {".needs", {"needs"}}};
 
 /// The same of parameters.
@@ -134,7 +100,7 @@ class plan_reader {
   }
 
   void see_entry(const yaml_node& key, const yaml_node& value) {
-    if (key.text() != "defaults" || has_defaults_ || has_seen_steps_) return;
+    if (key.text() != "defaults" || value.is_null() || has_defaults_ || has_seen_steps_) return;
     defaults_ = read_defaults({file_name_, "defaults", value, key.line()});
     has_defaults_ = true;
   }
@@ -164,10 +130,10 @@ class plan_reader {
       head.set_max_parallel(static_cast<std::uint32_t>(read_integer(*most, 1, limits.plan_steps_max)));
     }
     if (const auto held = map.find("limits")) read_held(*held, head);
-    if (const auto text = map.find("description"))
+    if (const auto text = map.find_filled("description"))
       head.set_description(read_bounded(*text, core::description_bytes_max));
-    if (const auto labels = map.find("labels")) read_labels(*labels, *head.mutable_labels(), false);
-    const auto defaults = map.find("defaults");
+    if (const auto labels = map.find_filled("labels")) read_labels(*labels, *head.mutable_labels(), false);
+    const auto defaults = map.find_filled("defaults");
     late_defaults_ = defaults && !has_defaults_;
     if (late_defaults_) defaults_ = read_defaults(*defaults);
     has_defaults_ = true;
@@ -175,9 +141,9 @@ class plan_reader {
     const field steps = map.require("steps");
     const auto items = read_items(steps);
     for (std::size_t i = 0; !late_defaults_ && i < items.size(); ++i) add_step(i, items[i].node);
-    if (const auto params = map.find("params")) read_parameters(*params, head);
+    if (const auto params = map.find_filled("params")) read_parameters(*params, head);
     if (const auto result = map.find("result")) head.set_result(read_expression(*result));
-    const auto last = map.find("finally");
+    const auto last = map.find_filled("finally");
     if (const auto timeout = map.find("finally_timeout")) {
       if (!last) refuse(*timeout, "needs steps under 'finally'");
       head.set_finally_timeout_ms(read_duration_ms(*timeout));
@@ -301,8 +267,8 @@ class plan_reader {
 
 result<packed_plan> read_plan(std::string_view text, const std::string& file_name) {
   try {
-    const std::string converted = needs_long_escapes(text) ? with_long_escapes(text) : std::string{};
-    return plan_reader{converted.empty() ? text : std::string_view{converted}, file_name}.read();
+    const auto converted = json_as_yaml(text);
+    return plan_reader{converted ? std::string_view{*converted} : text, file_name}.read();
   } catch (const refusal& refused) {
     return refused.failure;
   }

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text_file.hpp"
 #include "base/utf8.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/plan_files.hpp"
@@ -37,7 +38,9 @@ result<std::string> read_file_text(const std::string& path) {
     }
   }
   if (from.bad()) return error{errc::invalid_argument, path + ": cannot be read (is it a folder?)", {}};
-  return text;
+  auto decoded = decode_text_file(std::move(text));
+  if (!decoded) return error{errc::invalid_argument, path + ": " + decoded.failure().message, {}};
+  return decoded;
 }
 
 std::string stem_of(const std::string& path) {

@@ -1,7 +1,9 @@
+#include <algorithm>
 #include <cctype>
 #include <unordered_map>
 
 #include "base/utf8.hpp"
+#include "core/expr/notation/characters.hpp"
 #include "plan_files/plan_files.hpp"
 
 namespace hive::plan_files {
@@ -27,42 +29,82 @@ std::string colour_of(v1::TaskState state) {
   }
 }
 
-std::string dot_quoted(const std::string& text) {
-  std::string quoted = "\"";
-  for (const char letter : text) {
-    if (letter == '"' || letter == '\\') quoted += '\\';
-    if (letter == '\n') {
-      quoted += "\\n";
-    } else {
-      quoted += letter;
-    }
-  }
-  return quoted + "\"";
+/// The code point at the start of `text` if it must not be written as it is: a control character, which a terminal may
+/// take for a command, a mark that changes the direction of text, or one that SVG cannot hold. Otherwise 0.
+char32_t hidden_character(std::string_view text) {
+  std::size_t length = 0;
+  const char32_t point = expr::next_code_point(text, length);
+  const bool is_control = (point < 0x20 && point != '\n') || (point >= 0x7F && point < 0xA0);
+  const bool is_direction = point == 0x061C || point == 0x200E || point == 0x200F ||
+                            (point >= 0x2028 && point <= 0x202E) || (point >= 0x2066 && point <= 0x2069);
+  return is_control || is_direction || point == 0xFFFE || point == 0xFFFF ? point : 0;
 }
 
-/// Inside ["..."] Mermaid knows character entities only.
-std::string mermaid_quoted(const std::string& text) {
-  std::string quoted = "\"";
-  for (const char letter : text) {
-    switch (letter) {
-      case '"':
-        quoted += "#quot;";
-        break;
-      case '#':
-        quoted += "#35;";
-        break;
-      case '<':
-        quoted += "#lt;";
-        break;
-      case '>':
-        quoted += "#gt;";
-        break;
-      case '\n':
-        quoted += "<br>";
-        break;
-      default:
-        quoted += letter;
+/// Each hidden character becomes `before`, four hexadecimal digits and `after`.
+std::string with_visible_controls(std::string_view text, const char* before, const char* after) {
+  std::string shown;
+  while (!text.empty()) {
+    std::size_t length = 0;
+    expr::next_code_point(text, length);
+    if (const char32_t point = hidden_character(text); point == 0) {
+      shown += text.substr(0, length);
+    } else {
+      shown += before;
+      for (const unsigned shift : {12U, 8U, 4U, 0U}) shown += "0123456789ABCDEF"[(point >> shift) & 15U];
+      shown += after;
     }
+    text.remove_prefix(length);
+  }
+  return shown;
+}
+
+std::string label_of(const graph_node& node) {
+  std::string note = node.note;
+  std::replace_if(
+      note.begin(), note.end(), [](char letter) { return letter == '\t' || letter == '\r'; }, ' ');
+  return with_visible_controls(as_utf8(note.empty() ? node.name : node.name + "\n" + note), "<U+", ">");
+}
+
+/// Graphviz reads entities in labels, but not in ids.
+std::string dot_escaped(const std::string& text, bool is_label) {
+  std::string escaped;
+  for (const char letter : text) {
+    if (letter == '"' || letter == '\\') escaped += '\\';
+    escaped += letter == '\n' ? "\\n" : letter == '&' && is_label ? "&amp;" : std::string{letter};
+  }
+  return escaped;
+}
+
+/// Different names give different ids. Graphviz keeps ids that begin with '%' for itself.
+std::string dot_id(const std::string& name) {
+  return (name.starts_with('%') ? "\"\\" : "\"") + with_visible_controls(dot_escaped(as_utf8(name), false), "\\u", "") +
+         "\"";
+}
+
+/// Even in quotes, Mermaid reads Markdown, HTML, icons, formulas and some keywords. So only plain characters are
+/// written as they are, and all others as entities.
+std::string mermaid_quoted(const std::string& text) {
+  const auto is_plain = [&](std::size_t at) {
+    return at < text.size() &&
+           (static_cast<unsigned char>(text[at]) >= 0x80 || std::isalnum(static_cast<unsigned char>(text[at])) != 0);
+  };
+  std::string quoted = "\"";
+  bool has_letter = false;  // in this line; before one, "1. " and "- " would begin a list
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char letter = text[at];
+    const bool is_separator = has_letter && std::string_view{" .,-/='!()+?"}.find(letter) != std::string_view::npos &&
+                              !(letter == ' ' && quoted.ends_with("direction"));
+    if (letter == '\n') {
+      quoted += "<br>";
+    } else if (is_plain(at) || is_separator || (letter == '_' && at > 0 && is_plain(at - 1) && is_plain(at + 1))) {
+      quoted += letter;
+    } else {
+      quoted += letter == '"'   ? "#quot;"
+                : letter == '<' ? "#lt;"
+                : letter == '>' ? "#gt;"
+                                : "#" + std::to_string(int{letter}) + ";";
+    }
+    has_letter = letter != '\n' && (has_letter || (is_plain(at) && !expr::is_digit(letter)));
   }
   return quoted + "\"";
 }
@@ -106,18 +148,17 @@ std::vector<graph_node> graph_of(const packed_plan& plan) {
 }
 
 std::string to_dot(const std::string& name, const std::vector<graph_node>& nodes) {
-  std::string text = "digraph " + dot_quoted(name) +
-                     " {\n  rankdir=LR;\n  node [shape=box, style=\"rounded,filled\", fillcolor=white];\n";
+  std::string text =
+      "digraph " + dot_id(name) + " {\n  rankdir=LR;\n  node [shape=box, style=\"rounded,filled\", fillcolor=white];\n";
   for (const graph_node& node : nodes) {
     const std::string colour = colour_of(node.state);
     std::string looks = colour.empty() ? "" : "fillcolor=\"" + colour + "\"";
-    if (!node.note.empty()) {
-      looks += (looks.empty() ? "label=" : ", label=") + dot_quoted(node.name + "\n" + node.note);
-    }
-    text += "  " + dot_quoted(node.name) + (looks.empty() ? "" : " [" + looks + "]") + ";\n";
+    const std::string label = "\"" + dot_escaped(label_of(node), true) + "\"";
+    if (label != dot_id(node.name)) looks += (looks.empty() ? "label=" : ", label=") + label;
+    text += "  " + dot_id(node.name) + (looks.empty() ? "" : " [" + looks + "]") + ";\n";
   }
   for (const graph_node& node : nodes) {
-    for (const std::string& need : node.needs) text += "  " + dot_quoted(need) + " -> " + dot_quoted(node.name) + ";\n";
+    for (const std::string& need : node.needs) text += "  " + dot_id(need) + " -> " + dot_id(node.name) + ";\n";
   }
   return text + "}\n";
 }
@@ -128,7 +169,7 @@ std::string to_mermaid(const std::vector<graph_node>& nodes) {
   for (const graph_node& node : nodes) {
     const std::string id = "s" + std::to_string(ids.size());
     ids.emplace(node.name, id);
-    text += "  " + id + "[" + mermaid_quoted(node.note.empty() ? node.name : node.name + "\n" + node.note) + "]\n";
+    text += "  " + id + "[" + mermaid_quoted(label_of(node)) + "]\n";
   }
   for (const graph_node& node : nodes) {
     for (const std::string& need : node.needs) text += "  " + ids[need] + " --> " + ids[node.name] + "\n";

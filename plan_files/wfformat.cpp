@@ -8,6 +8,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json_scanner.hpp"
+#include "base/text_file.hpp"
 #include "base/utf8.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/default_limits.hpp"
@@ -55,8 +57,11 @@ class wfformat_reader {
       const auto line =
           1 + std::count(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(std::min(problem.byte, text.size())),
                          '\n');
+      const auto checked = check_json(without_byte_order_mark(text));
+      const std::string cause = checked ? "is not valid JSON" : checked.failure().message;
+      const std::string hint = describe_pasted_text(text, static_cast<std::size_t>(line));
       throw wfformat_refusal{
-          {errc::invalid_argument, file_name_ + ":" + std::to_string(line) + ": is not valid JSON", {}}};
+          {errc::invalid_argument, file_name_ + ":" + std::to_string(line) + ": " + cause + hint, {}}};
     }
     const bool is_flat = read_version(root) == "1.4";
     const json& workflow = member(root, "workflow", "", json::value_t::object);

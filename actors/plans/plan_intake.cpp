@@ -7,6 +7,9 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "base/edition.hpp"
+#include "core/machine/rules_level.hpp"
+#include "core/plan_validation/code_warnings.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/queries/queries.hpp"
 #include "core/steps/gate_warnings.hpp"
@@ -196,6 +199,9 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
     if (core::takes_queue_defaults(step)) core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
   }
   prepared.warnings = core::find_gate_warnings(asked);
+  const auto step_at = [&](std::size_t i) -> const v1::PlanStepSpec& { return asked.steps(static_cast<int>(i)); };
+  for (std::string& line : core::find_code_warnings(asked, static_cast<std::size_t>(asked.steps_size()), step_at))
+    prepared.warnings.push_back(std::move(line));
   const google::protobuf::RepeatedPtrField<v1::LimitUse> held = asked.limits();
   auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);
   if (!validated) return validated.failure();
@@ -204,6 +210,7 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   document.set_failure_policy(request.document().failure_policy());
   document.set_deadline_ms(request.document().deadline_ms());
   document.set_arguments(std::move(validated->arguments));
+  *document.mutable_number_spellings() = std::move(validated->number_spellings);
   document.set_result(request.document().result());
   document.set_max_parallel(request.document().max_parallel());
   document.set_finally_timeout_ms(request.document().finally_timeout_ms());
@@ -231,6 +238,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const service_context& node = *self->state.context;
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());
+                const edition_scope of_cluster{node.rules_level >= core::level_20 ? edition::second : edition::first};
                 auto prepared = prepare_plan(std::move(*request), node.limits, snapshot.get());
                 if (!prepared) {
                   self->quit();

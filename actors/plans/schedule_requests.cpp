@@ -12,7 +12,9 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
 #include "actors/timers/firing_weight.hpp"
+#include "base/edition.hpp"
 #include "core/cron/firings.hpp"
+#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/schedules/run_rows.hpp"
 #include "core/steps/gate_warnings.hpp"
@@ -78,6 +80,7 @@ std::vector<std::string> notes_of(const v1::ScheduleSpec& spec, const cron::cale
 result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const service_context& context,
                                         const core::table_reader& tables, std::int64_t now_unix_ms,
                                         v1::SetSchedule& command) {
+  const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   v1::ScheduleSpec& spec = *request.mutable_spec();
   *command.mutable_asked()->mutable_retry() = spec.task().retry();
   *command.mutable_asked()->mutable_timeouts() = spec.task().timeouts();

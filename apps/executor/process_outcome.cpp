@@ -131,7 +131,7 @@ std::string describe_failure(const process_outcome& outcome, const process_paylo
 
 step_input make_input(const std::string& step_name, const std::string& bytes, const std::string& content_type) {
   if (content_type != process_result_type) return {step_name, bytes, false};
-  const ordered_json root = ordered_json::parse(bytes, nullptr, false);
+  const nlohmann::json root = nlohmann::json::parse(bytes, nullptr, false);
   if (!root.is_object()) return {step_name, bytes, false};
   const bool is_truncated = root.value("stdout_truncated", false);
   const auto text = root.find("stdout");

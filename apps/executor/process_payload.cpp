@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include <nlohmann/json.hpp>
+
+#include "base/json_scanner.hpp"
 
 namespace hive::executor {
 namespace {
@@ -133,6 +136,52 @@ process_payload read_payload(const json& root) {
   return payload;
 }
 
+/// Visits the elements of a valid JSON list, with empty keys, or the members of an object.
+void visit_parts(std::string_view text, const std::function<void(const std::string&, std::string_view)>& visit) {
+  std::size_t at = skip_json_space(text, 0);
+  const bool is_object = text[at] == '{';
+  for (at = skip_json_space(text, at + 1); text[at] != ']' && text[at] != '}';) {
+    std::string key;
+    if (is_object) {
+      key = json_string_value(*take_json(text, at));
+      at = skip_json_space(text, at) + 1;
+    }
+    visit(key, *take_json(text, at));
+    at = skip_json_space(text, at);
+    if (text[at] == ',') at = skip_json_space(text, at + 1);
+  }
+}
+
+/// A value that the process gets as text. Its numbers keep their digits, and its objects the order of their keys.
+json as_written(std::string_view value) {
+  return value.front() == '"' || value == "null" ? json::parse(value) : json(compact_json(value));
+}
+
+json parse_field(const std::string& key, std::string_view value) {
+  if (key == "stdin" || key == "script") return as_written(value);
+  json parts;
+  if ((key == "argv" || key == "interpreter") && value.front() == '[') {
+    parts = json::array();
+    visit_parts(value, [&](const std::string&, std::string_view word) { parts.push_back(as_written(word)); });
+  } else if (key == "env" && value.front() == '{') {
+    parts = json::object();
+    visit_parts(value, [&](const std::string& name, std::string_view word) {
+      const json object = word.front() == '{' ? json::parse(word, nullptr, false) : json{};
+      parts[name] = object.is_object() && object.size() == 1 && object.contains("secret") ? object : as_written(word);
+    });
+  } else {
+    parts = json::parse(value);
+  }
+  return parts;
+}
+
+json parse_fields(std::string_view text) {
+  if (!check_json(text) || text[skip_json_space(text, 0)] != '{') return json::parse(text);
+  json root = json::object();
+  visit_parts(text, [&](const std::string& key, std::string_view value) { root[key] = parse_field(key, value); });
+  return root;
+}
+
 }  // namespace
 
 result<process_payload> parse_process_payload(std::string_view text, std::string_view content_type) {
@@ -143,7 +192,7 @@ result<process_payload> parse_process_payload(std::string_view text, std::string
                  "content_type"};
   }
   try {
-    return read_payload(json::parse(text));
+    return read_payload(parse_fields(text));
   } catch (const payload_refusal& refused) {
     return refused.failure;
   } catch (const json::exception&) {

@@ -7,6 +7,9 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <utility>
+
+#include "base/text_file.hpp"
 
 namespace hive::executor {
 namespace {
@@ -40,6 +43,13 @@ result<std::string> read_secret_file(const std::string& reference, const std::st
   file.read(value.data(), static_cast<std::streamsize>(value.size()));
   value.resize(static_cast<std::size_t>(file.gcount()));
   if (file.bad() || !file.eof()) return fault(errc::invalid_argument, reference, "must be a file of at most 64 KiB");
+  auto text = decode_text_file(std::move(value));
+  if (!text) return fault(errc::invalid_argument, reference, text.failure().message);
+  value = *std::move(text);
+  // Empty lines after a secret of one line are not part of it.
+  const std::size_t line_end = value.find_first_of("\r\n");
+  if (line_end != std::string::npos && value.find_first_not_of(" \t\r\n", line_end) == std::string::npos)
+    value.resize(line_end);
   if (value.ends_with('\n')) value.pop_back();
   if (value.ends_with('\r')) value.pop_back();
   if (value.find('\0') != std::string::npos) return fault(errc::invalid_argument, reference, "contains a NUL byte");

@@ -86,7 +86,7 @@ std::string text_of(const std::string& item) {
 
 executor::run_identity identity_of(const task_context& task) {
   executor::run_identity identity{to_string(task.id()), std::to_string(task.attempt().value), task.step_name(), 0};
-  identity.item = text_of(task.item());
+  identity.item = task.item_text().empty() ? text_of(task.item()) : task.item_text();
   identity.item_index = task.item_index();
   identity.item_count = task.item_count();
   identity.schedule = task.spec().made_for().schedule();
@@ -95,6 +95,7 @@ executor::run_identity identity_of(const task_context& task) {
     trace->span_id =
         span_id_of(trace->trace_id, task.id().value, static_cast<std::uint32_t>(task.attempt().value), span_part::run);
     identity.trace_parent = to_trace_parent(*trace);
+    identity.trace_state = task.spec().trace_state();
   }
   if (const auto deadline = task.deadline()) {
     // By the clock of this machine, as the process will read it.

@@ -27,6 +27,7 @@ const v1::TaskSpec& task_context::spec() const { return task_->assignment.spec()
 const std::string& task_context::payload() const { return task_->assignment.spec().payload(); }
 const std::string& task_context::step_name() const { return task_->assignment.step_name(); }
 const std::string& task_context::item() const { return task_->assignment.item(); }
+const std::string& task_context::item_text() const { return task_->assignment.item_text(); }
 std::uint32_t task_context::item_index() const { return task_->assignment.item_index(); }
 std::uint32_t task_context::item_count() const { return task_->assignment.item_count(); }
 

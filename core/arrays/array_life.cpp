@@ -114,6 +114,7 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
   row.set_task_id(id.value);
   row.set_count(items.count);
   if (items.range_first) row.set_range_first(*items.range_first);
+  if (on.has_level_20()) row.set_range_digits(fan_out.range_digits());
   row.set_max_parallel(fan_out.max_parallel());
   row.set_failures_max(failures_allowed(fan_out, items.count, policy));
   row.set_goes_on(policy.goes_on && !fan_out.has_max_failures() && !fan_out.has_max_failures_percent());

@@ -52,6 +52,7 @@ result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::Ta
     if (auto failure = place_task(on, step, status, spec)) return *failure;
   }
   replace_spec(on, id, spec);
+  values.log_escaped_values(id, status);
   return {};
 }
 
@@ -81,6 +82,8 @@ item_of_array read_item(const context& on, task_id id, const v1::TaskStatus& sta
 
 void name_item(const v1::Array& array, const expr::value& item, std::uint32_t index, v1::TaskAssignment& message) {
   message.set_item(expr::write_json(item));
+  if (!item.spelling().empty() && item.spelling() != message.item())
+    message.set_item_text(std::string{item.spelling()});
   message.set_item_index(index);
   message.set_item_count(array.count());
 }

@@ -1,2 +1,3 @@
 # hive::cron: when schedules fire: cron lines, time zones with their daylight saving, and every so long. Knows no clock.
-hive_library(cron SOURCES calendar.cpp cron_line.cpp firings.cpp time_zone.cpp LINKS hive::base PRIVATE_LINKS date::date-tz)
+hive_library(cron SOURCES calendar.cpp cron_line.cpp firings.cpp time_zone.cpp zone_files.cpp
+  LINKS hive::base PRIVATE_LINKS absl::time)

@@ -49,13 +49,20 @@ result<calendar> calendar::make(const v1::ScheduleSpec& spec) {
     return error{errc::invalid_argument, "has more than " + std::to_string(lines_max) + " cron lines", "cron"};
   if (spec.end_unix_ms() < 0) return error{errc::invalid_argument, "is before 1970", "end_unix_ms"};
   calendar made;
+  std::string zone_name = spec.time_zone();
   for (int i = 0; i < spec.cron_size(); ++i) {
     auto line = cron_line::parse(spec.cron(i));
     if (!line) return error{line.failure().code, line.failure().message, "cron[" + std::to_string(i) + "]"};
+    const std::string& own = line->zone_name().empty() ? spec.time_zone() : line->zone_name();
+    if (i == 0 && zone_name.empty()) zone_name = own;
+    if (own != zone_name)
+      return error{errc::invalid_argument, "all cron lines of a schedule must have the same time zone",
+                   "cron[" + std::to_string(i) + "]"};
     made.lines_.push_back(*line);
   }
-  auto zone = time_zone::find(spec.time_zone());
-  if (!zone) return error{zone.failure().code, zone.failure().message, "time_zone"};
+  auto zone = time_zone::find(zone_name);
+  if (!zone)
+    return error{zone.failure().code, zone.failure().message, spec.time_zone().empty() ? "cron[0]" : "time_zone"};
   made.zone_ = *zone;
   made.every_ms_ = spec.every_ms();
   made.offset_ms_ = spec.offset_ms();

@@ -4,11 +4,11 @@
 #include <array>
 #include <bit>
 #include <charconv>
+#include <chrono>
 #include <string>
 #include <vector>
 
-#include <date/date.h>
-
+#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 
 namespace hive::cron {
@@ -62,7 +62,6 @@ error wrong(const std::string& message) { return {errc::invalid_argument, messag
 
 error wrong_value(const field_kind& kind, std::string_view text) {
   std::string message = std::string{"the "} + kind.name + " cannot be '" + std::string{text} + "'";
-  if (text == "?") return wrong(message + ": use * for any value");
   return wrong(message + ": use " + kind.allowed);
 }
 
@@ -113,17 +112,25 @@ result<int> read_value(const field_kind& kind, std::string_view text) {
   return kind.least + static_cast<int>(word - kind.words.begin());
 }
 
-/// One part of a list: "*", "5", "8-17", each but the second also with "/2".
+/// An older node could become the leader, and would not understand the line.
+error needs_upgrade(std::string_view form) {
+  return wrong("'" + std::string{form} + "' cannot be used until all nodes of the cluster are upgraded");
+}
+
+/// One part of a list: "*", "5" or "8-17", with an optional step: "/2". "5/2" runs from 5 to the highest value.
 result<std::uint64_t> read_part(const field_kind& kind, std::string_view text) {
   const std::size_t slash = text.find('/');
   const std::string_view range = text.substr(0, slash);
   int step = 1;
   if (slash != std::string_view::npos) {
     const auto number = read_number(text.substr(slash + 1));
-    if (!number || *number < 1 || *number > kind.most) {
-      return wrong(std::string{"the "} + kind.name + " has a step that is not 1 to " + std::to_string(kind.most) +
+    // */60 and */24 name the whole cycle. A longer step would not mean what it seems to: */90 is not every 90 minutes.
+    const int step_max = kind.most == sunday_again || kind.least > 0 ? kind.most : kind.most + 1;
+    if (!number || *number < 1 || *number > step_max) {
+      return wrong(std::string{"the "} + kind.name + " has a step that is not 1 to " + std::to_string(step_max) +
                    ": '" + std::string{text} + "'");
     }
+    if (*number > kind.most && !has_second_edition()) return needs_upgrade(text);
     step = *number;
   }
   int first = kind.least;
@@ -134,12 +141,12 @@ result<std::uint64_t> read_part(const field_kind& kind, std::string_view text) {
     if (!from) return from.failure();
     const auto to = dash == std::string_view::npos ? from : read_value(kind, range.substr(dash + 1));
     if (!to) return to.failure();
-    if (slash != std::string_view::npos && dash == std::string_view::npos) {
-      return wrong(std::string{"the "} + kind.name + " has a step after a single value, '" + std::string{text} +
-                   "': write " + std::string{range} + "-" + std::to_string(kind.most) + "/" + std::to_string(step));
-    }
     first = *from;
     last = *to == 0 && first > 0 && kind.most == sunday_again ? sunday_again : *to;  // FRI-SUN
+    if (slash != std::string_view::npos && dash == std::string_view::npos) {
+      if (!has_second_edition()) return needs_upgrade(text);
+      last = kind.most == sunday_again ? std::max(first, sunday_again - 1) : kind.most;
+    }
     if (first > last) {
       return wrong(std::string{"the "} + kind.name + " has a range that ends before it begins, '" + std::string{text} +
                    "': write two ranges, separated by a comma");
@@ -158,6 +165,13 @@ result<cron_line> cron_line::parse(std::string_view text) {
   if (text.size() > line_bytes_max)
     return wrong("a cron line has at most " + std::to_string(line_bytes_max) + " characters");
   std::vector<std::string_view> fields = split_fields(text);
+  cron_line line;
+  if (!fields.empty() && (fields[0].starts_with("CRON_TZ=") || fields[0].starts_with("TZ="))) {
+    if (!has_second_edition()) return needs_upgrade(fields[0]);
+    line.zone_name_ = fields[0].substr(fields[0].find('=') + 1);
+    if (line.zone_name_.empty()) return wrong("'" + std::string{fields[0]} + "' names no time zone");
+    fields.erase(fields.begin());
+  }
   if (fields.size() == 1 && fields[0].starts_with('@')) {
     const auto named = std::find_if(named_lines.begin(), named_lines.end(),
                                     [&](const named_line& known) { return fields[0] == known.name; });
@@ -174,8 +188,9 @@ result<cron_line> cron_line::parse(std::string_view text) {
                  std::to_string(fields.size()) + hint);
   }
   std::array<std::uint64_t, kinds.size()> bits{};
-  cron_line line;
   for (std::size_t i = 0; i < kinds.size(); ++i) {
+    if (fields[i] == "?" && !has_second_edition()) return needs_upgrade(fields[i]);
+    if (fields[i] == "?") fields[i] = "*";
     for (const std::string_view part : split(fields[i], ',')) {
       if (i == day_field && (part == "L" || part == "l")) {
         line.has_last_day_ = true;
@@ -198,12 +213,12 @@ result<cron_line> cron_line::parse(std::string_view text) {
 }
 
 bool cron_line::fits_day(std::int64_t day) const {
-  const date::sys_days at{date::days{day}};
-  const date::year_month_day on{at};
+  const std::chrono::sys_days at{std::chrono::days{day}};
+  const std::chrono::year_month_day on{at};
   if (!has_bit(months_, static_cast<unsigned>(on.month()))) return false;
-  const bool is_last = has_last_day_ && on == date::year_month_day{on.year() / on.month() / date::last};
+  const bool is_last = has_last_day_ && on == std::chrono::year_month_day{on.year() / on.month() / std::chrono::last};
   const bool fits_month = is_last || has_bit(days_, static_cast<unsigned>(on.day()));
-  const bool fits_week = has_bit(weekdays_, date::weekday{at}.c_encoding());
+  const bool fits_week = has_bit(weekdays_, std::chrono::weekday{at}.c_encoding());
   return is_either_day_enough_ ? fits_month || fits_week : fits_month && fits_week;
 }
 
@@ -221,9 +236,9 @@ std::optional<local_minute> cron_line::next(local_minute from) const {
   int minute = static_cast<int>(from % minutes_a_day);
   const std::int64_t end = day + days_searched;
   for (; day < end; ++day, minute = 0) {
-    const date::year_month_day on{date::sys_days{date::days{day}}};
+    const std::chrono::year_month_day on{std::chrono::sys_days{std::chrono::days{day}}};
     if (!has_bit(months_, static_cast<unsigned>(on.month()))) {
-      const date::sys_days last{on.year() / on.month() / date::last};
+      const std::chrono::sys_days last{on.year() / on.month() / std::chrono::last};
       day = last.time_since_epoch().count();
       continue;
     }

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/result.hpp"
@@ -15,7 +16,8 @@ using local_minute = std::int64_t;
 ///
 /// A field is a list of values, ranges and steps: "0", "8-17", "*/15", "10-50/20", "MON,WED-FRI"; `L` is the last day
 /// of the month, and both 0 and 7 are Sunday. If neither the day of the month nor that of the week begins with `*`,
-/// either is enough; else both must fit.
+/// either is enough; else both must fit. The second edition adds `?` for `*`, "5/15", "*/60", and a first field
+/// `CRON_TZ=ZONE` or `TZ=ZONE`.
 class cron_line {
  public:
   /// invalid_argument names the field of the line and says what it may be. A line that no day fits (30 February) is
@@ -28,6 +30,8 @@ class cron_line {
   [[nodiscard]] std::uint64_t count(local_minute from, local_minute to) const;
   /// Whether its hour field begins with `*`: it is about how much time passes, not about what the clock shows.
   [[nodiscard]] bool is_hourly() const { return is_hourly_; }
+  /// The zone that its prefix names; empty without one.
+  [[nodiscard]] const std::string& zone_name() const { return zone_name_; }
 
  private:
   cron_line() = default;
@@ -42,6 +46,7 @@ class cron_line {
   std::uint64_t days_ = 0;  // bit 1: the 1st
   std::uint64_t months_ = 0;
   std::uint64_t weekdays_ = 0;  // bit 0: Sunday
+  std::string zone_name_;
   bool has_last_day_ = false;
   bool is_either_day_enough_ = false;
   bool is_hourly_ = false;

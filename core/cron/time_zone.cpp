@@ -2,49 +2,74 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <exception>
 #include <limits>
+#include <map>
+#include <mutex>
 
-#include <date/tz.h>
+#include <absl/time/time.h>
 
+#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
+#include "base/utf8.hpp"
+#include "core/cron/zone_files.hpp"
 
 namespace hive::cron {
+
+/// Abseil follows the rule at the end of a zone file. Slim files leave all current daylight saving time to that rule.
+struct zone_rules {
+  absl::TimeZone zone;
+};
+
 namespace {
 
 constexpr std::size_t zone_bytes_max = 64;
 
-std::vector<std::string> zone_names(const date::tzdb& data) {
-  std::vector<std::string> names;
-  names.reserve(data.zones.size());
-  for (const auto& zone : data.zones) names.push_back(zone.name());
-  return names;
+error no_such_zone(std::string_view name) {
+  const std::vector<std::string> names = zone_names();
+  if (names.empty()) {
+    return {
+        errc::failed_precondition, "this machine has no time zone data: install the tzdata package, or set TZDIR", {}};
+  }
+  const std::string asked{cut_utf8(name, zone_bytes_max)};
+  return {errc::invalid_argument,
+          "there is no time zone '" + asked + "': use a name such as Europe/Berlin, or leave it empty for UTC" +
+              did_you_mean(asked, names),
+          {}};
+}
+
+/// Null if there is no such zone. Each file is read once.
+std::shared_ptr<const zone_rules> load_zone(std::string_view name) {
+  static std::mutex guard;
+  static std::map<std::string, std::shared_ptr<const zone_rules>, std::less<>> loaded;
+  const std::scoped_lock lock{guard};
+  if (const auto known = loaded.find(name); known != loaded.end()) return known->second;
+  const auto path = name.size() <= zone_bytes_max ? find_zone_file(name) : std::nullopt;
+  zone_rules rules;
+  if (!path || !absl::LoadTimeZone(*path, &rules.zone)) return nullptr;
+  return loaded[std::string{name}] = std::make_shared<const zone_rules>(rules);
+}
+
+zone_span span_at(const absl::TimeZone& zone, std::int64_t unix_s) {
+  const absl::Time time = absl::FromUnixSeconds(unix_s);
+  zone_span span{std::numeric_limits<std::int64_t>::min(), std::numeric_limits<std::int64_t>::max(),
+                 zone.At(time).offset};
+  const absl::CivilSecond epoch{1970};
+  absl::TimeZone::CivilTransition change;
+  if (zone.PrevTransition(time + absl::Seconds(1), &change)) span.begin = change.to - epoch - span.offset;
+  if (zone.NextTransition(time, &change)) span.end = change.from - epoch - span.offset;
+  return span;
 }
 
 }  // namespace
 
 result<time_zone> time_zone::find(std::string_view name) {
   time_zone found;
-  if (name.empty() || name == "UTC") return found;
-  const date::tzdb* data = nullptr;
-  try {
-    data = &date::get_tzdb();
-  } catch (const std::exception&) {
-    return error{errc::failed_precondition, "this machine has no time zone data: install the tzdata package", {}};
-  }
-  const std::string asked{name.substr(0, zone_bytes_max)};
-  try {
-    found.data_ = date::locate_zone(asked);
-    (void)found.at(0);  // its file is read now
-    return found;
-  } catch (const std::exception&) {
-    return error{errc::invalid_argument,
-                 "there is no time zone '" + asked + "': use a name such as Europe/Berlin, or leave it empty for UTC" +
-                     did_you_mean(asked, zone_names(*data)),
-                 {}};
-  }
+  if (name.empty() || name == "UTC" || (has_second_edition() && (name == "utc" || name == "Utc"))) return found;
+  found.data_ = load_zone(name);
+  return found.data_ ? result<time_zone>{found} : no_such_zone(name);
 }
 
 time_zone time_zone::of(std::vector<zone_span> spans) {
@@ -60,8 +85,7 @@ zone_span time_zone::at(std::int64_t unix_s) const {
   if (spans_)
     return *std::find_if(spans_->rbegin(), spans_->rend(), [&](const zone_span& one) { return one.begin <= unix_s; });
   if (data_ == nullptr) return {std::numeric_limits<std::int64_t>::min(), std::numeric_limits<std::int64_t>::max(), 0};
-  const auto found = data_->get_info(date::sys_seconds{std::chrono::seconds{unix_s}});
-  return {found.begin.time_since_epoch().count(), found.end.time_since_epoch().count(), found.offset.count()};
+  return span_at(data_->zone, unix_s);
 }
 
 std::int64_t time_zone::first_moment(std::int64_t local_s) const {
@@ -72,14 +96,14 @@ std::int64_t time_zone::first_moment(std::int64_t local_s) const {
 }
 
 std::string time_zone::text_of(std::int64_t unix_ms) const {
-  const auto whole =
-      date::floor<std::chrono::seconds>(date::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{unix_ms}});
+  const auto whole = std::chrono::floor<std::chrono::seconds>(
+      std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{unix_ms}});
   const std::int64_t unix_s = whole.time_since_epoch().count();
   const std::int64_t offset = at(unix_s).offset;
-  const date::sys_seconds local{std::chrono::seconds{unix_s + offset}};
-  const auto day = date::floor<date::days>(local);
-  const date::year_month_day on{day};
-  const date::hh_mm_ss<std::chrono::seconds> time{local - day};
+  const std::chrono::sys_seconds local{std::chrono::seconds{unix_s + offset}};
+  const auto day = std::chrono::floor<std::chrono::days>(local);
+  const std::chrono::year_month_day on{day};
+  const std::chrono::hh_mm_ss<std::chrono::seconds> time{local - day};
   std::array<char, 64> text{};
   int size = std::snprintf(text.data(), text.size(), "%04d-%02u-%02uT%02d:%02d:%02d", static_cast<int>(on.year()),
                            static_cast<unsigned>(on.month()), static_cast<unsigned>(on.day()),

@@ -8,10 +8,6 @@
 
 #include "base/result.hpp"
 
-namespace date {
-class time_zone;
-}
-
 namespace hive::cron {
 
 /// A part of a zone's time with one offset, in seconds since 1970.
@@ -21,11 +17,13 @@ struct zone_span {
   std::int64_t offset = 0;  // local time less UTC
 };
 
+struct zone_rules;
+
 /// The clock of a place, by the time zone data of this machine. Cheap to copy; thread-safe.
 class time_zone {
  public:
   /// "Europe/Berlin"; empty is UTC. invalid_argument: there is no such zone; failed_precondition: this machine has no
-  /// time zone data (package tzdata).
+  /// time zone data (see zone_files.hpp).
   static result<time_zone> find(std::string_view name);
   /// One that needs no data of this machine. `spans`: not empty, ascending; their ends are not read. The first one
   /// holds before its beginning too, and the last one for ever.
@@ -39,7 +37,7 @@ class time_zone {
   [[nodiscard]] std::string text_of(std::int64_t unix_ms) const;
 
  private:
-  const date::time_zone* data_ = nullptr;  // neither of them: UTC
+  std::shared_ptr<const zone_rules> data_;  // neither of them: UTC
   std::shared_ptr<const std::vector<zone_span>> spans_;
 };
 

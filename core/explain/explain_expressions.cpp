@@ -8,6 +8,7 @@
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
+#include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/records/record_reader.hpp"
@@ -67,12 +68,11 @@ class explainer {
     set_value(parsed->evaluate(scope_, cost), one);
   }
 
-  void add_json(const char* field, const std::string& source) {
+  void add_json(const char* field, const std::string& source, bool is_process = false) {
     if (source.find("${{") == std::string::npos) return;
     v1::ExplainedExpression& one = add(field, source);
     if (const auto found = expr::check_json_template(source)) name_all(*found, one);
-    expr::budget cost;
-    const auto filled = expr::fill_json_template(source, scope_, cost);
+    const auto filled = fill(source, is_process);
     if (filled) {
       one.set_value(cut(*filled, value_bytes_max));
     } else {
@@ -81,6 +81,13 @@ class explainer {
   }
 
  private:
+  result<std::string> fill(const std::string& source, bool is_process) {
+    expr::budget cost;
+    if (!is_process) return expr::fill_json_template(source, scope_, cost);
+    const auto filled = expr::fill_process_template(source, scope_, cost);
+    return filled ? result<std::string>{filled->payload} : filled.failure();
+  }
+
   v1::ExplainedExpression& add(const char* field, const std::string& source) {
     v1::ExplainedExpression& one = *answer_.add_expressions();
     one.set_field(field);
@@ -150,7 +157,7 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
     to.add_text("title", made_from.title());
     for (const std::string& name : made_from.required_capabilities()) to.add_text("requires", name);
     for (const v1::Label& label : made_from.worker_selector()) to.add_text("worker_labels", label.value());
-    to.add_json("payload", made_from.payload());
+    to.add_json("payload", made_from.payload(), spec->type() == "process");
   }
   if (status.attempt() == 0) return;
   scope.name_attempt(status, id);

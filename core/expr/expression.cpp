@@ -24,19 +24,39 @@ std::vector<const node*> names_of(const syntax_tree& tree) {
   return names;
 }
 
-void collect_unquoted(const node& from, reference_list& paths) {
-  static const std::set<std::string_view> harmless{"quote",    "size",    "int",        "double",
-                                                   "contains", "matches", "startsWith", "endsWith"};
-  if (from.kind == node_kind::has) return;
+/// Whether the call's result has no text of its arguments that the caller of collect_text() cares about.
+bool hides_text(const node& what, bool trusts_quote) {
+  static const std::set<std::string_view> harmless{"raw",      "size",    "int",        "double",   "bool",
+                                                   "contains", "matches", "startsWith", "endsWith", "indexOf"};
+  return what.kind == node_kind::call &&
+         (harmless.contains(what.called->name) || (trusts_quote && what.called->name == "quote"));
+}
+
+void collect_text(const node& from, bool trusts_quote, reference_list& paths) {
+  if (from.kind == node_kind::has || hides_text(from, trusts_quote)) return;
   if (from.kind == node_kind::name) paths.add(from.path);
-  if (from.kind == node_kind::call && harmless.contains(from.called->name)) return;
   if (from.kind == node_kind::binary && from.binary != binary_operator::add) return;
-  if (from.kind == node_kind::macro && from.macro == macro_kind::convert) {
-    const node& each = from.operands.back();
-    if (each.kind == node_kind::call && harmless.contains(each.called->name)) return;
-  }
-  for (std::size_t i = from.kind == node_kind::conditional ? 1 : 0; i < from.operands.size(); ++i)
-    collect_unquoted(from.operands[i], paths);
+  if (from.kind == node_kind::macro && from.macro == macro_kind::convert &&
+      hides_text(from.operands.back(), trusts_quote))
+    return;
+  const std::size_t end = from.kind == node_kind::index ? 1 : from.operands.size();
+  for (std::size_t i = from.kind == node_kind::conditional ? 1 : 0; i < end; ++i)
+    collect_text(from.operands[i], trusts_quote, paths);
+}
+
+std::vector<std::vector<std::string>> text_paths(const node& root, bool trusts_quote) {
+  reference_list paths;
+  collect_text(root, trusts_quote, paths);
+  return std::move(paths).take();
+}
+
+bool is_call(const node& what, std::string_view name) {
+  return what.kind == node_kind::call && what.called->name == name;
+}
+
+bool has_call(const node& from, std::string_view name) {
+  return is_call(from, name) || std::any_of(from.operands.begin(), from.operands.end(),
+                                            [&](const node& operand) { return has_call(operand, name); });
 }
 
 }  // namespace
@@ -65,11 +85,13 @@ result<void> expression::check_references(const reference_check& check) const {
 
 result<value> expression::check_types(const type_lookup& types) const { return find_type(tree_->root, types); }
 
-std::vector<std::vector<std::string>> expression::unquoted_references() const {
-  reference_list paths;
-  collect_unquoted(tree_->root, paths);
-  return std::move(paths).take();
-}
+std::vector<std::vector<std::string>> expression::text_references() const { return text_paths(tree_->root, false); }
+
+std::vector<std::vector<std::string>> expression::unquoted_references() const { return text_paths(tree_->root, true); }
+
+bool expression::calls(std::string_view function) const { return has_call(tree_->root, function); }
+
+bool expression::is_call_of(std::string_view function) const { return is_call(tree_->root, function); }
 
 std::string expression::to_text() const { return write_expression(tree_->root); }
 

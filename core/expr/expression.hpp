@@ -45,8 +45,15 @@ class expression {
   /// operands, or compares what can never be equal.
   [[nodiscard]] result<value> check_types(const type_lookup& types) const;
 
-  /// Those of references() whose text can stand in the value without having passed quote().
+  /// Those of references() whose text can be part of the value, unless raw() marks it as code.
+  [[nodiscard]] std::vector<std::vector<std::string>> text_references() const;
+  /// The same, without those that pass through quote().
   [[nodiscard]] std::vector<std::vector<std::string>> unquoted_references() const;
+
+  /// Whether it calls the function anywhere.
+  [[nodiscard]] bool calls(std::string_view function) const;
+  /// Whether all of it is one call of the function.
+  [[nodiscard]] bool is_call_of(std::string_view function) const;
 
   /// In one way for each meaning: parse(to_text()) is the same expression, if that is not longer than 4 KiB.
   [[nodiscard]] std::string to_text() const;

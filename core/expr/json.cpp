@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "base/edition.hpp"
 #include "base/utf8.hpp"
 #include "base/wording.hpp"
 #include "core/expr/notation/json_scanner.hpp"
 #include "core/expr/notation/number_text.hpp"
+#include "core/expr/spelling.hpp"
 
 namespace hive::expr {
 namespace {
@@ -13,7 +15,8 @@ namespace {
 /// Reads one document; recursion ends at json_depth_max.
 class json_reader {
  public:
-  json_reader(std::string_view text, const budget& cost) : scanner_(text), cost_(cost) {}
+  json_reader(std::string_view text, const budget& cost, bool is_stored)
+      : scanner_(text), cost_(cost), is_stored_(is_stored) {}
 
   result<value> document() {
     auto what = any(0);
@@ -29,11 +32,20 @@ class json_reader {
           reworded("lists and maps are nested more than 64 levels deep", "more than 64 lists and maps in each other"));
     const char first = scanner_.peek();
     auto what = first == '{' ? object(depth) : first == '[' ? array(depth) : simple(first);
+    if (what && is_stored_ && scanner_.take('~')) what = with_spelling(*what);
     if (!what) return what;
     // Counted while it grows: a small text can be a large value.
-    bytes_ += value::bytes_of_one + (what->is_string() ? what->as_string().size() : 0);
+    bytes_ += value::bytes_of_one + (what->is_string() ? what->as_string().size() : what->spelling().size());
     if (!cost_.has_room(bytes_)) return out_of_room();
     return what;
+  }
+
+  result<value> with_spelling(const value& number) {
+    if (scanner_.peek() != '"') return scanner_.refuse("expected a spelling");
+    auto text = scanner_.string();
+    if (!text) return text.failure();
+    const auto by_itself = number.is_double() ? read_number(*text) : std::nullopt;
+    return value::spelled(number, *std::move(text), by_itself && by_itself->is_too_large());
   }
 
   result<value> simple(char first) {
@@ -51,6 +63,7 @@ class json_reader {
     const std::size_t begin = scanner_.offset();
     const auto text = scanner_.number();
     if (!text) return text.failure();
+    if (keeps_spelling_) return read_number(*text).value_or(value{});
     if (text->find_first_of(".eE") == std::string_view::npos) {
       if (const auto whole = read_integer(*text)) return value{*whole};
       return json_scanner::refuse("the integer does not fit 64 bits; write it as a string", begin);
@@ -101,6 +114,8 @@ class json_reader {
 
   json_scanner scanner_;
   const budget& cost_;
+  bool is_stored_;
+  bool keeps_spelling_ = has_second_edition();
   std::uint64_t bytes_ = 0;
 };
 
@@ -124,17 +139,34 @@ void write_string(std::string& out, std::string_view text) {
   out += '"';
 }
 
+void write_number(std::string& out, const value& what, whole_double form) {
+  const std::string_view spelling = what.spelling();
+  const bool is_stored = form == whole_double::stored;
+  const bool is_as_spelled =
+      !is_stored && (form != whole_double::by_value || what.is_too_large()) && is_json_number(spelling);
+  const std::string text = is_as_spelled   ? std::string{spelling}
+                           : what.is_int() ? std::to_string(what.as_int())
+                                           : double_text(what.as_double());
+  out += text;
+  const bool needs_point = (is_stored || (form == whole_double::with_point && !what.is_too_large())) &&
+                           what.is_double() && text.find_first_of(".eE") == std::string::npos;
+  if (needs_point) out += ".0";
+  // In the second edition, the added point would be read as part of the spelling.
+  if (!is_stored || (spelling.empty() && !(needs_point && has_second_edition()))) return;
+  write_string(out += '~', spelling.empty() ? std::string_view{text} : spelling);
+}
+
 void write(std::string& out, const value& what, whole_double form) {
   if (what.is_null()) {
     out += "null";
   } else if (what.is_bool()) {
     out += what.as_bool() ? "true" : "false";
-  } else if (what.is_int()) {
-    out += std::to_string(what.as_int());
-  } else if (what.is_double()) {
-    const std::string text = double_text(what.as_double());
-    out += text;
-    if (form == whole_double::with_point && text.find_first_of(".e") == std::string::npos) out += ".0";
+  } else if (what.is_int() || what.is_double()) {
+    write_number(out, what, form);
+  } else if (!what.spelling().empty() && form == whole_double::stored) {
+    write_string(out += "null~", what.spelling());
+  } else if (!what.spelling().empty()) {
+    out += what.spelling();
   } else if (what.is_string()) {
     write_string(out, what.as_string());
   } else if (what.is_list()) {
@@ -156,13 +188,17 @@ void write(std::string& out, const value& what, whole_double form) {
   }
 }
 
-}  // namespace
-
-result<value> read_json(std::string_view text, budget& cost) {
+result<value> read_document(std::string_view text, budget& cost, bool is_stored) {
   if (!cost.spend_bytes(text.size())) return out_of_work(cost);
   if (!is_utf8(text)) return error{errc::invalid_argument, "the JSON is not UTF-8", {}};
-  return json_reader{text, cost}.document();
+  return json_reader{text, cost, is_stored}.document();
 }
+
+}  // namespace
+
+result<value> read_json(std::string_view text, budget& cost) { return read_document(text, cost, false); }
+
+result<value> read_stored_json(std::string_view text, budget& cost) { return read_document(text, cost, true); }
 
 std::string write_json(const value& what, whole_double form) {
   std::string out;

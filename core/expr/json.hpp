@@ -16,16 +16,22 @@ constexpr std::size_t json_depth_max = 64;
 /// Numbers without `.` and `e` are integers, others doubles. invalid_argument, with the byte it is about: no JSON (RFC
 /// 8259) or not UTF-8, an integer beyond 64 bits, a double beyond its range, a key twice, deeper than json_depth_max.
 /// resource_exhausted: more work than `cost` has left, or a value larger than it has room for. The value does not count
-/// as live yet.
+/// as live yet. From the second edition on, numbers may have any size, and keep their spelling.
 result<value> read_json(std::string_view text, budget& cost);
+
+/// Also reads what write_json() has written as whole_double::stored.
+result<value> read_stored_json(std::string_view text, budget& cost);
 
 /// How a double without a fraction is written.
 enum class whole_double : std::uint8_t {
   plain,       // 2, for people and programs
   with_point,  // 2.0, which read_json() takes for a double again
+  stored,      // as with_point, with `~"TEXT"` after each spelled value; only for read_stored_json()
+  by_value,    // as plain, but without spellings, so that equal numbers give equal text
 };
 
 /// Without spaces, maps in the order of their keys' bytes, doubles as ECMAScript's Number::toString writes them.
+/// A spelled number keeps its spelling if JSON allows it.
 std::string write_json(const value& what, whole_double form = whole_double::plain);
 
 }  // namespace hive::expr

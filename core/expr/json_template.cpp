@@ -21,7 +21,7 @@ struct replacement {
   bool is_nothing = false;  // a member with it is left out
 };
 
-using replace_string = std::function<result<replacement>(const text_template&)>;
+using replace_string = std::function<result<replacement>(const text_template&, const json_place&)>;
 
 /// Copies a document, with other strings in it. The failure's field collects the place; recursion ends at
 /// json_depth_max.
@@ -65,20 +65,21 @@ class document_copier {
     const char first = scanner_.peek();
     if (first == '{') return object(depth);
     if (first == '[') return array(depth);
-    if (first == '"') return string();
+    if (first == '"') return string(depth);
     const bool is_number = first == '-' || is_digit(first);
     const auto read = is_number ? scanner_.number() : scanner_.word();
     return read ? result<bool>{true} : read.failure();
   }
 
-  result<bool> string() {
+  result<bool> string(std::size_t depth) {
     copy_to(scanner_.offset());
     const auto text = scanner_.string();
     if (!text) return text.failure();
     if (text->find("${{") == std::string::npos) return true;
     const auto parsed = text_template::parse(*text);
     if (!parsed) return parsed.failure();
-    const auto replaced = replace_(*parsed);
+    place_.depth = depth;
+    const auto replaced = replace_(*parsed, place_);
     if (!replaced) return replaced.failure();
     out_ += replaced->json;
     copied_ = scanner_.offset();
@@ -90,6 +91,7 @@ class document_copier {
     if (scanner_.take(']')) return true;
     std::size_t index = 0;
     do {
+      if (depth == 1) place_.index = index;
       const auto element = any(depth + 1);
       if (!element) return within("[" + std::to_string(index) + "]", element.failure());
       ++index;
@@ -122,6 +124,7 @@ class document_copier {
     const auto key = scanner_.string();
     if (!key) return key.failure();
     if (!scanner_.take(':')) return scanner_.refuse(reworded("expected ':'", "':' must stand here"));
+    if (depth == 0) place_ = {*key};
     auto kept = any(depth + 1);
     if (!kept) return within(place_of(*key), kept.failure());
     copy_to(scanner_.offset());
@@ -136,9 +139,12 @@ class document_copier {
   std::string_view json_;
   json_scanner scanner_;
   const replace_string& replace_;
+  json_place place_;
   std::string out_;
   std::size_t copied_ = 0;  // bytes of json_ that are in out_, or replaced
 };
+
+}  // namespace
 
 /// Also where $ or { is escaped.
 bool may_have_templates(std::string_view json) {
@@ -147,13 +153,11 @@ bool may_have_templates(std::string_view json) {
                      [json](std::string_view sign) { return json.find(sign) != std::string_view::npos; });
 }
 
-}  // namespace
-
 result<std::vector<std::vector<std::string>>> check_json_template(std::string_view json, const reference_check& check,
                                                                   const type_lookup& types) {
   if (!is_utf8(json)) return error{errc::invalid_argument, "the JSON is not UTF-8", {}};
   reference_list paths;
-  const replace_string collect = [&](const text_template& found) -> result<replacement> {
+  const replace_string collect = [&](const text_template& found, const json_place&) -> result<replacement> {
     const auto checked = check ? found.check_references(check, types) : result<void>{};
     if (!checked) return checked.failure();
     for (const auto& path : found.references()) paths.add(path);
@@ -165,12 +169,20 @@ result<std::vector<std::vector<std::string>>> check_json_template(std::string_vi
 }
 
 result<std::string> fill_json_template(std::string_view json, scope& from, budget& cost, whole_double form) {
+  const template_filler evaluate = [&](const text_template& found, const json_place&) {
+    return found.evaluate(from, cost);
+  };
+  return fill_json_template(json, evaluate, cost, form);
+}
+
+result<std::string> fill_json_template(std::string_view json, const template_filler& fill, budget& cost,
+                                       whole_double form) {
   if (!may_have_templates(json)) return std::string{json};
   if (!is_utf8(json)) return error{errc::invalid_argument, "the JSON is not UTF-8", {}};
   if (!cost.spend_bytes(json.size())) return out_of_work(cost);
   std::uint64_t filled_in = 0;
-  const replace_string fill = [&](const text_template& found) -> result<replacement> {
-    const auto what = found.evaluate(from, cost);
+  const replace_string replace = [&](const text_template& found, const json_place& place) -> result<replacement> {
+    const auto what = fill(found, place);
     if (!what) return what.failure();
     if (!pay_for_text(*what, cost)) return out_of_work(cost);
     replacement made{write_json(*what, form), what->is_null()};
@@ -179,7 +191,7 @@ result<std::string> fill_json_template(std::string_view json, scope& from, budge
     if (!cost.has_room(filled_in)) return out_of_room();
     return made;
   };
-  return document_copier{json, fill}.copy();
+  return document_copier{json, replace}.copy();
 }
 
 }  // namespace hive::expr

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -7,6 +9,7 @@
 #include "base/result.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/text_template.hpp"
 
 namespace hive::expr {
 
@@ -25,5 +28,20 @@ result<std::vector<std::vector<std::string>>> check_json_template(std::string_vi
 /// MiB.
 result<std::string> fill_json_template(std::string_view json, scope& from, budget& cost,
                                        whole_double form = whole_double::plain);
+
+/// Where a template stands in its document.
+struct json_place {
+  std::string key;        // of the outermost object
+  std::size_t index = 0;  // in the list that is that key's value
+  std::size_t depth = 0;  // lists and objects around it
+};
+using template_filler = std::function<result<value>(const text_template&, const json_place&)>;
+
+/// The same, with the values that `fill` gives.
+result<std::string> fill_json_template(std::string_view json, const template_filler& fill, budget& cost,
+                                       whole_double form = whole_double::plain);
+
+/// False if the document certainly has none.
+bool may_have_templates(std::string_view json);
 
 }  // namespace hive::expr

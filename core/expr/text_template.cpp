@@ -49,17 +49,11 @@ const expression* text_template::only_expression() const {
   return is_alone ? &parts_.front().embedded.front() : nullptr;
 }
 
-std::vector<std::vector<std::string>> text_template::references() const { return collect(&expression::references); }
-
-std::vector<std::vector<std::string>> text_template::unquoted_references() const {
-  return collect(&expression::unquoted_references);
-}
-
-text_template::path_list text_template::collect(path_list (expression::*paths_of)() const) const {
+std::vector<std::vector<std::string>> text_template::references() const {
   reference_list paths;
   for (const part& each : parts_) {
     for (const expression& embedded : each.embedded) {
-      for (const auto& path : (embedded.*paths_of)()) paths.add(path);
+      for (const auto& path : embedded.references()) paths.add(path);
     }
   }
   return std::move(paths).take();

@@ -13,18 +13,23 @@ namespace hive::expr {
 /// too. Immutable, as expression.
 class text_template {
  public:
+  struct part {
+    std::string text;                  // before the expression
+    std::vector<expression> embedded;  // one, or none at the end
+  };
+
   /// The text must be UTF-8. invalid_argument with the column in the text: an expression that is none, or `${{` without
   /// `}}`.
   static result<text_template> parse(std::string_view text);
 
+  [[nodiscard]] const std::vector<part>& parts() const { return parts_; }
   [[nodiscard]] bool has_expressions() const;
 
   /// If the text is one expression and nothing else; null if not. Lives as long as this.
   [[nodiscard]] const expression* only_expression() const;
 
-  /// As those of expression, over all that stand in the text.
+  /// As that of expression, over all that stand in the text.
   [[nodiscard]] std::vector<std::vector<std::string>> references() const;
-  [[nodiscard]] std::vector<std::vector<std::string>> unquoted_references() const;
   /// With `types` those are checked, too.
   [[nodiscard]] result<void> check_references(const reference_check& check, const type_lookup& types = {}) const;
 
@@ -33,14 +38,6 @@ class text_template {
   result<value> evaluate(scope& from, budget& cost) const;
 
  private:
-  struct part {
-    std::string text;                  // before the expression
-    std::vector<expression> embedded;  // one, or none at the end
-  };
-
-  using path_list = std::vector<std::vector<std::string>>;
-  [[nodiscard]] path_list collect(path_list (expression::*paths_of)() const) const;
-
   std::vector<part> parts_;
 };
 

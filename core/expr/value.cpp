@@ -44,6 +44,26 @@ value::value(map what) {
   what_ = std::make_shared<const counted<map>>(counted<map>{std::move(what), bytes});
 }
 
+value value::spelled(const value& number, std::string text, bool is_too_large) {
+  const std::uint64_t bytes = bytes_of_one + text.size();
+  written what{{}, std::move(text), is_too_large};
+  if (number.is_int()) what.number = number.as_int();
+  if (number.is_double()) what.number = number.as_double();
+  value made;
+  made.what_ = std::make_shared<const counted<written>>(counted<written>{std::move(what), bytes});
+  return made;
+}
+
+std::string_view value::spelling() const {
+  const auto* const with_text = std::get_if<held<written>>(&what_);
+  return with_text != nullptr ? std::string_view{(*with_text)->what.text} : std::string_view{};
+}
+
+bool value::is_too_large() const {
+  const auto* const with_text = std::get_if<held<written>>(&what_);
+  return with_text != nullptr && (*with_text)->what.is_too_large;
+}
+
 value value::member(std::string_view name) const {
   if (!is_map()) return {};
   const auto found = as_map().find(std::string{name});
@@ -54,17 +74,18 @@ std::uint64_t value::bytes() const {
   if (const auto* text = std::get_if<held<std::string>>(&what_)) return (*text)->bytes;
   if (const auto* elements = std::get_if<held<list>>(&what_)) return (*elements)->bytes;
   if (const auto* members = std::get_if<held<map>>(&what_)) return (*members)->bytes;
-  return bytes_of_one;
+  return bytes_of_one + spelling().size();
 }
 
 std::string_view value::type_name() const {
-  static constexpr std::array<std::string_view, 7> names{"null",     "a boolean", "an integer", "a double",
-                                                         "a string", "a list",    "a map"};
-  return names[what_.index()];
+  static constexpr std::array<std::string_view, 8> names{"null",     "a boolean", "an integer", "a double",
+                                                         "a string", "a list",    "a map",      "JSON"};
+  return names[is_int() ? 2 : is_double() ? 3 : what_.index()];
 }
 
 std::string to_text(const value& what) {
   if (what.is_null()) return {};
+  if (!what.spelling().empty()) return std::string{what.spelling()};
   return what.is_string() ? what.as_string() : write_json(what);
 }
 

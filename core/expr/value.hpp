@@ -30,21 +30,31 @@ class value {
   value(list what);                                           // NOLINT(google-explicit-constructor)
   value(map what);                                            // NOLINT(google-explicit-constructor)
 
+  /// An integer or double that is written as `text`: 3.10, +49, 007. It calculates and compares by its value.
+  /// `is_too_large`: a double only approximates it, because it is an integer beyond 64 bits or exceeds every double.
+  static value spelled(const value& number, std::string text, bool is_too_large = false);
+  /// Valid JSON that is only passed on. It has none of the types below.
+  static value verbatim(std::string json) { return spelled({}, std::move(json)); }
+
   [[nodiscard]] bool is_null() const { return std::holds_alternative<std::monostate>(what_); }
   [[nodiscard]] bool is_bool() const { return std::holds_alternative<bool>(what_); }
-  [[nodiscard]] bool is_int() const { return std::holds_alternative<std::int64_t>(what_); }
-  [[nodiscard]] bool is_double() const { return std::holds_alternative<double>(what_); }
+  [[nodiscard]] bool is_int() const { return number<std::int64_t>() != nullptr; }
+  [[nodiscard]] bool is_double() const { return number<double>() != nullptr; }
   [[nodiscard]] bool is_string() const { return std::holds_alternative<held<std::string>>(what_); }
   [[nodiscard]] bool is_list() const { return std::holds_alternative<held<list>>(what_); }
   [[nodiscard]] bool is_map() const { return std::holds_alternative<held<map>>(what_); }
 
   /// Each only if the value is one.
   [[nodiscard]] bool as_bool() const { return *std::get_if<bool>(&what_); }
-  [[nodiscard]] std::int64_t as_int() const { return *std::get_if<std::int64_t>(&what_); }
-  [[nodiscard]] double as_double() const { return *std::get_if<double>(&what_); }
+  [[nodiscard]] std::int64_t as_int() const { return *number<std::int64_t>(); }
+  [[nodiscard]] double as_double() const { return *number<double>(); }
   [[nodiscard]] const std::string& as_string() const { return (*std::get_if<held<std::string>>(&what_))->what; }
   [[nodiscard]] const list& as_list() const { return (*std::get_if<held<list>>(&what_))->what; }
   [[nodiscard]] const map& as_map() const { return (*std::get_if<held<map>>(&what_))->what; }
+
+  /// The text of spelled() or verbatim(); otherwise empty.
+  [[nodiscard]] std::string_view spelling() const;
+  [[nodiscard]] bool is_too_large() const;
 
   /// Null if it is no map, or has none of this name.
   [[nodiscard]] value member(std::string_view name) const;
@@ -67,13 +77,26 @@ class value {
   template <class T>
   using held = std::shared_ptr<const counted<T>>;
 
-  std::variant<std::monostate, bool, std::int64_t, double, held<std::string>, held<list>, held<map>> what_;
+  struct written {
+    std::variant<std::monostate, std::int64_t, double> number;
+    std::string text;
+    bool is_too_large = false;
+  };
+
+  template <class T>
+  [[nodiscard]] const T* number() const {
+    const auto* const with_text = std::get_if<held<written>>(&what_);
+    return with_text != nullptr ? std::get_if<T>(&(*with_text)->what.number) : std::get_if<T>(&what_);
+  }
+
+  std::variant<std::monostate, bool, std::int64_t, double, held<std::string>, held<list>, held<map>, held<written>>
+      what_;
 };
 
 using list = value::list;
 using map = value::map;
 
-/// As it stands in a text: null is empty, a string itself, everything else as JSON.
+/// As it stands in a text: null is empty, a string itself, a number as it was spelled, everything else as JSON.
 std::string to_text(const value& what);
 
 }  // namespace hive::expr

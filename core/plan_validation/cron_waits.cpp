@@ -12,20 +12,30 @@ namespace {
 constexpr std::int64_t first_unix_s = 1'735'689'600;  // 2025: no plan is older
 constexpr std::int64_t last_unix_s = 4'102'444'800;   // 2100
 
+/// The zone of a valid wait: its own, or the one in its cron line.
+std::string zone_name_of(const v1::StepWait& wait) {
+  const auto line = cron::cron_line::parse(wait.until_cron());
+  return line && !line->zone_name().empty() ? line->zone_name() : wait.time_zone();
+}
+
 }  // namespace
 
 std::optional<error> check_cron_wait(const v1::StepWait& wait) {
   if (wait.until_cron().empty()) return std::nullopt;
   if (const auto line = cron::cron_line::parse(wait.until_cron()); !line)
     return invalid("wait.until_cron", line.failure().message);
-  if (const auto zone = cron::time_zone::find(wait.time_zone()); !zone)
+  const std::string name = zone_name_of(wait);
+  if (!wait.time_zone().empty() && wait.time_zone() != name)
+    return invalid("wait.time_zone", "differs from the time zone in the cron line");
+  if (const auto zone = cron::time_zone::find(name); !zone)
     return error{zone.failure().code, zone.failure().message, "wait.time_zone"};
   return std::nullopt;
 }
 
 void add_zone_offsets(v1::PlanStep& step) {
-  if (step.wait().time_zone().empty()) return;
-  const cron::time_zone zone = *cron::time_zone::find(step.wait().time_zone());
+  const std::string name = step.wait().until_cron().empty() ? std::string{} : zone_name_of(step.wait());
+  if (name.empty()) return;
+  const cron::time_zone zone = *cron::time_zone::find(name);
   for (std::int64_t since = first_unix_s; since < last_unix_s; since = zone.at(since).end) {
     v1::ZoneOffset& one = *step.add_zone_offsets();
     one.set_since_unix_s(since);

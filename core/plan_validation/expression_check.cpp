@@ -8,6 +8,7 @@
 #include "base/nearest_name.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json_template.hpp"
+#include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/secret_rules.hpp"
@@ -124,10 +125,15 @@ class expression_checker {
     if (!step.has_templates()) return {};
     if (auto checked = check_text(step.task().title(), check, "task.title"); !checked) return checked;
     if (auto checked = check_requirements(step.task(), check, "task."); !checked) return checked;
-    if (step.task().payload().empty()) return {};
+    const bool is_json =
+        step.task().content_type().empty() || step.task().content_type().find("json") != std::string::npos;
+    if (step.task().payload().empty() || (!is_json && !expr::may_have_templates(step.task().payload()))) return {};
     const std::string payload = secrets_.empty() ? step.task().payload() : without_variables(step);
     const auto checked = expr::check_json_template(payload, check, types_);
-    return checked ? result<void>{} : invalid("task.payload", checked.failure().message);
+    if (!checked) return invalid("task.payload", checked.failure().message);
+    if (step.task().type() != "process") return {};
+    const auto risks = expr::check_process_template(step.task().payload());
+    return risks ? result<void>{} : invalid("task.payload", risks.failure().message);
   }
 
   result<void> check_text(const std::string& text, const expr::reference_check& check, const std::string& path) {

@@ -5,9 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/json_template.hpp"
+#include "core/plan_validation/item_lists.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -35,7 +38,7 @@ axis_values values_of_axes(const v1::FanOut& fan_out) {
   for (const auto& axis : fan_out.axes()) {
     std::set<std::string>& values = axes[axis.name()];
     for (const expr::value& one : written_list(axis.values()).value_or(expr::list{}))
-      values.insert(expr::write_json(one));
+      values.insert(expr::write_json(one, expr::whole_double::by_value));
   }
   return axes;
 }
@@ -48,12 +51,27 @@ std::optional<error> check_excluded(const expr::value& pairs, const axis_values&
     if (axis == axes.end())
       return invalid("exclude", "there is no list " + in_quotes(name) + did_you_mean(name, names_of_axes(fan_out)));
     const std::string text = expr::write_json(value);
-    if (axis->second.empty() || axis->second.contains(text)) continue;
+    if (axis->second.empty() || axis->second.contains(expr::write_json(value, expr::whole_double::by_value))) continue;
     const std::string quoted = expr::write_json(text);
     return invalid("exclude", "the list " + in_quotes(name) + " has no " + std::string{cut_utf8(text, 64)} +
                                   (axis->second.contains(quoted) ? "; did you mean the text " + quoted + "?" : ""));
   }
   return std::nullopt;
+}
+
+/// Expands written-out items as the step will, so that it cannot fail for their number later.
+std::optional<error> check_written_size(const v1::FanOut& fan_out) {
+  if (!has_second_edition() || (fan_out.items().empty() && fan_out.axes().empty())) return std::nullopt;
+  if (expr::may_have_templates(fan_out.SerializeAsString())) return std::nullopt;
+  expr::budget cost;
+  const auto items = list_items(fan_out, cost, array_owner::step);
+  if (items || items.failure().code != errc::resource_exhausted) return std::nullopt;
+  std::string sizes;
+  for (const auto& axis : fan_out.axes())
+    sizes += (sizes.empty() ? "" : " x ") + std::to_string(written_list(axis.values()).value_or(expr::list{}).size());
+  const std::string subject = sizes.empty() ? "the list" : "the matrix of " + sizes + " combinations";
+  return invalid("items",
+                 subject + " is too large to expand; split it into several steps, or number the items with 'array'");
 }
 
 }  // namespace
@@ -64,12 +82,11 @@ std::optional<error> check_matrix(const v1::FanOut& fan_out) {
       return invalid("axes", in_quotes(axis.name()) + " cannot be the name of a list; put it next to the lists");
   }
   const auto excluded = fan_out.axes().empty() ? std::nullopt : written_list(fan_out.exclude());
-  if (!excluded) return std::nullopt;
-  const axis_values axes = values_of_axes(fan_out);
-  for (const expr::value& pairs : *excluded) {
+  const axis_values axes = excluded ? values_of_axes(fan_out) : axis_values{};
+  for (const expr::value& pairs : excluded.value_or(expr::list{})) {
     if (auto wrong = check_excluded(pairs, axes, fan_out)) return wrong;
   }
-  return std::nullopt;
+  return check_written_size(fan_out);
 }
 
 }  // namespace hive::core

@@ -7,9 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/regex/regex.hpp"
+#include "core/expr/spelling.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -33,6 +35,8 @@ std::string parameter_path(int i) { return "parameters" + index_path(i); }
 
 type::Type type_of_value(const expr::value& value) {
   if (value.is_string()) return type::TYPE_STRING;
+  if (value.is_too_large() && value.spelling().find_first_of(".eE") == std::string_view::npos)
+    return type::TYPE_INTEGER;
   if (value.is_int()) return type::TYPE_INTEGER;
   if (value.is_double()) return type::TYPE_NUMBER;
   if (value.is_bool()) return type::TYPE_BOOLEAN;
@@ -109,9 +113,10 @@ result<void> check_value(const checked_parameter& parameter, const expr::value& 
   }
   if (parameter.allowed) {
     const auto& allowed = parameter.allowed->as_list();
-    const std::string text = expr::write_json(value);
-    const bool is_allowed = std::any_of(allowed.begin(), allowed.end(),
-                                        [&](const expr::value& one) { return expr::write_json(one) == text; });
+    const auto text_of = [](const expr::value& one) { return expr::write_json(one, expr::whole_double::by_value); };
+    const std::string text = text_of(value);
+    const bool is_allowed =
+        std::any_of(allowed.begin(), allowed.end(), [&](const expr::value& one) { return text_of(one) == text; });
     if (!is_allowed) return invalid(path, "must be one of " + expr::write_json(*parameter.allowed));
   }
   const v1::PlanParameter& says = parameter.says;
@@ -190,10 +195,31 @@ std::optional<error> find_unknown(const v1::PlanDocument& document, const expr::
   return std::nullopt;
 }
 
+result<void> check_spellings(const v1::PlanDocument& document) {
+  std::size_t bytes = 0;
+  for (const v1::Label& spelling : document.number_spellings()) {
+    bytes += spelling.ByteSizeLong();
+    if (bytes > arguments_bytes_max) return invalid("number_spellings", "are larger than 64 KiB in total");
+    if (!expr::read_number(spelling.value()))
+      return invalid("number_spellings", in_quotes(spelling.value()) + " is not a number");
+    if (!has_second_edition())
+      return invalid("arguments." + spelling.key(),
+                     "quote " + spelling.value() + " until all nodes of the cluster are upgraded");
+  }
+  return {};
+}
+
 /// As expressions see it. A number is a double however it was written, so that the same arithmetic works with each of
 /// its values. A secret is a map, which its worker knows how to read (apps/executor).
-expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given) {
-  if (given.is_int() && stated_type(parameter) == type::TYPE_NUMBER) return as_number(given);
+expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given, plan_arguments& resolved) {
+  if (given.is_int() && stated_type(parameter) == type::TYPE_NUMBER) {
+    if (!has_second_edition()) return as_number(given);
+    // The JSON says 3.0, but the number was written 3. An earlier spelling of the same number wins.
+    v1::Label& spelling = *resolved.number_spellings.Add();
+    spelling.set_key(parameter.name());
+    spelling.set_value(expr::to_text(given));
+    return as_number(given);
+  }
   if (!parameter.is_secret() || given.is_null()) return given;
   return expr::map{{"secret", given}};
 }
@@ -234,12 +260,14 @@ result<void> check_parameters(const v1::PlanDocument& document, const core_limit
   return {};
 }
 
-result<std::string> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits) {
+result<plan_arguments> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits) {
+  if (auto checked = check_spellings(document); !checked) return checked.failure();
+  plan_arguments resolved{{}, document.number_spellings()};
   expr::budget cost = value_budget();
   const auto given = read_given(document, cost);
   if (!given) return given.failure();
   if (auto unknown = find_unknown(document, *given)) return *unknown;
-  if (document.parameters().empty()) return std::string{};
+  if (document.parameters().empty()) return plan_arguments{};
   expr::map values;
   for (int i = 0; i < document.parameters_size(); ++i) {
     const v1::PlanParameter& says = document.parameters(i);
@@ -251,20 +279,21 @@ result<std::string> resolve_arguments(const v1::PlanDocument& document, const co
         return invalid("arguments." + says.name(),
                        "is required" + (says.description().empty() ? "" : ": " + says.description()));
       }
-      values[says.name()] = as_argument(says, parameter->fallback.value_or(expr::value{}));
+      values[says.name()] = as_argument(says, parameter->fallback.value_or(expr::value{}), resolved);
       continue;
     }
     if (auto checked = check_value(*parameter, found->second, "arguments." + says.name(), cost); !checked) {
       return checked.failure();
     }
-    values[says.name()] = as_argument(says, found->second);
+    values[says.name()] = as_argument(says, found->second, resolved);
   }
   std::string text = expr::write_json(expr::value{std::move(values)}, expr::whole_double::with_point);
   if (text.size() > arguments_bytes_max) {
     return invalid("arguments", "are " + std::to_string(text.size()) + " bytes in total; at most " +
                                     std::to_string(arguments_bytes_max) + " are allowed");
   }
-  return text;
+  resolved.json = std::move(text);
+  return resolved;
 }
 
 }  // namespace hive::core

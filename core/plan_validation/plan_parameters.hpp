@@ -8,10 +8,16 @@
 
 namespace hive::core {
 
+/// The values of a plan's parameters, as PlanSpec has them.
+struct plan_arguments {
+  std::string json;
+  google::protobuf::RepeatedPtrField<v1::Label> number_spellings;
+};
+
 /// The value of each parameter that a plan has, as a JSON object: what was given for it, else its default, else null.
 /// An empty text if the plan has none. invalid_argument, with the path of the field, for a parameter that contradicts
 /// itself, and for values that are not among `parameters`, are missing, or do not fit.
-result<std::string> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits);
+result<plan_arguments> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits);
 
 /// Whether the parameters contradict themselves; without their values.
 result<void> check_parameters(const v1::PlanDocument& document, const core_limits& limits);

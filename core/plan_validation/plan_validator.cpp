@@ -319,7 +319,8 @@ result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_lim
   for (position index = 0; index < order.size(); ++index) index_of[order[index]] = index;
   validated_plan plan;
   plan.edge_count = graph.edge_count;
-  plan.arguments = *std::move(arguments);
+  plan.arguments = std::move(arguments->json);
+  plan.number_spellings = std::move(arguments->number_spellings);
   plan.steps.resize(order.size());
   for (position index = 0; index < order.size(); ++index) {
     const position at = order[index];

@@ -16,6 +16,7 @@ inline constexpr std::size_t description_bytes_max = 4096;
 struct validated_plan {
   std::vector<v1::PlannedStep> steps;
   std::string arguments;  // as PlanSpec has them
+  google::protobuf::RepeatedPtrField<v1::Label> number_spellings;
   std::uint64_t edge_count = 0;
 };
 

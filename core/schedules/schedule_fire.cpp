@@ -2,6 +2,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/edition.hpp"
 #include "base/trace_context.hpp"
 #include "base/wording.hpp"
 #include "core/machine/rules.hpp"
@@ -54,6 +55,7 @@ v1::Outcome create_scheduled_task(context& on, v1::CreateTask& create) {
 
 /// Makes the task or the plan, by the rules that hold for any other.
 v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledWork&& work) {
+  const edition_scope of_schedule{work.expression_edition()};
   expr::budget cost;
   v1::Outcome outcome;
   if (work.has_task()) {

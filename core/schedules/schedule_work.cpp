@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/edition.hpp"
 #include "core/queries/queries.hpp"
 #include "core/steps/step_defaults.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -92,13 +93,16 @@ v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) 
 }  // namespace
 
 schedule_content content_of(const context& on, const v1::SetSchedule& command) {
-  return split_content(command, on.has_level_20() && command.has_asked());
+  schedule_content content = split_content(command, on.has_level_20() && command.has_asked());
+  content.work.set_expression_edition(edition_number());
+  return content;
 }
 
 bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::SetSchedule& command) {
   schedule_content stored{known.spec(), require_work(on, known)};
   // A schedule of an earlier release is compared in that release's form, so setting it again leaves it as it is.
   schedule_content asked = split_content(command, stored.work.takes_queue_defaults() && command.has_asked());
+  asked.work.set_expression_edition(stored.work.expression_edition());
   return comparable(on, std::move(stored)) == comparable(on, std::move(asked));
 }
 

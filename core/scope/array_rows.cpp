@@ -3,9 +3,19 @@
 #include <algorithm>
 #include <string>
 
+#include "base/edition.hpp"
 #include "core/expr/json.hpp"
 
 namespace hive::core {
+namespace {
+
+expr::value with_leading_zeros(std::int64_t number, std::uint32_t digits) {
+  if (digits == 0 || number < 0) return number;
+  const std::string text = std::to_string(number);
+  return text.size() < digits ? expr::value::spelled(number, std::string(digits - text.size(), '0') + text) : number;
+}
+
+}  // namespace
 
 std::uint32_t waiting_items(const v1::Array& row) {
   return row.count() - row.next() + row.again_left() + row.set_aside();
@@ -71,7 +81,7 @@ std::optional<std::uint32_t> find_item(const table_reader& tables, std::uint64_t
 }
 
 expr::value item_reader::at(std::uint32_t index) {
-  if (row_.has_range_first()) return row_.range_first() + std::int64_t{index};
+  if (row_.has_range_first()) return with_leading_zeros(row_.range_first() + std::int64_t{index}, row_.range_digits());
   if (index < first_ || index - first_ >= values_.size()) {
     std::string json;
     tables_.scan_back(table::array_value, key{}.u64(array_).u32(index + 1),
@@ -83,7 +93,8 @@ expr::value item_reader::at(std::uint32_t index) {
                       });
     expr::budget unbounded;  // it was bounded when it was written
     unbounded.work_left = ~std::uint64_t{0};
-    const auto values = expr::read_json(json, unbounded);
+    const edition_scope unspelled{edition::first};  // a row marks each spelling itself
+    const auto values = expr::read_stored_json(json, unbounded);
     if (!values || !values->is_list() || index < first_ || index - first_ >= values->as_list().size()) {
       throw table_error{errc::data_loss, "the values of array " + std::to_string(array_) + " are damaged"};
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/edition.hpp"
 #include "core/expr/json.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/step_output.hpp"
@@ -43,6 +44,9 @@ result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost
 
 std::uint32_t item_records::append_lines(std::uint32_t first, std::size_t bytes_max, std::string& lines,
                                          expr::budget& cost) {
+  const auto head = views::read_status(tables_, row_.task_id());
+  const auto plan = head ? views::read_plan(tables_, head->plan_id()) : std::nullopt;
+  const edition_scope of_plan{plan ? plan->expression_edition() : edition_number()};
   std::uint32_t index = first;
   for (; index < count() && lines.size() < bytes_max; ++index) {
     const auto made = record(index, cost);

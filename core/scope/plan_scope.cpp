@@ -1,7 +1,10 @@
 #include "core/scope/plan_scope.hpp"
 
+#include <map>
+
 #include "base/wording.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/spelling.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/records/plan_outcome.hpp"
 #include "core/records/record_reader.hpp"
@@ -19,6 +22,15 @@ error no_such_name(std::span<const std::string> path) {
   std::string name;
   for (const std::string& part : path) name += (name.empty() ? "" : ".") + part;
   return {errc::not_found, "there is no " + name, {}};
+}
+
+expr::value with_spellings(const expr::value& parameters, const v1::PlanSpec& plan) {
+  if (plan.number_spellings().empty() || !parameters.is_map()) return parameters;
+  std::map<std::string, expr::spellings> by_name;
+  for (const v1::Label& spelling : plan.number_spellings()) by_name[spelling.key()].add(spelling.value());
+  expr::map spelled = parameters.as_map();
+  for (auto& [name, value] : spelled) value = by_name[name].applied_to(value);
+  return spelled;
 }
 
 }  // namespace
@@ -75,7 +87,7 @@ result<expr::scope::found> plan_scope::find_parameter(std::span<const std::strin
     const std::string& arguments = plan_.spec.arguments();
     auto parsed = expr::read_json(arguments.empty() ? "{}" : arguments, cost);
     if (!parsed) return parsed.failure();
-    parameters_ = *std::move(parsed);
+    parameters_ = with_spellings(*parsed, plan_.spec);
   }
   if (path.size() < 2) return found{*parameters_, 1};
   const auto& all = parameters_->as_map();

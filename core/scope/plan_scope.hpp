@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/edition.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "core/expr/scope.hpp"
@@ -24,13 +25,17 @@ struct plan_view {
 };
 
 /// What the expressions of a plan can name: its parameters, what became of other steps, and the plan itself. Reads the
-/// tables only.
+/// tables only. While it lives, its thread evaluates in the plan's edition.
 class plan_scope : public expr::scope {
  public:
   /// `signatures`: the machine's, which know types without a look at the tables; may be null.
   plan_scope(const table_reader& tables, const plan_view& plan, std::int64_t now_unix_ms,
              const signature_table* signatures)
-      : tables_(tables), plan_(plan), now_unix_ms_(now_unix_ms), signatures_(signatures) {}
+      : tables_(tables),
+        plan_(plan),
+        now_unix_ms_(now_unix_ms),
+        signatures_(signatures),
+        edition_(plan.spec.expression_edition()) {}
 
   /// Names of a step that has run from here on: output, json, exit_code, attempt and round are those of its last
   /// attempt; in the next round `last` has the first three. `own` outlives this.
@@ -62,6 +67,7 @@ class plan_scope : public expr::scope {
   plan_view plan_;
   std::int64_t now_unix_ms_;
   const signature_table* signatures_;
+  edition_scope edition_;
   const v1::TaskStatus* own_ = nullptr;
   task_id own_id_;
   std::optional<std::pair<expr::value, std::uint32_t>> item_;  // with its index

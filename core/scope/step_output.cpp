@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "base/edition.hpp"
+#include "base/text_file.hpp"
 #include "base/utf8.hpp"
 #include "base/wording.hpp"
 #include "core/expr/json.hpp"
@@ -17,6 +19,11 @@ error unreadable(std::string why) { return {errc::invalid_argument, std::move(wh
 void drop_newline(std::string& text) {
   if (text.ends_with('\n')) text.pop_back();
   if (text.ends_with('\r')) text.pop_back();
+}
+
+/// A step often prints a file, which may begin with a byte order mark.
+result<expr::value> read_printed_json(std::string_view text, expr::budget& cost) {
+  return expr::read_json(has_second_edition() ? without_byte_order_mark(text) : text, cost);
 }
 
 /// As shells have it: a process that a signal has ended has 128 more than that.
@@ -52,7 +59,7 @@ step_output read_all_output(const v1::TaskResult& left, std::string_view type, e
     text = read_process_output(*outcome);
   }
   if (!text || !is_utf8(*text)) return all;
-  if (auto parsed = expr::read_json(*text, cost)) all.json = *std::move(parsed);
+  if (auto parsed = read_printed_json(*text, cost)) all.json = *std::move(parsed);
   all.output = *std::move(text);
   return all;
 }
@@ -71,7 +78,7 @@ result<expr::value> read_output(const v1::TaskResult& left, std::string_view typ
   if (field == "exit_code") return expr::value{};
   if (!is_utf8(*output)) return unreadable("is not UTF-8");
   if (field == "output") return expr::value{*std::move(output)};
-  auto parsed = expr::read_json(*output, cost);
+  auto parsed = read_printed_json(*output, cost);
   if (!parsed) return unreadable(reworded("is not JSON: ", "is no JSON: ") + parsed.failure().message);
   return parsed;
 }

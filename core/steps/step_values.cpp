@@ -5,11 +5,13 @@
 #include <string>
 #include <utility>
 
+#include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
+#include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -114,6 +116,7 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
     if (auto failure = place_task(on_, step, status, spec)) return *failure;
   }
   replace_spec(on_, id, spec);
+  log_escaped_values(id, status);
   replace_message(on_, table::plan_step, step_key(plan_.id, index), step);
   return {};
 }
@@ -121,7 +124,7 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
 result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
   const std::string source = step.has_templates() ? spec.payload() : std::string{};
   if (step.has_templates()) {
-    if (auto filled = fill_templates(spec); !filled) return filled;
+    if (auto filled = fill_templates(spec, is_process(step, spec)); !filled) return filled;
   }
   if (step.has_placement()) {
     if (auto placed = fill_placement(step.placement(), spec); !placed) return without_own_name(placed.failure());
@@ -165,13 +168,45 @@ result<void> step_values::fill_placement(const v1::StepPlacement& placement, v1:
   return {};
 }
 
-result<void> step_values::fill_templates(v1::TaskSpec& spec) {
+bool step_values::is_process(const v1::PlanStep& step, const v1::TaskSpec& spec) {
+  if (!has_second_edition()) return false;
+  if (step.placement().type().empty()) return spec.type() == "process";
+  const auto type = fill_text(step.placement().type(), "type");  // fill_placement() reports an error
+  return type && type->value_or(spec.type()) == "process";
+}
+
+result<std::string> step_values::fill_payload(const std::string& payload, bool is_process) {
+  if (!is_process) return expr::fill_json_template(payload, scope_, cost_);
+  auto filled = expr::fill_process_template(payload, scope_, cost_);
+  if (!filled) return filled.failure();
+  escaped_ = std::move(filled->escaped);
+  return std::move(filled->payload);
+}
+
+void step_values::log_escaped_values(task_id id, v1::TaskStatus& status) {
+  // A log is part of the digest, so this text can change only with a new rules level.
+  std::string lines;
+  for (const std::string& source : std::exchange(escaped_, {}))
+    lines += "[hive: ${{ " + source + " }} contains shell syntax and was passed as text; use raw() if it is code]\n";
+  if (lines.empty() || status.log_bytes() + lines.size() > on_.state.limits.log_bytes_max) return;
+  v1::TaskLogRow row;
+  v1::TaskLogChunk& chunk = *row.add_chunks();
+  chunk.set_offset(status.log_bytes());
+  chunk.set_stream(v1::TaskLogChunk::STREAM_STDERR);
+  chunk.set_data(lines);
+  chunk.set_attempt(status.attempt() + 1);
+  chunk.set_time_unix_ms(on_.now);
+  put_message(on_, table::task_log, key{}.u64(id.value).u64(chunk.offset()), row);
+  status.set_log_bytes(status.log_bytes() + lines.size());
+}
+
+result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_process) {
   if (!cost_.spend_bytes(2 * spec.payload().size())) return in_field(expr::out_of_work(cost_), "payload");
   const auto title = expr::text_template::parse(spec.title());
   if (!title) return in_field(title.failure(), "title");
   const auto title_value = title->evaluate(scope_, cost_);
   if (!title_value) return in_field(title_value.failure(), "title");
-  const auto payload = expr::fill_json_template(spec.payload(), scope_, cost_);
+  const auto payload = fill_payload(spec.payload(), is_process);
   if (!payload) return in_field(payload.failure(), "payload");
   if (payload->size() > on_.state.limits.payload_bytes_max) {
     return error{errc::resource_exhausted,
@@ -231,7 +266,7 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
 
 result<void> step_values::fill_json(std::string& json, const char* field) {
   if (json.empty()) return {};
-  auto filled = expr::fill_json_template(json, scope_, cost_, expr::whole_double::with_point);
+  auto filled = expr::fill_json_template(json, scope_, cost_, expr::whole_double::stored);
   if (!filled) return in_field(filled.failure(), field);
   json = *std::move(filled);
   return {};
@@ -246,7 +281,7 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   if (filled) filled = fill_json(*made.mutable_exclude(), "exclude");
   if (filled) filled = fill_json(*made.mutable_include(), "include");
   if (!filled) return filled.failure();
-  auto items = list_items(made, cost_);
+  auto items = list_items(made, cost_, array_owner::step);
   if (items) return items;
   const std::string& field = items.failure().field;
   const bool is_whole = field.empty() || field == "items";

@@ -2,6 +2,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/result.hpp"
 #include "core/arrays/item_values.hpp"
@@ -40,6 +41,8 @@ class step_values {
   result<void> fill(v1::PlanStep& step, v1::TaskStatus& status);
   /// Gives the templates of a step, or of its item, their values in `spec`. After a failure it is partly filled.
   result<void> fill(const v1::PlanStep& step, v1::TaskSpec& spec);
+  /// After fill(step, spec): tells the task's log which values were escaped for the shell. Does not store the status.
+  void log_escaped_values(task_id id, v1::TaskStatus& status);
   /// The items that a step's fan_out says, its templates filled in.
   result<item_values> list(const v1::FanOut& fan_out);
 
@@ -48,7 +51,10 @@ class step_values {
 
  private:
   result<expr::value> evaluate(const std::string& expression, const char* field);
-  result<void> fill_templates(v1::TaskSpec& spec);
+  /// Whether the payload can contain shell code that values must be kept out of.
+  bool is_process(const v1::PlanStep& step, const v1::TaskSpec& spec);
+  result<void> fill_templates(v1::TaskSpec& spec, bool is_process);
+  result<std::string> fill_payload(const std::string& payload, bool is_process);
   result<void> fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec);
   /// `source`: the payload before it was filled.
   result<void> keep_own_secrets(const std::string& source, v1::TaskSpec& spec);
@@ -61,6 +67,7 @@ class step_values {
   const plan_record& plan_;
   plan_scope scope_;
   expr::budget cost_;
+  std::vector<std::string> escaped_;  // expressions, since the last call of log_escaped_values()
 };
 
 /// A task that stands in no line asks for what its filled spec says from now on. Nothing is changed after a failure.

@@ -4,16 +4,20 @@
 #include <set>
 #include <utility>
 
+#include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
 
+constexpr std::uint32_t range_digits_max = 20;
 constexpr int axes_max = 16;
 constexpr std::uint32_t percent_max = 100;
 
 std::optional<error> check_range(const v1::FanOut& fan_out, const std::string& path) {
+  if (has_second_edition() && fan_out.range_digits() > (fan_out.has_range_first() ? range_digits_max : 0))
+    return invalid(path + "range_digits", "needs a range, and must be at most " + std::to_string(range_digits_max));
   if (!fan_out.has_range_first()) return std::nullopt;
   if (fan_out.range_last() < fan_out.range_first()) return invalid(path + "range_last", "is below range_first");
   // Unsigned: the difference of two numbers may be larger than one.
@@ -64,6 +68,10 @@ result<void> set_range(std::string_view text, v1::FanOut& fan_out) {
   }
   fan_out.set_range_first(*first);
   fan_out.set_range_last(*last);
+  const bool is_padded = dash > 1 && text.front() == '0';
+  if (is_padded && dash > range_digits_max)
+    return wrong("has more than " + std::to_string(range_digits_max) + " digits");
+  if (is_padded) fan_out.set_range_digits(static_cast<std::uint32_t>(dash));
   return {};
 }
 

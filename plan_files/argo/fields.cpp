@@ -74,7 +74,6 @@ constexpr std::array unsupported_keys{
     unsupported_key{"resource", "resource templates are not supported: call kubectl in a container template"},
     unsupported_key{"resourceClaims", "resource claims are not supported"},
     unsupported_key{"sidecars", "sidecars are not supported: run the service on the worker's machine"},
-    unsupported_key{"synchronization", "is not supported: use a concurrency limit instead"},
     unsupported_key{"templateRef", "the template is in another file: copy it into this one"},
     unsupported_key{"volumeDevices", "volumes are not supported: the command uses the worker's file system"},
     unsupported_key{"volumeMounts", "volumes are not supported: the command uses the worker's file system"},

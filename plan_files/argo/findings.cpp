@@ -1,5 +1,7 @@
 #include "plan_files/argo/findings.hpp"
 
+#include <algorithm>
+
 namespace hive::plan_files {
 namespace {
 
@@ -19,6 +21,14 @@ std::string described(const field& where, const std::string& text) {
 void argo_findings::add(finding_list& list, const field& where, const std::string& text) {
   const int line = where.node.is_null() && where.key_line > 0 ? where.key_line : where.node.line();
   list.insert({line, described(where, text)});
+}
+
+void argo_findings::need_limit(const std::string& name, std::uint32_t max_running) {
+  std::vector<v1::Limit>* const needed = options_.limits;
+  if (needed == nullptr) return;
+  if (std::any_of(needed->begin(), needed->end(), [&](const v1::Limit& one) { return one.name() == name; })) return;
+  needed->emplace_back().set_name(name);
+  needed->back().set_max_running(max_running);
 }
 
 void argo_findings::finish() const {

@@ -29,6 +29,9 @@ class argo_findings {
   /// Said otherwise than in Argo.
   void add_notice(const field& where, const std::string& what) { add(notices_, where, what); }
 
+  /// The plan asks for this limit.
+  void need_limit(const std::string& name, std::uint32_t max_running);
+
   /// Reports to the options, and throws a refusal if the file cannot be read.
   void finish() const;
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "core/validation/limits.hpp"
+#include "plan_files/argo/locks.hpp"
 #include "plan_files/default_limits.hpp"
 
 namespace hive::plan_files {
@@ -92,7 +93,8 @@ argo_step argo_flattener::add_call(const argo_map& call, const argo_scope& scope
   } else {
     made = add_rounds(call, *used, loop->items, scope, at, std::move(begin), as);
   }
-  add_hooks(call, scope, at, made);
+  const std::vector<std::string> hook_ends = add_hooks(call, scope, at, made);
+  made.ends.insert(made.ends.end(), hook_ends.begin(), hook_ends.end());
   return made;
 }
 
@@ -154,7 +156,10 @@ argo_step argo_flattener::add_once(const argo_map& call, const argo_map& used, c
   inner.step_name = own.step_name;
   inner.inputs = read_inputs(used, read_arguments(call, own));
   const v1::FanOut items = own.is_in_array ? to_fan_out(loop, item_condition) : v1::FanOut{};
+  const auto taken =
+      used.has("suspend") ? std::vector<std::size_t>{} : wait_for_lanes(call.where(), name, own.is_in_array, begin);
   argo_step made = add_template(used, inner, name, begin, as, own.is_in_array ? &items : nullptr);
+  for (const std::size_t lane : taken) lanes_.ends[lane] = made.ends;
   made.has_when = !when.empty();
   made.is_continued = is_continued && !is_group(used);
   return made;
@@ -205,12 +210,15 @@ argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope
     if (image) images_.push_back(*image);
     if (!read_argo_command(used, scope, findings_, head_, step)) return add_placeholder(used.where(), name, begin);
     read_argo_settings(used, defaults_, scope, findings_, step);
+    read_argo_locks(used, scope, true, findings_, *step.mutable_task()->mutable_limits());
     if (items != nullptr) {
       *step.mutable_task()->mutable_fan_out() = *items;
       step.mutable_task()->mutable_fan_out()->set_max_parallel(items_parallel_);
     }
     made.type = items != nullptr ? step_kind::array : step_kind::work;
   } else if (used.has("suspend")) {
+    if (const auto locks = used.find("synchronization"))
+      findings_.leave_out(*locks, "a suspend template cannot hold a lock");
     read_argo_suspend(used, scope, findings_, step);
     made.type = step.wait().is_approval() ? step_kind::approval : step_kind::idle;
   } else {
@@ -250,11 +258,13 @@ argo_step argo_flattener::add_idle(const field& origin, const std::string& name,
 }
 
 /// `onExit`, and the hook `exit`: run behind the step, also when that has failed.
-void argo_flattener::add_hooks(const argo_map& call, const argo_scope& scope, const place& at, const argo_step& done) {
+std::vector<std::string> argo_flattener::add_hooks(const argo_map& call, const argo_scope& scope, const place& at,
+                                                   const argo_step& done) {
   const std::string name = read_text(call.require("name"));
-  if (const auto used = call.find("onExit")) add_hook(*used, {}, scope, at.prefix + name, done);
+  std::vector<std::string> ends;
+  if (const auto used = call.find("onExit")) ends = add_hook(*used, {}, scope, at.prefix + name, done);
   const auto hooks = call.find("hooks");
-  if (!hooks) return;
+  if (!hooks) return ends;
   for (const auto& [event, where] : read_entries(*hooks)) {
     if (event != "exit") {
       findings_.leave_out(where, "only the hook 'exit' is supported");
@@ -267,16 +277,20 @@ void argo_flattener::add_hooks(const argo_map& call, const argo_scope& scope, co
     argo_scope own = scope;
     own.steps = &known;
     if (const auto used = hook.find("template")) {
-      add_hook(*used, read_arguments(hook, own), scope, at.prefix + name, done);
+      const auto more = add_hook(*used, read_arguments(hook, own), scope, at.prefix + name, done);
+      ends.insert(ends.end(), more.begin(), more.end());
     }
   }
+  return ends;
 }
 
-void argo_flattener::add_hook(const field& name, const std::map<std::string, argo_text>& arguments,
-                              const argo_scope& scope, const std::string& step, const argo_step& done) {
+std::vector<std::string> argo_flattener::add_hook(const field& name, const std::map<std::string, argo_text>& arguments,
+                                                  const argo_scope& scope, const std::string& step,
+                                                  const argo_step& done) {
   const auto found = templates_.find(read_text(name));
   if (found == templates_.end()) {
-    return findings_.add_mistake(name, "there is no template '" + name.node.text() + "'");
+    findings_.add_mistake(name, "there is no template '" + name.node.text() + "'");
+    return {};
   }
   continue_after_failure(done);
   const argo_map used{found->second};
@@ -286,7 +300,8 @@ void argo_flattener::add_hook(const field& name, const std::map<std::string, arg
   const std::string state = "steps" + member_named(done.name) + ".state";
   const std::string has_run =
       done.type == step_kind::group ? one_holds(state + " == 'completed'", has_failed(done)) : state + " != 'skipped'";
-  add_template(used, inner, step + ".onExit", {done.ends, v1::STEP_TRIGGER_ENDED, has_run, true}, {}, nullptr);
+  return add_template(used, inner, step + ".onExit", {done.ends, v1::STEP_TRIGGER_ENDED, has_run, true}, {}, nullptr)
+      .ends;
 }
 
 void argo_flattener::tell_images() {

@@ -58,6 +58,13 @@ class argo_flattener {
     bool is_queried = false;    // others ask whether it has failed
   };
   struct dag_task;
+  /// The `parallelism` of a template counts its own steps, and a nested template as one. Each step takes a lane, and
+  /// waits for the step that had the lane before it.
+  struct lanes {
+    std::size_t count = 0;                       // 0: no limit
+    std::vector<std::vector<std::string>> ends;  // of the last step in each lane that has been used
+    std::size_t next = 0;
+  };
 
   // flattener.cpp: one step and its template.
   void add_root(const field& name, const std::map<std::string, argo_text>& arguments, bool is_at_end);
@@ -73,9 +80,11 @@ class argo_flattener {
                      role as, const v1::FanOut* items);
   argo_step add_placeholder(const field& origin, const std::string& name, const entry& begin);
   argo_step add_idle(const field& origin, const std::string& name, const entry& begin);
-  void add_hooks(const argo_map& call, const argo_scope& scope, const place& at, const argo_step& done);
-  void add_hook(const field& name, const std::map<std::string, argo_text>& arguments, const argo_scope& scope,
-                const std::string& step, const argo_step& done);
+  /// Returns the steps that have ended when the hooks have.
+  std::vector<std::string> add_hooks(const argo_map& call, const argo_scope& scope, const place& at,
+                                     const argo_step& done);
+  std::vector<std::string> add_hook(const field& name, const std::map<std::string, argo_text>& arguments,
+                                    const argo_scope& scope, const std::string& step, const argo_step& done);
   void add(v1::PlanStepSpec spec, const entry& begin, const field& origin);
   std::string unused_name(const std::string& wanted);
   std::string read_when(const argo_map& call, const argo_scope& scope);
@@ -113,6 +122,9 @@ class argo_flattener {
   static entry entry_of(const argo_depends& depends, const argo_step_map& known, const place& at);
   void continue_after_failure(const argo_step& step);
   void read_parallelism(const argo_map& used, bool is_whole_plan);
+  [[nodiscard]] bool calls_group(const argo_map& used) const;
+  /// Makes `begin` wait for a lane, or for all of them if the step is an array. Returns the lanes.
+  std::vector<std::size_t> wait_for_lanes(const field& origin, const std::string& name, bool is_array, entry& begin);
   argo_step close_group(const field& origin, const std::string& name, const std::vector<argo_step>& last,
                         const place& at, bool is_needed);
 
@@ -125,6 +137,7 @@ class argo_flattener {
   std::vector<made_step> steps_;
   std::set<std::string> names_;
   std::vector<field> images_;
+  lanes lanes_;                       // of the template that is being written out
   std::uint32_t items_parallel_ = 0;  // items of an array that may run at a time; 0: any number
   bool is_at_end_ = false;            // the steps of an exit handler are written
 };

@@ -1,7 +1,10 @@
 #include <algorithm>
+#include <numeric>
+#include <utility>
 
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/flattener.hpp"
+#include "plan_files/argo/locks.hpp"
 #include "plan_files/default_limits.hpp"
 
 namespace hive::plan_files {
@@ -47,7 +50,14 @@ argo_step argo_flattener::add_group(const argo_map& used, const argo_scope& scop
   if (const auto retry = used.find("retryStrategy")) {
     findings_.leave_out(*retry, "retries are supported for a single command, not for a template with several steps");
   }
-  const std::uint32_t outer_parallel = items_parallel_;
+  if (name.empty()) {
+    read_argo_locks(used, scope, false, findings_, *head_.mutable_limits());
+  } else if (const auto locks = used.find("synchronization")) {
+    findings_.leave_out(*locks,
+                        "a nested template with several steps cannot hold a lock; set it on the workflow or on a step");
+  }
+  const std::uint32_t outer_parallel = std::exchange(items_parallel_, head_.max_parallel());
+  lanes outer_lanes = std::exchange(lanes_, {});
   read_parallelism(used, name.empty());
   place at{name.empty() ? std::string{} : name + ".", begin, {}};
   if (begin.is_optional || !begin.condition.empty() || (as.is_queried && !begin.needs.empty())) {
@@ -61,24 +71,72 @@ argo_step argo_flattener::add_group(const argo_map& used, const argo_scope& scop
   const std::vector<argo_step> last = stages ? add_stages(*stages, inner, known, at, as.is_needed)
                                              : add_dag(argo_map{used.require("dag")}, inner, known, at, as.is_needed);
   items_parallel_ = outer_parallel;
+  lanes_ = std::move(outer_lanes);
   argo_step made = last.empty() ? add_idle(used.where(), name.empty() ? "nothing" : name, begin)
                                 : close_group(used.where(), name, last, at, as.is_needed);
   read_outputs(used, inner, made);
   return made;
 }
 
-/// A limit of a template within others holds for the items of its arrays; steps are counted for the whole plan only.
+/// The plan's max_parallel counts commands at every depth, so it serves only an entrypoint without nested templates.
 void argo_flattener::read_parallelism(const argo_map& used, bool is_whole_plan) {
   const auto limit = used.find("parallelism");
   if (!limit) return;
   const auto most = static_cast<std::uint32_t>(read_integer(*limit, 1, limits.plan_steps_max));
-  if (is_whole_plan) return limit_parallel(most);
+  if (is_whole_plan && !calls_group(used)) return limit_parallel(most);
   items_parallel_ = items_parallel_ == 0 ? most : std::min(items_parallel_, most);
-  const auto stages = used.find("steps");
-  const auto groups = items_of(stages);
-  const bool is_in_turn = stages && std::all_of(groups.begin(), groups.end(),
-                                                [](const field& group) { return group.node.items().size() == 1; });
-  if (!is_in_turn) findings_.leave_out(*limit, "only the workflow and its entrypoint template can limit parallelism");
+  lanes_.count = most;
+}
+
+bool argo_flattener::calls_group(const argo_map& used) const {
+  std::vector<field> calls =
+      used.find("dag") ? items_of(argo_map{used.require("dag")}.find("tasks")) : std::vector<field>{};
+  for (const field& stage : items_of(used.find("steps"))) {
+    const std::vector<field> own = stage.node.is_list() ? read_items(stage) : std::vector<field>{stage};
+    calls.insert(calls.end(), own.begin(), own.end());
+  }
+  return std::any_of(calls.begin(), calls.end(), [&](const field& item) {
+    const argo_map call{item};
+    const auto name = call.find("template");
+    const auto found = name ? templates_.find(name->node.text()) : templates_.end();
+    const auto called = found != templates_.end() ? std::optional{found->second} : call.find("inline");
+    return !called || argo_map{*called}.has("steps") || argo_map{*called}.has("dag");
+  });
+}
+
+std::vector<std::size_t> argo_flattener::wait_for_lanes(const field& origin, const std::string& name, bool is_array,
+                                                        entry& begin) {
+  if (lanes_.count == 0) return {};
+  const std::set<std::string> needed{begin.needs.begin(), begin.needs.end()};
+  const auto is_free = [&](const std::vector<std::string>& ends) {
+    return std::all_of(ends.begin(), ends.end(), [&](const std::string& end) { return needed.contains(end); });
+  };
+  std::vector<std::size_t> taken;
+  if (is_array) {
+    lanes_.ends.resize(lanes_.count);
+    taken.resize(lanes_.count);
+    std::iota(taken.begin(), taken.end(), 0);
+  } else if (const auto free = std::find_if(lanes_.ends.begin(), lanes_.ends.end(), is_free);
+             free != lanes_.ends.end()) {
+    taken = {static_cast<std::size_t>(free - lanes_.ends.begin())};
+  } else if (lanes_.ends.size() < lanes_.count) {
+    taken = {lanes_.ends.size()};
+    lanes_.ends.emplace_back();
+  } else {
+    taken = {lanes_.next++ % lanes_.count};
+  }
+  std::set<std::string> earlier;
+  for (const std::size_t lane : taken) {
+    if (!is_free(lanes_.ends[lane])) earlier.insert(lanes_.ends[lane].begin(), lanes_.ends[lane].end());
+  }
+  if (earlier.empty()) return taken;
+  // This step is always skipped, so it delays its dependent without changing whether that runs.
+  const argo_step turn =
+      add_idle(origin, name + ".turn", {{earlier.begin(), earlier.end()}, v1::STEP_TRIGGER_ENDED, "false", true});
+  if (begin.needs.empty() && begin.trigger == v1::STEP_TRIGGER_UNSPECIFIED)
+    begin.trigger = v1::STEP_TRIGGER_NONE_FAILED;
+  begin.needs.push_back(turn.name);
+  return taken;
 }
 
 /// A step behind the last ones, if others wait for the template.
@@ -117,6 +175,7 @@ std::vector<argo_step> argo_flattener::add_stages(const field& stages, const arg
     // A stage is a list; a single step may stand in its place.
     const std::vector<field> calls = all[i].node.is_list() ? read_items(all[i]) : std::vector<field>{all[i]};
     std::vector<argo_step> stage;
+    lanes_ = {lanes_.count, {}, 0};  // the stage before has ended
     for (const field& item : calls) {
       const entry begin = before.empty() ? at.first : entry_after(before, at);
       stage.push_back(add_call(argo_map{item}, scope, at, begin, {is_needed || i + 1 < all.size(), false, false}));

@@ -34,7 +34,7 @@ void fill(json& item, const argo_scope& scope) {
 argo_loop read_parameter(const field& where, const argo_scope& scope) {
   const argo_text text = substitute(read_text(where), scope);
   if (is_constant(text)) {
-    const json list = json::parse(constant_of(text), nullptr, false);
+    const json list = read_exact_json(constant_of(text)).value_or(json{});
     if (!list.is_array()) refuse(where, "must be a JSON list, not " + kind_of(where.node));
     return {loop_kind::list, {list.begin(), list.end()}, 0, 0, {}};
   }
@@ -146,13 +146,14 @@ v1::FanOut to_fan_out(const argo_loop& loop, const std::string& condition) {
     return made;
   }
   std::string list = loop.expression;
-  if (loop.type == loop_kind::list) list = json(loop.items).dump();
+  if (loop.type == loop_kind::list) list = json_text(json(loop.items));
   if (loop.type == loop_kind::range) {
     list = "range(" + std::to_string(loop.last - loop.first + 1) + ").map(i, i + " + std::to_string(loop.first) + ")";
   }
   if (!condition.empty()) list += ".filter(item, " + condition + ")";
   const bool is_expression = loop.type != loop_kind::list || !condition.empty();
   made.set_items(is_expression ? json("${{ " + list + " }}").dump() : list);
+  for (std::string& text : number_spellings(json(loop.items))) made.add_number_spellings(std::move(text));
   return made;
 }
 

@@ -32,7 +32,7 @@ const Value& find_named(const std::map<std::string, Value>& in, const std::strin
   refuse_tag(path, "there is no " + what + " '" + name + "'" + did_you_mean(name, names));
 }
 
-argo_text of_json(const json& value) { return literal(value.is_string() ? value.get<std::string>() : value.dump()); }
+argo_text of_json(const json& value) { return literal(plain_text(value)); }
 
 argo_text look_up_item(const std::vector<std::string>& path, const argo_scope& scope) {
   if (scope.item) {

@@ -10,7 +10,7 @@ const argo_keys template_keys = {"container", "script",        "steps",
                                  "dag",       "suspend",       "inputs",
                                  "outputs",   "retryStrategy", "activeDeadlineSeconds",
                                  "timeout",   "nodeSelector",  "parallelism",
-                                 "failFast",  "daemon"};
+                                 "failFast",  "daemon",        "synchronization"};
 
 /// Parameters under `arguments`, `inputs` or `outputs`.
 std::vector<field> parameters_of(const argo_map& from, const char* key) {

@@ -13,7 +13,7 @@ constexpr std::string_view template_opening = "${{";
 /// A list, or one expression that gives it.
 std::string read_values(const field& where) {
   const bool is_expression = where.node.is_text() && where.node.text().starts_with(template_opening);
-  if (where.node.is_list() || is_expression) return to_json(where).dump();
+  if (where.node.is_list() || is_expression) return json_text(to_json(where));
   refuse(where, "must be a list, or one expression such as ${{ steps.scan.json }}, not " + kind_of(where.node));
 }
 
@@ -33,10 +33,16 @@ void read_by(const field& where, set_text set, v1::FanOut& items) {
   if (const auto done = set(read_text(where), items); !done) refuse(where, done.failure().message);
 }
 
+/// Each list by itself, because each has its own limit of values.
+void add_written_values(const field& where, json& written) {
+  if (!where.node.is_mapping()) return written.push_back(to_json(where));
+  for (const auto& [name, values] : read_entries(where)) written.push_back(to_json(values));
+}
+
 /// One combination, or a list of them.
 std::string read_combinations(const field& where) {
   if (!where.node.is_mapping()) return read_values(where);
-  return json::array({to_json(where)}).dump();
+  return "[" + json_text(to_json(where)) + "]";
 }
 
 }  // namespace
@@ -65,6 +71,11 @@ void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
     if (array) refuse(*further, "applies only to 'foreach', not to 'array'");
     items.set_include(read_combinations(*further));
   }
+  json written = json::array();
+  for (const auto& values : {foreach_key, map.find("include")}) {
+    if (values) add_written_values(*values, written);
+  }
+  for (std::string& text : number_spellings(written)) items.add_number_spellings(std::move(text));
   if (const auto most = map.find("max_parallel")) {
     items.set_max_parallel(static_cast<std::uint32_t>(read_integer(*most, 1, core::items_max)));
   }

@@ -67,7 +67,7 @@ void read_process_fields(const map_reader& step, json& payload) {
   if (const auto argv = step.find("argv")) payload["argv"] = read_arguments(*argv);
   if (const auto script = step.find("script")) payload["script"] = read_bounded(*script, 1 << 20);
   if (const auto interpreter = step.find("interpreter")) payload["interpreter"] = read_arguments(*interpreter);
-  if (const auto environment = step.find("env")) read_environment(*environment, payload);
+  if (const auto environment = step.find_filled("env")) read_environment(*environment, payload);
   if (const auto cwd = step.find("cwd")) payload["cwd"] = read_bounded(*cwd, path_bytes_max);
   if (const auto input = step.find("stdin")) payload["stdin"] = read_text(*input);
   if (const auto inputs = step.find("inputs")) {

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/normal_word.hpp"
 #include "base/time_text.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"
@@ -21,9 +22,10 @@ constexpr std::string_view closing = "}}";
 template <class Value, std::size_t count>
 using words = std::array<std::pair<std::string_view, Value>, count>;
 
-constexpr words<v1::StepTrigger, 6> triggers{{{"completed", v1::STEP_TRIGGER_COMPLETED},
+constexpr words<v1::StepTrigger, 7> triggers{{{"completed", v1::STEP_TRIGGER_COMPLETED},
                                               {"none_failed", v1::STEP_TRIGGER_NONE_FAILED},
                                               {"any_completed", v1::STEP_TRIGGER_ANY_COMPLETED},
+                                              {"all_completed", v1::STEP_TRIGGER_ALL_COMPLETED},
                                               {"failed", v1::STEP_TRIGGER_FAILED},
                                               {"ended", v1::STEP_TRIGGER_ENDED},
                                               {"always", v1::STEP_TRIGGER_ALWAYS}}};
@@ -44,7 +46,7 @@ constexpr words<v1::PlanParameter::Type, 6> types{{{"string", v1::PlanParameter:
 
 template <class Value, std::size_t count>
 Value read_word(const field& where, const words<Value, count>& known) {
-  const std::string text = read_text(where);
+  const std::string text = normal_word(read_text(where));
   std::string names;
   for (std::size_t i = 0; i < count; ++i) {
     if (known[i].first == text) return known[i].second;
@@ -131,20 +133,38 @@ void read_exit_rules(const field& where, v1::PlanStepSpec& step) {
   }
 }
 
-void read_long_parameter(const field& where, v1::PlanParameter& parameter) {
+void set_default(const json& value, v1::PlanParameter& parameter, v1::PlanDocument& head) {
+  parameter.set_default_value(json_text(value));
+  for (std::string& text : number_spellings(value)) {
+    v1::Label& spelling = *head.add_number_spellings();
+    spelling.set_key(parameter.name());
+    spelling.set_value(std::move(text));
+  }
+}
+
+/// `{type: string, default: 1.10}` means the text, although YAML reads a number.
+json to_typed_json(const field& where, const v1::PlanParameter& parameter) {
+  json value = to_json(where);
+  return value.is_binary() && parameter.type() == v1::PlanParameter::TYPE_STRING ? json(plain_text(value)) : value;
+}
+
+void read_long_parameter(const field& where, v1::PlanParameter& parameter, v1::PlanDocument& head) {
   const map_reader map{where, parameter_keys};
   if (const auto type = map.find("type")) parameter.set_type(read_word(*type, types));
-  if (const auto fallback = map.find("default")) parameter.set_default_value(to_json(*fallback).dump());
+  if (const auto fallback = map.find("default")) set_default(to_typed_json(*fallback, parameter), parameter, head);
   if (const auto required = map.find("required")) parameter.set_is_required(read_boolean(*required));
   if (const auto allowed = map.find("enum")) {
     if (!allowed->node.is_list()) refuse(*allowed, "must be a list, not " + kind_of(allowed->node));
-    parameter.set_allowed_values(to_json(*allowed).dump());
+    json values = json::array();
+    for (const field& item : read_items(*allowed)) values.push_back(to_typed_json(item, parameter));
+    parameter.set_allowed_values(json_text(values));
   }
   if (const auto least = map.find("min")) parameter.set_minimum(read_number(*least, -1e300, 1e300));
   if (const auto most = map.find("max")) parameter.set_maximum(read_number(*most, -1e300, 1e300));
   if (const auto pattern = map.find("pattern")) parameter.set_pattern(read_bounded(*pattern, expression_bytes_max));
   if (const auto secret = map.find("secret")) parameter.set_is_secret(read_boolean(*secret));
-  if (const auto text = map.find("description")) parameter.set_description(read_bounded(*text, expression_bytes_max));
+  if (const auto text = map.find_filled("description"))
+    parameter.set_description(read_bounded(*text, expression_bytes_max));
 }
 
 }  // namespace
@@ -212,12 +232,12 @@ void read_parameters(const field& where, v1::PlanDocument& head) {
     v1::PlanParameter& parameter = *head.add_parameters();
     parameter.set_name(name);
     if (value.node.is_mapping()) {
-      read_long_parameter(value, parameter);
+      read_long_parameter(value, parameter, head);
       continue;
     }
     const json fallback = to_json(value);
     if (fallback.is_null()) refuse(value, "has no value: write a default, or {required: true}, or {type: string}");
-    parameter.set_default_value(fallback.dump());
+    set_default(fallback, parameter, head);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/time_text.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/default_limits.hpp"
@@ -93,6 +94,29 @@ void read_placement(const map_reader& map, v1::PlanStepSpec& step) {
 const std::vector<std::string> shared_keys = {"type",  "priority", "requires", "labels", "worker_labels",
                                               "queue", "limits",   "fairness", "retry",  "timeouts"};
 
+const std::vector<std::string> own_keys = {"title", "description", "stage",   "annotations",
+                                           "delay", "start_at",    "payload", "content_type"};
+
+/// The keys of a step's task that defaults cannot set. The rules check their sizes.
+void read_own_fields(const map_reader& map, v1::TaskSpec& task) {
+  if (const auto title = map.find_filled("title")) task.set_title(read_bounded(*title, limits.title_bytes_max));
+  if (const auto text = map.find_filled("description")) task.set_description(read_text(*text));
+  if (const auto stage = map.find_filled("stage")) task.set_stage(read_text(*stage));
+  if (const auto annotations = map.find_filled("annotations")) {
+    for (const auto& [key, value] : read_entries(*annotations)) {
+      v1::Label& annotation = *task.add_annotations();
+      annotation.set_key(key);
+      annotation.set_value(read_text(value));
+    }
+  }
+  if (const auto delay = map.find("delay")) task.set_delay_ms(read_duration_ms(*delay));
+  if (const auto start = map.find("start_at")) {
+    const auto time = parse_time(read_text(*start));
+    if (!time) refuse(*start, time.failure().message);
+    task.set_not_before_unix_ms(*time);
+  }
+}
+
 /// The keys that steps and defaults have in common.
 void read_shared_fields(const map_reader& map, v1::PlanStepSpec& step) {
   read_placement(map, step);
@@ -103,7 +127,7 @@ void read_shared_fields(const map_reader& map, v1::PlanStepSpec& step) {
       task.add_required_capabilities(name);
     }
   }
-  if (const auto labels = map.find("labels")) read_labels(*labels, *task.mutable_labels(), false);
+  if (const auto labels = map.find_filled("labels")) read_labels(*labels, *task.mutable_labels(), false);
   if (const auto selector = map.find("worker_labels")) read_labels(*selector, *task.mutable_worker_selector(), true);
   if (const auto wanted = map.find("limits")) read_limits(*wanted, *task.mutable_limits());
   if (const auto retry = map.find("retry")) read_retry(*retry, step);
@@ -111,7 +135,7 @@ void read_shared_fields(const map_reader& map, v1::PlanStepSpec& step) {
 }
 
 std::string serialized(const field& where, const json& payload) {
-  std::string text = payload.dump();
+  std::string text = json_text(payload);
   if (text.size() > limits.payload_bytes_max) {
     refuse(where, "the payload has " + std::to_string(text.size()) + " bytes; at most " +
                       std::to_string(limits.payload_bytes_max) + " are allowed");
@@ -129,6 +153,9 @@ void read_payload(const map_reader& map, const step_defaults& defaults, v1::Plan
   v1::TaskSpec& task = *step.mutable_task();
   const std::string given = type_of(step);
   const auto payload = map.find("payload");
+  const auto content_type = map.find("content_type");
+  if (content_type && !payload) refuse(*content_type, "needs 'payload'");
+  if (content_type) task.set_content_type(read_name(*content_type, limits.name_bytes_max));
   if (has_program(map)) {
     if (payload) refuse(*payload, "cannot be combined with run, argv or script, which set the payload");
     if (!given.empty() && given != process_type) {
@@ -149,7 +176,11 @@ void read_payload(const map_reader& map, const step_defaults& defaults, v1::Plan
     if (const auto stray = map.find(key)) refuse(*stray, "needs one of run, argv, script");
   }
   if (payload && given.empty()) refuse(*payload, "needs 'type', which selects the handler");
-  if (payload) task.set_payload(serialized(*payload, to_json(*payload)));
+  if (!payload) return;
+  if (!content_type || task.content_type().find("json") != std::string::npos)
+    return task.set_payload(serialized(*payload, to_json(*payload)));
+  if (is_template(*payload)) refuse(*payload, "can contain an expression only if content_type is JSON");
+  task.set_payload(read_bounded(*payload, limits.payload_bytes_max));
 }
 
 /// A step that waits or ends the plan has nothing to run.
@@ -172,9 +203,9 @@ void check_array(const map_reader& map, v1::TaskSpec& task) {
 }  // namespace
 
 const std::vector<std::string>& step_keys() {
-  static const std::vector<std::string> keys = concatenated(
-      concatenated(concatenated(concatenated({"name", "needs"}, rule_keys), item_keys), {"title", "payload"}),
-      concatenated(shared_keys, process_keys));
+  static const std::vector<std::string> keys =
+      concatenated(concatenated(concatenated(concatenated({"name", "needs"}, rule_keys), item_keys), own_keys),
+                   concatenated(shared_keys, process_keys));
   return keys;
 }
 
@@ -240,8 +271,7 @@ v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
   if (const auto needs = map.find("needs")) {
     for (const auto& need : read_texts(*needs, limits.step_needs_max, limits.name_bytes_max)) step.add_needs(need);
   }
-  if (const auto title = map.find("title"))
-    step.mutable_task()->set_title(read_bounded(*title, limits.title_bytes_max));
+  read_own_fields(map, *step.mutable_task());
   read_rules(map, step);
   if (is_no_work(step)) {
     step.mutable_task()->clear_type();

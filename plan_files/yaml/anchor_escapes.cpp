@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <functional>
 
+#include "plan_files/yaml/tab_repair.hpp"
+
 namespace hive::plan_files {
 namespace {
 
@@ -27,7 +29,7 @@ anchor_escapes::anchor_escapes(std::string_view original)
     : marker_("_" + std::to_string(std::hash<std::string_view>{}(original))) {
   text_.reserve(original.size());
   bool is_in_name = false;
-  for (const char letter : original) {
+  for (const char letter : with_repaired_tabs(original, marker_ + "09")) {
     const auto byte = static_cast<unsigned char>(letter);
     if (is_in_name && needs_anchor_escape(byte)) {
       text_.append(marker_).append({hex_digits[byte >> 4U], hex_digits[byte & 0xFU]});

@@ -10,6 +10,7 @@ namespace hive::plan_files {
 /// A YAML text whose anchor names are rewritten for libyaml. YAML allows names such as `&build.env`, but libyaml
 /// accepts only letters, digits, '-' and '_'. Telling an anchor from a word inside a scalar (`ls *.csv`) takes a
 /// parser, so every word after '&' or '*' is escaped, and restore() undoes that in scalars. Line numbers stay the same.
+/// Tabs are repaired in the same pass (tab_repair.hpp).
 class anchor_escapes {
  public:
   explicit anchor_escapes(std::string_view original);

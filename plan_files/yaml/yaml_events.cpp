@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <new>
 
+#include "base/text_file.hpp"
 #include "plan_files/yaml/yaml_reader.hpp"
 
 namespace hive::plan_files {
@@ -57,6 +58,8 @@ constexpr explanation explanations[] = {
     {bad_anchor_name, "",
      "an anchor name after '&' or '*' may contain only letters, digits, '.', '-' and '_'; quote text that starts "
      "with '&' or '*'"},
+    {"did not find expected whitespace or line break", "while scanning a tag",
+     "the value begins with '!', which YAML reads as a tag; quote it"},
     {"found character that cannot start any token", "", "a value cannot start with this character: put it in quotes"},
     {"did not find expected comment or line break", "while scanning a block scalar",
      "the text after '|' or '>' must start on the next line"},
@@ -85,7 +88,8 @@ void yaml_events::start_parser(std::string_view text) {
 
 bool yaml_events::parse(yaml_event_t& event) {
   if (yaml_parser_parse(&parser_, &event) == 0) {
-    if (escapes_ || parser_.problem == nullptr || parser_.problem != bad_anchor_name) return false;
+    if (escapes_ || parser_.problem == nullptr) return false;
+    if (parser_.problem != bad_anchor_name && text_.find('\t') == std::string_view::npos) return false;
     yaml_parser_delete(&parser_);
     start_parser(escapes_.emplace(text_).text());
     for (std::size_t i = 0; i <= parsed_events_; ++i) {
@@ -168,6 +172,8 @@ void yaml_events::refuse_text() const {
   const int line = line_of(parser_.problem_mark);
   if (is_indented_by_tab(line_at(text_, line)))
     refuse_line(file_name_, line, "is indented with a tab; YAML needs spaces");
+  const std::string hint = describe_pasted_text(text_, static_cast<std::size_t>(line));
+  if (!hint.empty()) refuse_line(file_name_, line, "is not valid YAML" + hint);
   const std::string_view problem = parser_.problem;
   const std::string_view context = parser_.context == nullptr ? "" : parser_.context;
   for (const explanation& known : explanations) {

@@ -48,7 +48,7 @@ class yaml_events {
   /// Fills `ahead_`. False: there is nothing behind it, or a mistake.
   bool parse_ahead();
   void start_parser(std::string_view text);
-  /// Parses one event. If libyaml rejects an anchor's name, parses the text again, once, with escaped names.
+  /// Parses one event. If libyaml may have rejected an anchor's name or a tab, parses the repaired text, once.
   bool parse(yaml_event_t& event);
   static int read_some(void* self, unsigned char* buffer, std::size_t size, std::size_t* size_read);
   [[noreturn]] void refuse_text() const;

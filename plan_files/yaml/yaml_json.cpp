@@ -1,17 +1,24 @@
 #include "plan_files/yaml/yaml_json.hpp"
 
-#include <charconv>
-#include <cmath>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/json_scanner.hpp"
+#include "core/expr/json.hpp"
+#include "core/expr/spelling.hpp"
 
 namespace hive::plan_files {
 namespace {
 
-constexpr int json_depth_max = 64;
+constexpr int tree_depth_max = 64;
 constexpr int nodes_max = 100'000;
 
-bool looks_like_number(const std::string& text) {
-  if (text.find_first_of("0123456789") == std::string::npos) return false;
-  return text.find_first_not_of("0123456789+-.eE") == std::string::npos;
+json number_node(std::string_view text) { return json::binary(std::vector<std::uint8_t>{text.begin(), text.end()}); }
+
+/// Not through operator[], which searches all earlier keys.
+void add_member(json& object, std::string key, json value) {
+  object.get_ref<json::object_t&>().emplace_back(std::move(key), std::move(value));
 }
 
 /// A plain (unquoted) scalar by the core schema. Leading zeros and dates stay text, as a person means them.
@@ -20,30 +27,14 @@ json plain_scalar(const field& where) {
   if (text.empty() || text == "~" || text == "null" || text == "Null" || text == "NULL") return nullptr;
   if (text == "true" || text == "True" || text == "TRUE") return true;
   if (text == "false" || text == "False" || text == "FALSE") return false;
-  if (!looks_like_number(text)) return text;
-
-  const char* const begin = text.data() + (text.front() == '+' ? 1 : 0);
-  const char* const end = text.data() + text.size();
-  const char* const digits = begin != end && *begin == '-' ? begin + 1 : begin;
-  if (end - digits > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9') return text;
-  std::int64_t whole = 0;
-  if (auto [stop, code] = std::from_chars(begin, end, whole); code == std::errc{} && stop == end) return whole;
-  std::uint64_t large = 0;
-  if (auto [stop, code] = std::from_chars(begin, end, large); code == std::errc{} && stop == end) return large;
-  if (std::string_view{digits, end}.find_first_not_of("0123456789") == std::string_view::npos) {
-    refuse(where, "the number " + text.substr(0, 64) + " is too large; quote it to pass it as text");
-  }
-  double real = 0;
-  const auto [stop, code] = std::from_chars(begin, end, real);
-  if (stop != end) return text;
-  if (code != std::errc{} || !std::isfinite(real)) {
-    refuse(where, "the number " + text.substr(0, 64) + " is out of range; quote it to pass it as text");
-  }
-  return real;
+  if (!expr::read_number(text)) return text;
+  const std::string_view digits = std::string_view{text}.substr(text.front() == '+' || text.front() == '-' ? 1 : 0);
+  if (digits.size() > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9') return text;
+  return number_node(text);
 }
 
 json convert(const field& where, int depth, int& nodes) {
-  if (depth > json_depth_max) refuse(where, "is nested deeper than " + std::to_string(json_depth_max) + " levels");
+  if (depth > tree_depth_max) refuse(where, "is nested deeper than " + std::to_string(tree_depth_max) + " levels");
   if (++nodes > nodes_max)
     refuse(where, "has more than " + std::to_string(nodes_max) + " values after expanding aliases");
   if (where.node.is_list()) {
@@ -53,7 +44,7 @@ json convert(const field& where, int depth, int& nodes) {
   }
   if (where.node.is_mapping()) {
     json object = json::object();
-    for (const auto& [key, value] : read_entries(where)) object[key] = convert(value, depth + 1, nodes);
+    for (const auto& [key, value] : read_entries(where)) add_member(object, key, convert(value, depth + 1, nodes));
     return object;
   }
   if (where.node.is_null()) return nullptr;
@@ -61,7 +52,91 @@ json convert(const field& where, int depth, int& nodes) {
   return where.node.is_plain() ? plain_scalar(where) : json(where.node.text());
 }
 
+/// `first` is the value's first token. The text is valid.
+json scan_value(json_scanner& scanner, json_token first) {
+  if (first == json_token::number) return number_node(scanner.token());
+  if (first == json_token::string) return json_string_value(scanner.token());
+  if (first == json_token::literal) return json::parse(scanner.token());
+  const bool is_list = first == json_token::begin_list;
+  json all = is_list ? json::array() : json::object();
+  for (json_token next = scanner.next(); next != json_token::end_list && next != json_token::end_object;
+       next = scanner.next()) {
+    if (is_list) {
+      all.push_back(scan_value(scanner, next));
+      continue;
+    }
+    std::string key = json_string_value(scanner.token());
+    add_member(all, std::move(key), scan_value(scanner, scanner.next()));
+  }
+  return all;
+}
+
+/// +5 becomes 5, .5 becomes 0.5, and 5. becomes 5.0.
+std::string json_number(std::string text) {
+  if (text.starts_with('+')) text.erase(0, 1);
+  const std::size_t point = text.find('.');
+  if (point == std::string::npos) return text;
+  if (point + 1 == text.size() || text[point + 1] == 'e' || text[point + 1] == 'E') text.insert(point + 1, "0");
+  if (point == 0 || text[point - 1] == '-') text.insert(point, "0");
+  return text;
+}
+
+void append_json(const json& value, std::string& to) {
+  if (!value.is_structured()) {
+    to += value.is_binary() ? json_number(plain_text(value)) : value.dump();
+    return;
+  }
+  to += value.is_array() ? '[' : '{';
+  for (auto part = value.begin(); part != value.end(); ++part) {
+    if (part != value.begin()) to += ',';
+    if (value.is_object()) {
+      append_json_string(part.key(), to);
+      to += ':';
+    }
+    append_json(*part, to);
+  }
+  to += value.is_array() ? ']' : '}';
+}
+
+void collect_spellings(const json& value, std::map<std::string, std::set<std::string>>& by_value) {
+  if (value.is_binary()) {
+    std::string text = plain_text(value);
+    const std::string number =
+        expr::write_json(expr::read_number(text).value_or(expr::value{}), expr::whole_double::by_value);
+    by_value[number].insert(std::move(text));
+  } else if (value.is_structured()) {
+    for (const json& part : value) collect_spellings(part, by_value);
+  }
+}
+
 }  // namespace
+
+std::optional<json> read_exact_json(std::string_view text) {
+  if (!check_json(text)) return std::nullopt;
+  json_scanner scanner{text};
+  return std::optional<json>{std::in_place, scan_value(scanner, scanner.next())};
+}
+
+std::string json_text(const json& value) {
+  std::string text;
+  append_json(value, text);
+  return text;
+}
+
+std::string plain_text(const json& value) {
+  if (value.is_binary()) return {value.get_binary().begin(), value.get_binary().end()};
+  return value.is_string() ? value.get<std::string>() : json_text(value);
+}
+
+std::vector<std::string> number_spellings(const json& value) {
+  std::map<std::string, std::set<std::string>> by_value;
+  collect_spellings(value, by_value);
+  std::vector<std::string> found;
+  for (const auto& [number, texts] : by_value) {
+    if (texts.size() == 1 && !expr::is_json_number(*texts.begin())) found.push_back(*texts.begin());
+  }
+  return found;
+}
 
 json to_json(const field& where) {
   int nodes = 0;

@@ -29,7 +29,8 @@ std::string joined(const std::vector<std::string>& names) {
 
 void check_tag(const field& where) {
   const std::string& tag = where.node.tag();
-  if (!tag.empty()) refuse(where, "the tag " + tag + " is not supported; quote the value to pass it as text");
+  if (tag == "!") refuse(where, "begins with '!', which YAML reads as a tag and drops; quote it");
+  if (!tag.empty()) refuse(where, "the tag " + tag + " is not supported; quote it to pass it as text");
 }
 
 /// Splits a mapping into text keys and values; keys that are not text or come twice are refused.
@@ -41,6 +42,7 @@ std::vector<std::pair<std::string, field>> split_mapping(const field& where) {
   for (const auto& [name, value] : where.node.entries()) {
     const field key{where.file_name, where.path, name};
     if (!name.is_text()) refuse(key, "a key must be text, not " + kind_of(name));
+    if (name.tag() == "!") check_tag(key);
     if (!is_utf8(name.text())) refuse(key, "a key is not valid UTF-8");
     entries.emplace_back(name.text(), field{where.file_name, path_below(where.path, name.text()), value, name.line()});
     seen.push_back(name.text());
@@ -84,7 +86,6 @@ constexpr std::array other_words{
     other_word{"workdir", "cwd"},
     other_word{"timeout", "timeouts"},
     other_word{"retries", "retry"},
-    other_word{"description", "title"},
     other_word{"capabilities", "requires"},
 };
 
@@ -145,6 +146,13 @@ std::optional<field> map_reader::find(std::string_view key) const {
   return std::nullopt;
 }
 
+std::optional<field> map_reader::find_filled(std::string_view key) const {
+  std::optional<field> found = find(key);
+  if (!found) return found;
+  const yaml_node& node = found->node;
+  return node.is_null() || (node.is_text() && node.text().empty() && node.tag().empty()) ? std::nullopt : found;
+}
+
 field map_reader::require(std::string_view key) const {
   std::optional<field> found = find(key);
   if (!found) refuse({where_.file_name, path_below(where_.path, key), where_.node}, "is missing");
@@ -165,8 +173,8 @@ std::vector<field> read_items(const field& where) {
 }
 
 std::string read_text(const field& where) {
-  if (!where.node.is_text()) refuse(where, "must be text, not " + kind_of(where.node));
   check_scalar(where);
+  if (!where.node.is_text()) refuse(where, "must be text, not " + kind_of(where.node));
   return where.node.text();
 }
 

@@ -39,6 +39,8 @@ class map_reader {
 
   /// The value of a key, or nothing when the key is absent.
   [[nodiscard]] std::optional<field> find(std::string_view key) const;
+  /// The same, but a key whose value is empty counts as absent.
+  [[nodiscard]] std::optional<field> find_filled(std::string_view key) const;
   /// Refused when absent.
   [[nodiscard]] field require(std::string_view key) const;
   [[nodiscard]] const field& where() const { return where_; }

@@ -23,11 +23,10 @@ std::string_view to_view(const yaml_char_t* text) {
   return text == nullptr ? std::string_view{} : std::string_view{reinterpret_cast<const char*>(text)};
 }
 
-/// Tags that say of a value what it is anyway are left out: the core ones of its kind, and "!", which is as good as
-/// quotes.
+/// Tags that say of a value what it is anyway are left out: the core ones of its kind.
 std::string foreign_tag(const yaml_char_t* tag, std::string_view own) {
   const std::string_view text = to_view(tag);
-  const bool is_own = text == "!" || (text.starts_with(core_tags) && text.substr(core_tags.size()) == own);
+  const bool is_own = text.starts_with(core_tags) && text.substr(core_tags.size()) == own;
   return std::string{is_own ? std::string_view{} : text};
 }
 

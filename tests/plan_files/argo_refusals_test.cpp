@@ -12,8 +12,8 @@ TEST_CASE("all that a plan cannot say is told at once, in the order of lines") {
       "  - name: a\n    container:\n      command: [a]\n      volumeMounts: [{name: v, mountPath: /v}]\n"
       "    outputs:\n      artifacts:\n      - {name: report, path: /r}\n"
       "  - name: b\n    resource: {action: create}\n",
-      "  synchronization: {mutex: {name: m}}\n  tolerations: [{key: a}]\n");
-  const lines expected{"w.yaml:6: spec.synchronization: is not supported: use a concurrency limit instead",
+      "  podSpecPatch: x\n  tolerations: [{key: a}]\n");
+  const lines expected{"w.yaml:6: spec.podSpecPatch: is not supported: steps do not run in pods",
                        "w.yaml:16: spec.templates[1].container.volumeMounts: volumes are not supported: the command "
                        "uses the worker's file system",
                        "w.yaml:19: spec.templates[1].outputs.artifacts[0]: the artifact 'report': files are not passed "

@@ -334,7 +334,7 @@ TEST_CASE("an exit hook runs behind its step, however that has ended") {
                "'{{steps.a.outputs.result}}'}]}\n"
                "    - - {name: b, template: echo, onExit: echo}\n" +
                echo));
-  CHECK(outline(plan) == lines{"a:", "a.onExit: a ENDED if steps.a.state != 'skipped'", "b: a",
+  CHECK(outline(plan) == lines{"a:", "a.onExit: a ENDED if steps.a.state != 'skipped'", "b: a a.onExit",
                                "b.onExit: b ENDED if steps.b.state != 'skipped'"});
   CHECK(argv_of(plan, "a.onExit") == json{"echo", "${{ steps.a.output }}"});
 }
@@ -374,12 +374,12 @@ TEST_CASE("values of secrets and config maps become parameters of the plan") {
 }
 
 TEST_CASE("the workflow of a CronWorkflow is read, its schedule told") {
-  lines left_out;
+  lines notices;
   const packed_plan plan = read(
       "kind: CronWorkflow\nmetadata: {name: nightly}\nspec:\n  schedules: ['0 3 * * *']\n  workflowSpec:\n"
       "    entrypoint: main\n    templates: [{name: main, container: {command: [run]}}]\n",
-      {true, &left_out});
+      {false, nullptr, &notices});
   CHECK(plan.head().name() == "nightly");
-  CHECK(left_out == lines{"w.yaml:4: spec.schedules: a plan runs once, when it is submitted; use hivectl schedule "
-                          "create to repeat it"});
+  CHECK(notices == lines{"w.yaml:4: spec.schedules[0]: the plan runs once; to repeat it, use hivectl schedule create "
+                         "NAME --from argo --plan FILE"});
 }

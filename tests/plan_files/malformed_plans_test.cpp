@@ -129,14 +129,8 @@ const std::vector<malformed_plan> malformed_plans = {
      "p.yaml:1: defaults.name: unknown key; valid keys: type, priority, requires, labels, worker_labels, queue, "
      "limits, fairness, retry, timeouts, interpreter, env, cwd, time_limit, output_bytes_max, retry_exit_codes",
      "defaults.name"},
-    {with("type: t\n  payload: {a: 99999999999999999999999}"),
-     "p.yaml:4: steps[0].payload.a: the number 99999999999999999999999 is too large; quote it to pass it as text",
-     "steps[0].payload.a"},
-    {with("type: t\n  payload: {a: 1e999}"),
-     "p.yaml:4: steps[0].payload.a: the number 1e999 is out of range; quote it to pass it as text",
-     "steps[0].payload.a"},
     {with("type: t\n  payload: {a: !!binary aGk=}"),
-     "p.yaml:4: steps[0].payload.a: the tag tag:yaml.org,2002:binary is not supported; quote the value to pass it as "
+     "p.yaml:4: steps[0].payload.a: the tag tag:yaml.org,2002:binary is not supported; quote it to pass it as "
      "text",
      "steps[0].payload.a"},
     {with("type: t\n  payload: {a: 1, a: 2}"), "p.yaml:4: steps[0].payload.a: is given twice", "steps[0].payload.a"},
@@ -167,7 +161,8 @@ const std::vector<malformed_plan> malformed_plans = {
     {"jobs: []\n", "p.yaml:1: jobs: unknown key; did you mean 'steps'?", "jobs"},
     {with("x-mine: 1"),
      "p.yaml:3: steps[0].x-mine: unknown key; valid keys: name, needs, if, when, allow_failure, wait, repeat, on_exit, "
-     "end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, title, payload, "
+     "end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, title, description, "
+     "stage, annotations, delay, start_at, payload, content_type, "
      "type, priority, requires, labels, worker_labels, queue, limits, fairness, retry, timeouts, run, argv, script, "
      "interpreter, env, cwd, stdin, time_limit, output_bytes_max, retry_exit_codes, inputs",
      "steps[0].x-mine"},
@@ -195,12 +190,12 @@ const std::vector<malformed_plan> malformed_plans = {
      "p.yaml:3: has the control character \\x7F; write it in double quotes as \"\\x7F\"", ""},
     {"\xFF\xFEs\0", "p.yaml:1: is UTF-16 text; save it as UTF-8", ""},
     {"steps:\n- name: !thing a\n  run: x\n",
-     "p.yaml:2: steps[0].name: the tag !thing is not supported; quote the value to pass it as text", "steps[0].name"},
+     "p.yaml:2: steps[0].name: the tag !thing is not supported; quote it to pass it as text", "steps[0].name"},
     {with("run: x\n  priority: !!int 5"),
-     "p.yaml:4: steps[0].priority: the tag tag:yaml.org,2002:int is not supported; quote the value to pass it as text",
+     "p.yaml:4: steps[0].priority: the tag tag:yaml.org,2002:int is not supported; quote it to pass it as text",
      "steps[0].priority"},
     {with("run: x\n  labels: !set {a: b}"),
-     "p.yaml:4: steps[0].labels: the tag !set is not supported; quote the value to pass it as text", "steps[0].labels"},
+     "p.yaml:4: steps[0].labels: the tag !set is not supported; quote it to pass it as text", "steps[0].labels"},
     {"steps: []\n---\nsteps: []\n", "p.yaml:3: a file can hold only one plan, but a second document starts here", ""},
     {"{\"steps\": []},\n", "p.yaml:1: unexpected text after the plan; is there an extra ','?", ""},
     {"{\n \"steps\": [\n  {\"name\": \"a\",\n   \"rum\": \"x\"}]}",

@@ -144,7 +144,7 @@ TEST_CASE("malformed workflow instances are refused by path") {
   CHECK(refusal_of(cycle) == "w.json: workflow.specification.tasks[0]: the needs form a cycle: a -> b -> a");
 
   const auto text = plan_files::read_wfformat("{\n\"a\": }\n", "w.json", {});
-  CHECK(text.failure().message == "w.json:2: is not valid JSON");
+  CHECK(text.failure().message == "w.json:2: is not valid JSON: expected a value at line 2, column 6");
   CHECK_FALSE(plan_files::read_wfformat(good.dump(), "w.json", {-1}).has_value());
   CHECK_FALSE(plan_files::read_wfformat(good.dump(), "w.json", {std::nan("")}).has_value());
 }

@@ -16,6 +16,14 @@ std::uint32_t parse_count(std::string_view text) {
   return failure == std::errc{} && end == text.data() + text.size() ? count : 0;
 }
 
+/// "s", "min" and "hour" are one of that unit.
+std::string period_of(const std::string& text) {
+  if (text == "s" || text == "sec" || text == "second") return "1s";
+  if (text == "m" || text == "min" || text == "minute") return "1m";
+  if (text == "h" || text == "hour") return "1h";
+  return text == "d" || text == "day" ? "1d" : text;
+}
+
 }  // namespace
 
 result<v1::LimitUse> parse_limit_option(const std::string& text) {
@@ -51,8 +59,7 @@ result<void> set_unique(const unique_options& options, v1::TaskSpec& spec) {
 result<v1::Rate> parse_rate(const std::string& text, std::uint32_t burst) {
   const std::size_t slash = text.find('/');
   const std::uint32_t count = parse_count(std::string_view{text}.substr(0, slash));
-  const auto per = slash == std::string::npos ? result<std::int64_t>{std::int64_t{0}}
-                                              : parse_duration_ms(std::string_view{text}.substr(slash + 1));
+  const auto per = parse_duration_ms(slash == std::string::npos ? "0" : period_of(text.substr(slash + 1)));
   if (count == 0 || !per || *per == 0)
     return error{errc::invalid_argument, "'" + text + "' must be COUNT/DURATION, such as 100/1m", "--rate"};
   v1::Rate rate;

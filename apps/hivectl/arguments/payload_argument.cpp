@@ -7,8 +7,10 @@
 #include <iostream>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
-#include <nlohmann/json.hpp>
+#include "base/json_scanner.hpp"
+#include "base/text_file.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -16,6 +18,10 @@ namespace {
 /// tasks.payload_bytes_max is not larger on any node.
 constexpr std::size_t payload_bytes_max = 8UL << 20;
 constexpr const char* field = "--payload";
+
+bool is_json_type(const std::string& content_type) {
+  return content_type.empty() || content_type.find("json") != std::string::npos;
+}
 
 result<std::string> read_all(std::istream& from, const std::string& name) {
   std::string bytes(payload_bytes_max + 1, '\0');
@@ -46,18 +52,17 @@ result<std::string> read_payload(const std::string& argument) {
 }
 
 result<void> check_payload(const std::string& payload, const std::string& content_type) {
-  const bool is_json = content_type.empty() || content_type.find("json") != std::string::npos;
-  if (payload.empty() || !is_json) return {};
-  try {
-    [[maybe_unused]] const auto parsed = nlohmann::json::parse(payload);
-    return {};
-  } catch (const nlohmann::json::exception& problem) {
-    std::string_view why{problem.what()};
-    if (const auto end = why.find("] "); end != std::string_view::npos)
-      why.remove_prefix(end + 2);  // a number of theirs
-    return error{errc::invalid_argument,
-                 "is not valid JSON: " + std::string{why} + "; for plain text, add --content-type text/plain", field};
-  }
+  if (payload.empty() || !is_json_type(content_type)) return {};
+  const auto checked = check_json(payload);
+  if (checked) return {};
+  return error{errc::invalid_argument, checked.failure().message + "; for plain text, add --content-type text/plain",
+               field};
+}
+
+std::string decode_json_payload(std::string payload, const std::string& content_type) {
+  if (!is_json_type(content_type)) return payload;
+  auto text = decode_text_file(payload);
+  return text && text->size() != payload.size() && check_json(*text) ? *std::move(text) : std::move(payload);
 }
 
 }  // namespace hive::hivectl

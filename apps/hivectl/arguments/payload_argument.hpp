@@ -14,4 +14,7 @@ result<std::string> read_payload(const std::string& argument);
 /// none.
 result<void> check_payload(const std::string& payload, const std::string& content_type);
 
+/// Valid JSON loses its byte order mark, and is converted from UTF-16. Any other payload is unchanged.
+std::string decode_json_payload(std::string payload, const std::string& content_type);
+
 }  // namespace hive::hivectl

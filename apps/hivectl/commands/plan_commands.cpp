@@ -3,22 +3,23 @@
 #include <filesystem>
 #include <iostream>
 
+#include "apps/hivectl/arguments/earlier_form.hpp"
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 #include "apps/hivectl/arguments/list_options.hpp"
 #include "apps/hivectl/arguments/own_trace.hpp"
 #include "apps/hivectl/arguments/plan_arguments.hpp"
+#include "apps/hivectl/arguments/plan_source.hpp"
 #include "apps/hivectl/commands/plan_answers.hpp"
 #include "apps/hivectl/commands/plan_explanation.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/questions.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/duration.hpp"
+#include "base/normal_word.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
-#include "plan_files/argo.hpp"
 #include "plan_files/plan_files.hpp"
-#include "plan_files/plan_warnings.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -27,8 +28,7 @@ constexpr std::uint32_t steps_page = 1000;
 
 struct submit_options {
   std::string file;
-  std::string from = "hive";
-  double time_scale = 1.0;
+  source_options source;
   std::string parent;
   std::string title;
   std::string key;
@@ -36,27 +36,10 @@ struct submit_options {
   std::vector<std::string> limits;
   std::vector<std::string> parameters;
   std::vector<std::string> targets;
-  bool is_partial = false;
   bool is_dry_run = false;
   bool is_waiting = false;
   bool is_watching = false;
 };
-
-/// What of a foreign file does not matter, and what was left out, is told.
-result<packed_plan> read_argo(const submit_options& options) {
-  std::vector<std::string> left_out;
-  std::vector<std::string> notices;
-  auto plan = plan_files::read_argo_file(options.file, {options.is_partial, &left_out, &notices});
-  for (const std::string& line : notices) std::cerr << line << "\n";
-  for (const std::string& line : left_out) std::cerr << "left out: " << line << "\n";
-  return plan;
-}
-
-result<packed_plan> read_document(const submit_options& options) {
-  if (options.from == "argo") return read_argo(options);
-  if (options.from == "wfformat") return plan_files::read_wfformat_file(options.file, {options.time_scale});
-  return plan_files::read_plan_file(options.file);
-}
 
 int status_of(const v1::Plan& plan) {
   return plan.status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
@@ -124,13 +107,37 @@ result<int> watch_and_print(const session& context, client& connection, plan_id 
   return status_of(*plan);
 }
 
+result<v1::CreatePlanResponse> send_plan(client& connection, packed_plan plan, task_id parent,
+                                         const submit_options& options) {
+  if (!options.parent.empty())
+    return connection.create_planned_subtasks_from_plan(parent, std::move(plan), options.key);
+  plan_options asked;
+  asked.parent_spec.set_title(options.title);
+  asked.parent_spec.set_trace_parent(own_trace());
+  asked.parent_spec.set_trace_state(own_trace_state());
+  if (const auto set = set_unique(options.unique, asked.parent_spec); !set) return set.failure();
+  asked.idempotency_key = options.key;
+  return connection.submit_plan(std::move(plan), std::move(asked));
+}
+
+/// With an idempotency key, this also finds a plan that an earlier hivectl has submitted.
+result<v1::CreatePlanResponse> create_plan(client& connection, packed_plan plan, task_id parent,
+                                           const submit_options& options) {
+  if (options.key.empty()) return send_plan(connection, std::move(plan), parent, options);
+  packed_plan copy;
+  copy.head() = plan.head();
+  for (std::size_t i = 0; i < plan.size(); ++i) copy.add(plan.step(i));
+  auto created = send_plan(connection, std::move(copy), parent, options);
+  if (created || created.failure().code != errc::already_exists) return created;
+  auto replayed = send_plan(connection, in_earlier_form(plan), parent, options);
+  return replayed ? std::move(replayed) : std::move(created);
+}
+
 int submit(session& context, const submit_options& options) {
-  auto document = read_document(options);
-  if (!document) return fail(context, document.failure());
-  if (options.from == "hive") {
-    for (const std::string& line : plan_files::find_warnings(*document))
-      std::cerr << "warning: " << one_line(line) << "\n";
-  }
+  auto source = read_plan_source(options.file, options.source);
+  if (!source) return fail(context, source.failure());
+  packed_plan* const document = &source->plan;
+  print_plan_warnings(*document, options.source);
   const bool has_values = !options.is_dry_run || !options.parameters.empty();
   if (const auto set = has_values ? set_parameters(options.parameters, document->head()) : result<void>{}; !set) {
     return fail(context, set.failure());
@@ -147,17 +154,9 @@ int submit(session& context, const submit_options& options) {
   if (options.is_dry_run) return check_document(context, *document);
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  result<v1::CreatePlanResponse> created = error{};
-  if (options.parent.empty()) {
-    plan_options plan;
-    plan.parent_spec.set_title(options.title);
-    plan.parent_spec.set_trace_parent(own_trace());
-    if (const auto set = set_unique(options.unique, plan.parent_spec); !set) return fail(context, set.failure());
-    plan.idempotency_key = options.key;
-    created = connection->submit_plan(std::move(*document), std::move(plan));
-  } else {
-    created = connection->create_planned_subtasks_from_plan(*parent, std::move(*document), options.key);
-  }
+  if (const auto provided = provide_locks(*connection, source->locks); !provided)
+    return fail(context, provided.failure());
+  const auto created = create_plan(*connection, std::move(*document), *parent, options);
   if (!created) return fail(context, created.failure());
   const plan_id id{created->plan_id()};
   if (options.is_watching || options.is_waiting) {
@@ -248,7 +247,7 @@ int list_plans(session& context, const list_plans_options& options) {
   request.set_oldest_first(options.is_oldest_first);
   if (const auto life = set_life(options.life, request); !life) return fail(context, life.failure());
   for (const std::string& given : options.states) {
-    std::string name = given;
+    std::string name = normal_word(given);
     std::transform(name.begin(), name.end(), name.begin(), [](unsigned char letter) { return std::toupper(letter); });
     v1::PlanState state = v1::PLAN_STATE_UNSPECIFIED;
     if (!v1::PlanState_Parse("PLAN_STATE_" + name, &state) || state == v1::PLAN_STATE_UNSPECIFIED) {
@@ -297,13 +296,11 @@ int print_graph(const session& context, const std::string& format, const std::st
 }
 
 /// Of a plan that the node has (with the steps' states), or of a plan file.
-int show_graph(session& context, const std::string& plan, const std::string& format, const submit_options& source) {
+int show_graph(session& context, const std::string& plan, const std::string& format, const source_options& source) {
   if (std::filesystem::exists(plan) || plan == "-") {
-    submit_options options = source;
-    options.file = plan;
-    const auto document = read_document(options);
-    if (!document) return fail(context, document.failure());
-    return print_graph(context, format, document->head().name(), plan_files::graph_of(*document));
+    const auto read = read_plan_source(plan, source);
+    if (!read) return fail(context, read.failure());
+    return print_graph(context, format, read->plan.head().name(), plan_files::graph_of(read->plan));
   }
   return with_plan(context, plan, [&](client& connection, plan_id id) -> result<int> {
     const auto status = connection.get_execution_plan_status(id, false);
@@ -318,7 +315,8 @@ int show_graph(session& context, const std::string& plan, const std::string& for
                        step.state(),
                        plan_files::describe_rules(step.condition(), step.trigger(), items)});
       if (step.needs_omitted() > 0) {
-        std::cerr << "warning: " << step.needs_omitted() << " needs of step " << step.name() << " are left out\n";
+        std::cerr << "warning: " << step.needs_omitted() << " needs of step " << one_line(step.name())
+                  << " are left out\n";
       }
     }
     return print_graph(context, format, status->plan().spec().name(), nodes);
@@ -360,24 +358,11 @@ void add_change(CLI::App& plans, session& context, const char* name, const char*
   });
 }
 
-void add_source_options(CLI::App& command, submit_options& options) {
-  auto* from = command
-                   .add_option("--from", options.from,
-                               "File format: hive (YAML or JSON), argo (a Workflow) or wfformat (WfFormat 1.4 to 1.6)")
-                   ->check(CLI::IsMember({"hive", "argo", "wfformat"}));
-  command.add_flag("--partial", options.is_partial, "With --from argo: skip unsupported features and list them")
-      ->needs(from);
-  command
-      .add_option("--time-scale", options.time_scale,
-                  "With --from wfformat: multiply each step's recorded run time by this factor (default 1)")
-      ->needs(from);
-}
-
 void add_submit(CLI::App& plans, session& context) {
   auto* command = plans.add_subcommand("submit", "Submit a plan file and print the plan's id.");
   auto options = std::make_shared<submit_options>();
   command->add_option("file", options->file, "Plan file in YAML or JSON, or - for standard input")->required();
-  add_source_options(*command, *options);
+  add_source_options(*command, options->source);
   auto* parent = command->add_option("--parent", options->parent, "Use this existing task as the plan's parent task");
   command->add_option("--title", options->title, "Title of the new parent task")->excludes(parent);
   command->add_option("-p,--param", options->parameters, "Set a plan parameter, as NAME=VALUE; repeatable")
@@ -450,7 +435,7 @@ void add_graph(CLI::App& plans, session& context) {
       plans.add_subcommand("graph", "Print the graph of a plan file, or of a submitted plan with its step states.");
   auto plan = std::make_shared<std::string>();
   auto format = std::make_shared<std::string>("dot");
-  auto source = std::make_shared<submit_options>();
+  auto source = std::make_shared<source_options>();
   command->add_option("plan", *plan, "Plan id, or a plan file")->required();
   command->add_option("-o,--output", *format, "dot (Graphviz) or mermaid")->check(CLI::IsMember({"dot", "mermaid"}));
   add_source_options(*command, *source);

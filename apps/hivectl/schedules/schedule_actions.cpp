@@ -9,8 +9,6 @@
 #include "base/duration.hpp"
 #include "base/time_text.hpp"
 #include "core/cron/calendar.hpp"
-#include "plan_files/plan_files.hpp"
-#include "plan_files/plan_warnings.hpp"
 #include "wire/schema/json_fields.hpp"
 
 namespace hive::hivectl {
@@ -75,18 +73,29 @@ result<void> set_policies(const set_schedule_options& options, v1::ScheduleSpec&
   return {};
 }
 
-result<void> set_work(const set_schedule_options& options, v1::ScheduleSpec& spec) {
-  if (!options.plan_file.empty()) {
-    if (options.has_task_options)
-      return error{errc::invalid_argument, "cannot be combined with a command or task options", "--plan"};
-    auto plan = plan_files::read_plan_file(options.plan_file);
-    if (!plan) return plan.failure();
-    for (const std::string& line : plan_files::find_warnings(*plan)) std::cerr << "warning: " << one_line(line) << "\n";
-    if (const auto set = set_parameters(options.parameters, plan->head()); !set) return set.failure();
-    *spec.mutable_plan() = plan->document();
-    spec.clear_task();
-    return {};
+/// A CronWorkflow also gives times and policies, which the options then override.
+result<void> set_plan(const set_schedule_options& options, v1::ScheduleSpec& spec, std::vector<v1::Limit>& locks) {
+  if (options.has_task_options)
+    return error{errc::invalid_argument, "cannot be combined with a command or task options", "--plan"};
+  v1::ScheduleSpec imported;
+  auto source = read_plan_source(options.plan_file, options.source, &imported);
+  if (!source) return source.failure();
+  print_plan_warnings(source->plan, options.source);
+  if (const auto set = set_parameters(options.parameters, source->plan.head()); !set) return set.failure();
+  if (!imported.cron().empty()) {
+    spec.clear_cron();
+    spec.clear_time_zone();
+    spec.clear_every_ms();
+    spec.clear_offset_ms();
+    spec.MergeFrom(imported);
   }
+  *spec.mutable_plan() = source->plan.document();
+  spec.clear_task();
+  locks = std::move(source->locks);
+  return {};
+}
+
+result<void> set_task(const set_schedule_options& options, v1::ScheduleSpec& spec) {
   if (!options.parameters.empty())
     return error{errc::invalid_argument, "applies only to a plan: add --plan", "--param"};
   if (!options.has_task_options && (spec.has_task() || spec.has_plan())) return {};
@@ -97,11 +106,11 @@ result<void> set_work(const set_schedule_options& options, v1::ScheduleSpec& spe
   return {};
 }
 
-result<void> set_all(const set_schedule_options& options, v1::ScheduleSpec& spec) {
+result<void> set_all(const set_schedule_options& options, v1::ScheduleSpec& spec, std::vector<v1::Limit>& locks) {
   spec.set_name(options.name);
+  if (auto set = options.plan_file.empty() ? set_task(options, spec) : set_plan(options, spec, locks); !set) return set;
   if (auto set = set_times(options.times, spec); !set) return set;
-  if (auto set = set_policies(options, spec); !set) return set;
-  return set_work(options, spec);
+  return set_policies(options, spec);
 }
 
 /// "30 2 * * MON-FRI; @monthly Europe/Berlin", "every 10m".
@@ -112,6 +121,7 @@ std::string describe_times(const v1::ScheduleSpec& spec) {
   }
   std::string text;
   for (const std::string& line : spec.cron()) text += (text.empty() ? "" : "; ") + line;
+  if (text.starts_with("CRON_TZ=") || text.starts_with("TZ=")) return text;
   return text + " " + (spec.time_zone().empty() ? "UTC" : spec.time_zone());
 }
 
@@ -199,11 +209,12 @@ void print_firings(const session& context, const v1::ScheduleStatus& status) {
 }  // namespace
 
 int set_schedule(session& context, const set_schedule_options& options) {
+  std::vector<v1::Limit> locks;
   v1::SetScheduleRequest request;
   request.set_is_new(options.is_new);
   request.set_is_dry_run(options.is_dry_run);
   if (options.is_new) {  // what is wrong here needs no node
-    if (const auto set = set_all(options, *request.mutable_spec()); !set) return fail(context, set.failure());
+    if (const auto set = set_all(options, *request.mutable_spec(), locks); !set) return fail(context, set.failure());
   }
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
@@ -212,8 +223,10 @@ int set_schedule(session& context, const set_schedule_options& options) {
     if (!known) return fail(context, known.failure());
     request.mutable_spec()->Swap(known->mutable_schedule()->mutable_spec());
     request.set_expected_revision(known->schedule().revision());
-    if (const auto set = set_all(options, *request.mutable_spec()); !set) return fail(context, set.failure());
+    if (const auto set = set_all(options, *request.mutable_spec(), locks); !set) return fail(context, set.failure());
   }
+  if (options.is_dry_run) locks.clear();
+  if (const auto provided = provide_locks(*connection, locks); !provided) return fail(context, provided.failure());
   const auto made = connection->set_schedule(std::move(request));
   if (!made && made.failure().code == errc::already_exists)
     return fail(made.failure(), "use hivectl schedule update " + options.name + " to change it");

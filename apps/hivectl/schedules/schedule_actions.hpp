@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/hivectl/arguments/plan_source.hpp"
 #include "apps/hivectl/tasks/task_actions.hpp"
 
 namespace hive::hivectl {
@@ -30,6 +31,7 @@ struct set_schedule_options {
   std::optional<std::uint64_t> firings_max;  // 0: no limit
   create_task_options task;
   std::string plan_file;
+  source_options source;
   std::vector<std::string> parameters;
   bool is_new = false;
   bool is_dry_run = false;

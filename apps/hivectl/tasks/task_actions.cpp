@@ -9,11 +9,13 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/executor/process_outcome.hpp"
+#include "apps/hivectl/arguments/earlier_form.hpp"
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/arguments/own_trace.hpp"
 #include "apps/hivectl/arguments/payload_argument.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "base/normal_word.hpp"
 #include "base/time_text.hpp"
 #include "base/utf8.hpp"
 
@@ -200,7 +202,7 @@ result<void> add_pairs(const std::vector<std::string>& texts, const std::string&
 result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options) {
   v1::ListTasksRequest request;
   for (const std::string& given : options.states) {
-    std::string name = given;
+    std::string name = normal_word(given);
     std::transform(name.begin(), name.end(), name.begin(), [](unsigned char letter) { return std::toupper(letter); });
     if (name == "PENDING") {
       for (const auto state : {v1::TASK_STATE_SCHEDULED, v1::TASK_STATE_BLOCKED, v1::TASK_STATE_QUEUED})
@@ -253,6 +255,7 @@ result<v1::TaskSpec> make_spec(const create_task_options& options) {
   spec.set_content_type(options.content_type);
   spec.set_idempotency_key(options.key);
   spec.set_trace_parent(own_trace());
+  spec.set_trace_state(own_trace_state());
   if (!options.command.empty()) {
     if (!options.payload.empty())
       return error{errc::invalid_argument, "cannot be combined with a command after --, which sets the payload",
@@ -262,6 +265,7 @@ result<v1::TaskSpec> make_spec(const create_task_options& options) {
   } else {
     auto payload = read_payload(options.payload);
     if (!payload) return payload.failure();
+    payload = decode_json_payload(*std::move(payload), options.content_type);
     if (const auto checked = check_payload(*payload, options.content_type); !checked)
       std::cerr << "warning: --payload " << one_line(checked.failure().message) << "\n";
     spec.set_payload(std::move(*payload));
@@ -293,7 +297,11 @@ int create_task(session& context, const create_task_options& options) {
   if (!spec) return fail(context, spec.failure());
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  const auto created = connection->create_task(std::move(*spec));
+  auto created = connection->create_task(*spec);
+  if (!created && created.failure().code == errc::already_exists && !spec->idempotency_key().empty() &&
+      to_earlier_form(*spec)) {
+    if (auto replayed = connection->create_task(*spec)) created = std::move(replayed);
+  }
   if (!created) return fail(context, created.failure());
   if (!options.is_waiting && !options.is_watching) {
     v1::TaskResultItem item;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <limits>
 #include <utility>
 
 #include "base/wording.hpp"
@@ -24,7 +25,7 @@ result<value> evaluate_size(const function_call& call) {
 
 result<value> evaluate_int(const function_call& call) {
   const value& what = call[0];
-  if (what.is_int()) return what;
+  if (what.is_int()) return value{what.as_int()};
   if (what.is_double()) {
     constexpr double beyond = 9223372036854775808.0;  // 2^63; CEL refuses -2^63 too, which a rounded number can be
     const double whole = std::trunc(what.as_double());
@@ -39,7 +40,9 @@ result<value> evaluate_int(const function_call& call) {
 
 result<value> evaluate_double(const function_call& call) {
   const value& what = call[0];
-  if (what.is_double()) return what;
+  if (what.is_too_large() && std::abs(what.as_double()) == std::numeric_limits<double>::max())
+    return refuse("double(): the number is beyond the range of a double");
+  if (what.is_double()) return value{what.as_double()};
   if (what.is_int()) return value{static_cast<double>(what.as_int())};
   if (!what.is_string()) return refuse_arguments(call);
   if (!call.cost.spend_bytes(what.as_string().size())) return out_of_work(call.cost);
@@ -52,6 +55,21 @@ result<value> evaluate_string(const function_call& call) {
   if (!pay_for_text(call[0], call.cost)) return out_of_work(call.cost);
   return produced(to_text(call[0]), call.cost);
 }
+
+/// Takes the strings that CEL takes.
+result<value> evaluate_bool(const function_call& call) {
+  if (call[0].is_bool()) return call[0];
+  if (!call[0].is_string()) return refuse_arguments(call);
+  const std::string& text = call[0].as_string();
+  if (text == "true" || text == "True" || text == "TRUE" || text == "t" || text == "T" || text == "1")
+    return value{true};
+  if (text == "false" || text == "False" || text == "FALSE" || text == "f" || text == "F" || text == "0")
+    return value{false};
+  return refuse("bool(): the string is neither true nor false");
+}
+
+/// Only marks its argument as shell code; see expression::unquoted_references().
+result<value> evaluate_raw(const function_call& call) { return call[0]; }
 
 result<value> evaluate_first(const function_call& call) {
   if (!call[0].is_list()) return refuse_arguments(call);
@@ -101,7 +119,7 @@ result<value> evaluate_range(const function_call& call) {
   return value{std::move(numbers)};
 }
 
-constexpr std::array<function, 17> functions{{
+constexpr std::array<function, 23> functions{{
     {"size", "size(TEXT, LIST or MAP)", 1, 1, false, evaluate_size},
     {"int", "int(NUMBER or TEXT)", 1, 1, false, evaluate_int},
     {"double", "double(NUMBER or TEXT)", 1, 1, false, evaluate_double},
@@ -119,20 +137,30 @@ constexpr std::array<function, 17> functions{{
     {"first", "LIST.first()", 1, 1, true, evaluate_first},
     {"last", "LIST.last()", 1, 1, true, evaluate_last},
     {"flatten", "LIST.flatten() or LIST.flatten(DEPTH)", 1, 2, true, evaluate_flatten},
+    {"bool", "bool(TEXT or BOOLEAN)", 1, 1, false, evaluate_bool, edition::second},
+    {"raw", "raw(VALUE)", 1, 1, false, evaluate_raw, edition::second},
+    {"trim", "TEXT.trim()", 1, 1, true, evaluate_trim, edition::second},
+    {"replace", "TEXT.replace(OLD, NEW) or TEXT.replace(OLD, NEW, COUNT)", 3, 4, true, evaluate_replace,
+     edition::second},
+    {"substring", "TEXT.substring(START) or TEXT.substring(START, END)", 2, 3, true, evaluate_substring,
+     edition::second},
+    {"indexOf", "TEXT.indexOf(PART) or TEXT.indexOf(PART, START)", 2, 3, true, evaluate_index_of, edition::second},
 }};
 
 }  // namespace
 
 const function* find_function(std::string_view name) {
   for (const function& known : functions) {
-    if (known.name == name) return &known;
+    if (known.name == name && known.since <= edition_scope::current()) return &known;
   }
   return nullptr;
 }
 
 std::vector<std::string> function_names() {
   std::vector<std::string> names;
-  for (const function& known : functions) names.emplace_back(known.name);
+  for (const function& known : functions) {
+    if (known.since <= edition_scope::current()) names.emplace_back(known.name);
+  }
   return names;
 }
 

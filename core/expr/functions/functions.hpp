@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/edition.hpp"
 #include "base/result.hpp"
 #include "core/expr/budget.hpp"
 #include "core/expr/regex/regex.hpp"
@@ -23,6 +24,7 @@ struct function {
   std::size_t arguments_max = 0;
   bool is_method = false;  // how a canonical text writes it
   result<value> (*evaluate)(const function_call& call) = nullptr;
+  edition since = edition::first;
 };
 
 struct function_call {
@@ -34,7 +36,7 @@ struct function_call {
   [[nodiscard]] const value& operator[](std::size_t index) const { return arguments[index]; }
 };
 
-/// Null if there is none of that name.
+/// Null if the current edition has none of that name.
 const function* find_function(std::string_view name);
 
 std::vector<std::string> function_names();
@@ -48,6 +50,9 @@ error refuse_arguments(const function_call& call);
 /// What has been made, with its cost taken; resource_exhausted if there is no room or work left for it.
 result<value> produced(std::string text, budget& cost);
 
+/// The position of `wanted` in `text`, from `from` on, in linear time.
+std::size_t find_text(std::string_view text, std::string_view wanted, std::size_t from);
+
 // Functions of texts; the others stand beside the table.
 result<value> evaluate_matches(const function_call& call);
 result<value> evaluate_starts_with(const function_call& call);
@@ -58,5 +63,9 @@ result<value> evaluate_upper_ascii(const function_call& call);
 result<value> evaluate_split(const function_call& call);
 result<value> evaluate_join(const function_call& call);
 result<value> evaluate_quote(const function_call& call);
+result<value> evaluate_trim(const function_call& call);
+result<value> evaluate_replace(const function_call& call);
+result<value> evaluate_substring(const function_call& call);
+result<value> evaluate_index_of(const function_call& call);
 
 }  // namespace hive::expr

@@ -36,13 +36,42 @@ std::strong_ordering compare_numbers(std::int64_t left, double right) {
   return right > whole ? std::strong_ordering::less : std::strong_ordering::greater;
 }
 
+error refuse_too_large() {
+  return refuse(
+      "the number is too large for exact arithmetic; round it with double(x), or make it text with string(x)");
+}
+
 std::strong_ordering compare_doubles(double left, double right) {
   if (left == right) return std::strong_ordering::equal;
   return left < right ? std::strong_ordering::less : std::strong_ordering::greater;
 }
 
+/// The digits of an integer of any size, without sign and leading zeros; nothing for any other value.
+std::optional<std::string> integer_digits(const value& what) {
+  if (!what.is_int() && !what.is_too_large()) return {};
+  const std::string text = to_text(what);
+  if (text.find_first_of(".eE") != std::string::npos) return {};
+  return text.substr(std::min(text.find_first_not_of("+-0"), text.size()));
+}
+
+/// Long identifiers often differ only in digits that a double lacks.
+std::optional<std::strong_ordering> compare_large_numbers(const value& left, const value& right) {
+  const auto is_negative = [](const value& what) { return what.is_int() ? what.as_int() < 0 : what.as_double() < 0; };
+  const auto one = integer_digits(left);
+  const auto other = integer_digits(right);
+  if (one && other && is_negative(left) == is_negative(right)) {
+    const auto order = one->size() != other->size() ? one->size() <=> other->size() : *one <=> *other;
+    return is_negative(left) ? 0 <=> order : order;
+  }
+  const bool are_alike = left.is_too_large() && right.is_too_large() && left.as_double() == right.as_double();
+  return are_alike ? std::optional{left.spelling() <=> right.spelling()} : std::nullopt;
+}
+
 /// Of two numbers; nothing if one is none.
 std::optional<std::strong_ordering> compare_numbers(const value& left, const value& right) {
+  if (left.is_too_large() || right.is_too_large()) {
+    if (const auto order = compare_large_numbers(left, right)) return order;
+  }
   if (left.is_int() && right.is_int()) return left.as_int() <=> right.as_int();
   if (left.is_int() && right.is_double()) return compare_numbers(left.as_int(), right.as_double());
   if (left.is_double() && right.is_int()) return 0 <=> compare_numbers(right.as_int(), left.as_double());
@@ -52,6 +81,7 @@ std::optional<std::strong_ordering> compare_numbers(const value& left, const val
 
 /// std::string compares bytes as unsigned, which for UTF-8 is also the order of code points.
 result<std::strong_ordering> compare(binary_operator which, const value& left, const value& right, budget& cost) {
+  if (!cost.spend_bytes(left.spelling().size() + right.spelling().size())) return out_of_work(cost);
   if (const auto order = compare_numbers(left, right)) return *order;
   if (left.is_bool() && right.is_bool()) return left.as_bool() <=> right.as_bool();
   if (!left.is_string() || !right.is_string()) return refuse_types(which, left, right);
@@ -181,7 +211,7 @@ std::string type_names(std::span<const value> values) {
 }
 
 result<bool> is_equal(const value& left, const value& right, budget& cost) {
-  if (!cost.spend(1)) return out_of_work(cost);
+  if (!cost.spend(1) || !cost.spend_bytes(left.spelling().size() + right.spelling().size())) return out_of_work(cost);
   if (const auto order = compare_numbers(left, right)) return *order == 0;
   if (left.is_null() && right.is_null()) return true;
   if (left.is_bool() && right.is_bool()) return left.as_bool() == right.as_bool();
@@ -193,6 +223,7 @@ result<bool> is_equal(const value& left, const value& right, budget& cost) {
 }
 
 result<value> negate(const value& what) {
+  if (what.is_too_large()) return refuse_too_large();
   if (what.is_double()) return value{-what.as_double()};
   if (!what.is_int()) return refuse("'-' does not take " + std::string{what.type_name()});
   return calculate(binary_operator::subtract, std::int64_t{0}, what.as_int());
@@ -206,6 +237,7 @@ result<value> apply(binary_operator which, const value& left, const value& right
     if (!is_same) return is_same.failure();
     return value{*is_same == (which == binary_operator::equal)};
   }
+  if (left.is_too_large() || right.is_too_large()) return refuse_too_large();
   if (left.is_int() && right.is_int()) return calculate(which, left.as_int(), right.as_int());
   const bool has_remainder = which == binary_operator::remainder;
   if (left.is_double() && right.is_double() && !has_remainder) {

@@ -16,14 +16,6 @@ bool are_texts(const function_call& call) {
   return true;
 }
 
-/// memmem() takes linear time whatever is searched; std::string::find() does not.
-std::size_t find_text(std::string_view text, std::string_view wanted, std::size_t from) {
-  if (wanted.empty()) return from;
-  const void* found = memmem(text.data() + from, text.size() - from, wanted.data(), wanted.size());
-  if (found == nullptr) return std::string_view::npos;
-  return static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
-}
-
 /// Replaces each letter between `first` and `last` by the one so far from it.
 result<value> shift_letters(const function_call& call, char first, char last, int distance) {
   if (!are_texts(call)) return refuse_arguments(call);
@@ -70,6 +62,14 @@ class splitter {
 };
 
 }  // namespace
+
+/// memmem() takes linear time whatever is searched; std::string::find() does not.
+std::size_t find_text(std::string_view text, std::string_view wanted, std::size_t from) {
+  if (wanted.empty()) return from;
+  const void* found = memmem(text.data() + from, text.size() - from, wanted.data(), wanted.size());
+  if (found == nullptr) return std::string_view::npos;
+  return static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
+}
 
 result<value> evaluate_matches(const function_call& call) {
   if (!are_texts(call)) return refuse_arguments(call);

@@ -4,12 +4,18 @@
 #include <array>
 #include <utility>
 
+#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
 #include "base/wording.hpp"
 
 namespace hive::expr {
 namespace {
+
+bool is_newer_function(std::string_view name) {
+  const edition_scope newest{edition::second};
+  return find_function(name) != nullptr;
+}
 
 struct operator_row {
   std::string_view sign;
@@ -299,7 +305,9 @@ class parser {
     node made = make(node_kind::call, name);
     made.called = find_function(name.text);
     if (made.called == nullptr) {
-      const std::string hint = suggest_function(name.text);
+      // Level 19 stores this message, so only a node that checks a request may give the better hint.
+      const bool is_newer = !wording_scope::is_level_19() && is_newer_function(name.text);
+      const std::string hint = is_newer ? " until all nodes of the cluster are upgraded" : suggest_function(name.text);
       return refuse_at(name.place, "there is no function '" + std::string{cut_utf8(name.text, 64)} + "'" + hint);
     }
     if (receiver != nullptr) {

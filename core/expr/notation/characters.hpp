@@ -10,6 +10,9 @@ constexpr bool is_digit(char letter) { return letter >= '0' && letter <= '9'; }
 constexpr bool is_name_start(char letter) {
   return (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') || letter == '_';
 }
+constexpr bool is_one_of(char letter, std::string_view letters) {
+  return letters.find(letter) != std::string_view::npos;
+}
 constexpr bool is_name_part(char letter) { return is_name_start(letter) || is_digit(letter); }
 
 /// The value of a hexadecimal digit, or -1.

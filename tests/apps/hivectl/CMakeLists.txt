@@ -2,3 +2,4 @@ hive_test(hivectl_tests SOURCES cluster_commands_test.cpp cluster_recovery_test.
           LINKS hive::hivectl_commands hive::executor hive::messages hive::actors hive::persistence hive::replication hive::gate nlohmann_json::nlohmann_json)
 add_dependencies(hivectl_tests hivectl hive-worker hived hive-bench)
 target_compile_definitions(hivectl_tests PRIVATE HIVE_PROGRAM_FOLDER="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+add_subdirectory(arguments)

@@ -22,7 +22,7 @@ expr::value read(const std::string& json) {
 
 /// What comes out, with its type: 2 and 2.0 are written alike.
 std::string described(const result<expr::value>& what) {
-  return what ? std::string{what->type_name()} + " " + write_json(*what) : "error";
+  return what ? std::string{what->type_name()} + " " + write_json(*what, expr::whole_double::by_value) : "error";
 }
 
 std::string outcome(const std::string& source, const std::string& names) {

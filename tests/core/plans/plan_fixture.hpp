@@ -138,6 +138,7 @@ class plan_fixture {
     create.mutable_begin()->set_parent_task_id(parent);
     create.mutable_begin()->set_idempotency_key(key_name);
     head.set_arguments(checked->arguments);
+    *head.mutable_number_spellings() = checked->number_spellings;
     *create.mutable_begin()->mutable_document() = std::move(head);
     for (auto& planned : checked->steps) *create.add_steps() = std::move(planned);
     return command;

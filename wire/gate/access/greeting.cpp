@@ -10,7 +10,9 @@
 
 #include <poll.h>
 #include <sys/socket.h>
+#include <sstream>
 
+#include "base/text_file.hpp"
 #include "wire/gate/access/basp_format.hpp"
 
 namespace hive::gate {
@@ -153,12 +155,18 @@ result<void> greet_node(int socket, std::string_view token, milliseconds timeout
 }
 
 result<std::string> read_token_file(const std::string& path) {
+  constexpr std::streamsize token_file_bytes_max = 16 << 10;
   std::error_code unknown;
   if (!std::filesystem::exists(path, unknown) && !unknown)
     return error{errc::not_found, "the token file " + path + " does not exist", "client.token_file"};
-  std::ifstream file(path);
+  std::ifstream file(path, std::ios::binary);
+  std::string bytes(token_file_bytes_max, '\0');
+  bytes.resize(static_cast<std::size_t>(file.read(bytes.data(), token_file_bytes_max).gcount()));
+  const auto text = decode_text_file(bytes);
+  if (!text)
+    return error{errc::invalid_argument, "the token file " + path + " " + text.failure().message, "client.token_file"};
   std::string token;
-  if (!(file >> token))
+  if (!(std::istringstream{*text} >> token))
     return error{errc::invalid_argument, "the token file " + path + " cannot be read, or is empty",
                  "client.token_file"};
   if (token.size() > greeting_bytes_max / 2 || !std::all_of(token.begin(), token.end(), is_token_letter))

@@ -1,0 +1,255 @@
+#include "core/expr/process_template.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/edition.hpp"
+#include "base/utf8.hpp"
+#include "core/expr/json_template.hpp"
+#include "core/expr/shell/command_words.hpp"
+#include "core/expr/shell/shell_context.hpp"
+#include "core/expr/shell/shell_script.hpp"
+#include "core/expr/text_template.hpp"
+
+namespace hive::expr {
+namespace {
+
+constexpr std::size_t shown_source_bytes_max = 100;
+constexpr std::size_t escaped_names_max = 10;
+
+/// Strings of a payload that a program runs as code.
+struct code_field {
+  std::string key;
+  std::size_t first = 0;  // in a list
+  std::size_t last = 0;
+  bool is_shell = false;
+  std::string program;
+
+  [[nodiscard]] bool covers(const json_place& place) const {
+    const std::size_t depth = key == "script" || key == "stdin" ? 1 : 2;
+    return place.key == key && place.depth == depth && place.index >= first && place.index <= last;
+  }
+};
+
+std::vector<std::string> words_of(const value& words) {
+  std::vector<std::string> texts;
+  if (!words.is_list()) return texts;
+  for (const value& word : words.as_list()) texts.push_back(to_text(word));
+  return texts;
+}
+
+void add_code_field(const code_source& code, const std::string& key, std::size_t words, std::vector<code_field>& to) {
+  using place = code_source::place;
+  if (code.from == place::standard_input) to.push_back({"stdin", 0, 0, code.is_shell, code.program});
+  if (code.from == place::word) to.push_back({key, code.index, code.index, code.is_shell, code.program});
+  if (code.from == place::remaining) to.push_back({key, code.index, words, false, code.program});
+}
+
+std::vector<code_field> find_code_fields(const value& payload) {
+  std::vector<code_field> fields;
+  const value script = payload.member("script");
+  if (!script.is_string()) {
+    const std::vector<std::string> words = words_of(payload.member("argv"));
+    add_code_field(find_code(words), "argv", words.size(), fields);
+    return fields;
+  }
+  // The worker appends the script's path to the interpreter. `sh -c PATH` starts the file as a program.
+  for (auto words : {words_of(payload.member("interpreter")), interpreter_words(script.as_string())}) {
+    if (words.empty()) continue;
+    words.emplace_back("script");
+    const code_source code = find_code(words);
+    const bool names_script = code.index + 1 == words.size();
+    if (code.is_shell && code.from == code_source::place::word && names_script) continue;
+    add_code_field(code, "interpreter", words.size(), fields);
+    const std::string name = words.front().substr(words.front().rfind('/') + 1);
+    fields.push_back({"script", 0, 0, code.is_shell, code.program.empty() ? name : code.program});
+    break;
+  }
+  return fields;
+}
+
+/// Whether an expression may choose the program or its options, so that the code fields are known only later.
+bool has_computed_program(const value& payload, const std::vector<code_field>& fields) {
+  const auto is_template = [](const std::string& text) { return text.find("${{") != std::string::npos; };
+  const value script = payload.member("script");
+  std::vector<std::string> words = words_of(payload.member(script.is_string() ? "interpreter" : "argv"));
+  if (script.is_string() && words.empty()) words = interpreter_words(script.as_string());
+  if (payload.member("argv").is_string() || payload.member("interpreter").is_string()) return true;
+  // The last argument cannot turn another argument into code.
+  if (!script.is_string() && !words.empty() && !payload.member("stdin").is_string()) words.pop_back();
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (!is_template(words[i])) continue;
+    return fields.empty() || fields.front().key != "argv" || i != fields.front().first;
+  }
+  return false;
+}
+
+using text_source = std::function<result<std::string>(const expression&)>;
+
+struct shell_code {
+  std::string text;
+  std::vector<shell_value> values;
+  std::vector<const expression*> expressions;  // one for each value
+};
+
+result<shell_code> make_shell_code(const text_template& source, const text_source& text_of, budget& cost) {
+  const error has_nul{errc::invalid_argument, "shell code cannot contain a NUL character", {}};
+  shell_code code;
+  std::uint64_t bytes = 0;
+  for (const text_template::part& part : source.parts()) {
+    if (part.text.find(shell_hole) != std::string::npos) return has_nul;
+    code.text += part.text;
+    for (const expression& embedded : part.embedded) {
+      auto text = text_of(embedded);
+      if (!text) return text.failure();
+      if (text->find(shell_hole) != std::string::npos) return has_nul;
+      bytes += text->size();
+      if (bytes > budget::result_bytes_max) return result_too_large();
+      shell_value one;
+      one.has_quote = embedded.calls("quote");
+      one.is_quote = embedded.is_call_of("quote");
+      one.is_trusted = embedded.unquoted_references().empty();
+      if (text->empty() || (one.is_trusted && !one.has_quote)) {
+        code.text += *text;
+        continue;
+      }
+      one.source = cut_utf8(embedded.to_text(), shown_source_bytes_max);
+      one.text = *std::move(text);
+      code.text += shell_hole;
+      code.values.push_back(std::move(one));
+      code.expressions.push_back(&embedded);
+    }
+  }
+  auto filled = fill_shell_script(code.text, code.values, cost);
+  if (!filled) return filled.failure();
+  if (filled->size() > budget::result_bytes_max) return result_too_large();
+  code.text = *std::move(filled);
+  return code;
+}
+
+/// A field that is one expression, apart from white space, is the command.
+bool is_one_expression(const text_template& source) {
+  std::size_t count = 0;
+  for (const text_template::part& part : source.parts()) {
+    if (part.text.find_first_not_of(" \t\r\n") != std::string::npos) return false;
+    count += part.embedded.size();
+  }
+  return count == 1;
+}
+
+const code_field* field_at(const std::vector<code_field>& fields, const json_place& place) {
+  const auto found =
+      std::find_if(fields.begin(), fields.end(), [&](const code_field& one) { return one.covers(place); });
+  return found == fields.end() ? nullptr : &*found;
+}
+
+/// JSON cannot carry every spelling of a number, and workers of release 1.0.0 would respell the others.
+value with_numbers_as_text(const value& what, const json_place& place) {
+  const bool is_words = place.key == "argv" || place.key == "interpreter" || place.key == "env";
+  const bool is_text = place.depth == (is_words ? 2 : 1) && (is_words || place.key == "stdin" || place.key == "script");
+  if (is_text) return has_spelled_number(what) ? value{to_text(what)} : what;
+  if (!is_words || place.depth != 1 || !what.is_list()) return what;
+  list words;
+  for (const value& word : what.as_list()) words.push_back(has_spelled_number(word) ? value{to_text(word)} : word);
+  return value{std::move(words)};
+}
+
+/// The payload's size is bounded, and filling it is paid for, so reading it is free.
+result<value> read_process_payload(std::string_view payload) {
+  budget cost;
+  cost.work_left = ~std::uint64_t{0};
+  return read_json(payload, cost);
+}
+
+result<filled_process> fill_fields(std::string_view payload, const std::vector<code_field>& fields, scope& from,
+                                   budget& cost) {
+  filled_process filled;
+  const text_source evaluate = [&](const expression& embedded) -> result<std::string> {
+    const auto what = embedded.evaluate(from, cost);
+    if (!what) return what.failure();
+    return to_text(*what);
+  };
+  const template_filler fill = [&](const text_template& source, const json_place& place) -> result<value> {
+    const code_field* const field = field_at(fields, place);
+    if (field == nullptr || !field->is_shell || is_one_expression(source)) {
+      const auto what = source.evaluate(from, cost);
+      return what ? with_numbers_as_text(*what, place) : what;
+    }
+    auto code = make_shell_code(source, evaluate, cost);
+    if (!code) return code.failure();
+    for (const shell_value& one : code->values) {
+      const bool is_new = std::find(filled.escaped.begin(), filled.escaped.end(), one.source) == filled.escaped.end();
+      if (one.was_escaped && is_new && filled.escaped.size() < escaped_names_max) filled.escaped.push_back(one.source);
+    }
+    return value{std::move(code->text)};
+  };
+  auto json = fill_json_template(payload, fill, cost);
+  if (!json) return json.failure();
+  filled.payload = *std::move(json);
+  return filled;
+}
+
+result<void> add_risks(const text_template& source, const code_field& field, std::vector<code_risk>& risks) {
+  if (!field.is_shell) {
+    for (const text_template::part& part : source.parts()) {
+      for (const expression& embedded : part.embedded) risks.push_back({embedded.text_references(), field.program});
+    }
+    return {};
+  }
+  const text_source sample = [](const expression& embedded) -> result<std::string> {
+    return std::string{embedded.calls("quote") ? "'x'" : "x"};
+  };
+  budget cost;
+  const auto code = make_shell_code(source, sample, cost);
+  if (!code) return code.failure();
+  for (std::size_t i = 0; i < code->values.size(); ++i) {
+    const shell_value& one = code->values[i];
+    if (!one.evaluator.empty()) {
+      risks.push_back({code->expressions[i]->text_references(), one.evaluator});
+    } else if (one.is_command) {
+      risks.push_back({code->expressions[i]->unquoted_references(), {}});
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost) {
+  if (!has_second_edition() || !may_have_templates(payload)) return fill_fields(payload, {}, from, cost);
+  const auto source = read_process_payload(payload);
+  if (!source) return source.failure();
+  std::vector<code_field> fields = find_code_fields(*source);
+  if (!has_computed_program(*source, fields)) return fill_fields(payload, fields, from, cost);
+  // The first pass costs the same work as the second, and a step pays only for one.
+  budget trial = cost;
+  auto plain = fill_fields(payload, {}, from, trial);
+  const auto known = plain ? read_process_payload(plain->payload) : result<value>{plain.failure()};
+  if (known) fields = find_code_fields(*known);
+  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost);
+  cost = trial;
+  return known ? std::move(plain) : result<filled_process>{known.failure()};
+}
+
+result<std::vector<code_risk>> check_process_template(std::string_view payload) {
+  std::vector<code_risk> risks;
+  if (!has_second_edition() || !may_have_templates(payload)) return risks;
+  const auto source = read_process_payload(payload);
+  if (!source) return source.failure();
+  const std::vector<code_field> fields = find_code_fields(*source);
+  if (fields.empty()) return risks;
+  const template_filler check = [&](const text_template& found, const json_place& place) -> result<value> {
+    const code_field* const field = field_at(fields, place);
+    if (field == nullptr || is_one_expression(found)) return value{true};
+    const auto added = add_risks(found, *field, risks);
+    return added ? result<value>{value{true}} : added.failure();
+  };
+  budget cost;
+  cost.work_left = ~std::uint64_t{0};
+  const auto checked = fill_json_template(payload, check, cost);
+  if (!checked) return checked.failure();
+  return risks;
+}
+
+}  // namespace hive::expr

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "core/expr/expression.hpp"
+
+// Templates in the payload of a process (docs/use/passing-data.md). Unlike other payloads, it can contain shell code.
+namespace hive::expr {
+
+struct filled_process {
+  std::string payload;
+  /// The expressions whose values contained shell syntax and were passed as text, each once.
+  std::vector<std::string> escaped;
+};
+
+/// As fill_json_template(), but values in shell code cannot start commands (shell/shell_script.hpp). In the first
+/// edition, the two functions do the same.
+result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost);
+
+/// A value that can become code, whatever hive does.
+struct code_risk {
+  std::vector<std::vector<std::string>> references;  // whose text reaches the program
+  std::string program;                               // empty: the value chooses the program
+};
+
+/// Checks a payload whose templates are valid. invalid_argument if quote() stands where it cannot protect a value.
+result<std::vector<code_risk>> check_process_template(std::string_view payload);
+
+}  // namespace hive::expr

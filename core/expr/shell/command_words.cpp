@@ -1,0 +1,153 @@
+#include "core/expr/shell/command_words.hpp"
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "core/expr/notation/characters.hpp"
+
+namespace hive::expr {
+namespace {
+
+using code_place = code_source::place;
+using word_span = std::span<const std::string>;
+
+constexpr std::size_t searched_words_max = 256;
+
+bool is_among(std::string_view word, std::initializer_list<std::string_view> known) {
+  return std::find(known.begin(), known.end(), word) != known.end();
+}
+
+std::string_view program_of(std::string_view word) { return word.substr(word.rfind('/') + 1); }
+
+bool is_shell_name(std::string_view name) {
+  return is_among(name, {"sh", "bash", "dash", "ash", "ksh", "ksh93", "mksh", "zsh", "posh", "yash", "rbash"});
+}
+
+bool is_interpreter_name(std::string_view name) {
+  name = name.substr(0, name.find_last_not_of("0123456789.") + 1);  // python3.12
+  return is_among(name, {"python", "pypy", "perl", "ruby", "node", "nodejs", "php", "lua", "Rscript", "R", "julia",
+                         "fish", "csh", "tcsh", "pwsh", "psql", "mysql", "sqlite", "duckdb"});
+}
+
+/// Runs the command that follows its options.
+bool is_wrapper_name(std::string_view name) {
+  return is_among(
+      name, {"env",  "timeout", "nice",    "ionice", "nohup",   "sudo", "doas",      "setsid",  "stdbuf",  "time",
+             "exec", "command", "busybox", "chrt",   "taskset", "tini", "dumb-init", "unshare", "nsenter", "srun"});
+}
+
+/// Runs a command that follows operands of its own, such as an image or a lock file.
+bool is_launcher_name(std::string_view name) {
+  return is_among(name, {"docker", "podman", "kubectl", "apptainer", "singularity", "chroot", "flock", "gosu",
+                         "su-exec", "conda", "uv", "poetry", "xargs"});
+}
+
+bool is_option(std::string_view word) { return word.size() > 1 && word.front() == '-'; }
+
+bool names_standard_input(word_span words, std::size_t at) {
+  return at >= words.size() || is_among(words[at], {"-", "/dev/stdin", "/dev/fd/0"});
+}
+
+code_source code_of_shell(word_span words, std::size_t shell) {
+  bool has_command = false;
+  bool reads_input = false;
+  std::size_t at = shell + 1;
+  while (at < words.size() && (words[at].starts_with('-') || words[at].starts_with('+'))) {
+    const std::string& option = words[at++];
+    if (option == "--" || option == "-") break;
+    if (option.starts_with("--")) {
+      at += is_among(option, {"--rcfile", "--init-file"}) ? 1 : 0;
+      continue;
+    }
+    for (const char letter : option) {
+      has_command = has_command || letter == 'c';
+      reads_input = reads_input || letter == 's';
+      at += letter == 'o' || letter == 'O' ? 1 : 0;
+    }
+  }
+  const bool is_input = reads_input || names_standard_input(words, at);
+  const code_place from = has_command ? code_place::word : is_input ? code_place::standard_input : code_place::file;
+  return {from, at, true, std::string{program_of(words[shell])}};
+}
+
+code_source code_of_interpreter(word_span words, std::size_t interpreter) {
+  const std::string name{program_of(words[interpreter])};
+  const bool is_database = name.find("sql") != std::string::npos || name == "duckdb";
+  for (std::size_t at = interpreter + 1; at < words.size() && words[at] != "-"; ++at) {
+    const std::string& word = words[at];
+    const bool is_short = is_option(word) && word[1] != '-' && word.size() <= 5;
+    const bool takes_code =
+        is_short && std::string_view{name == "php" ? "r" : "ceE"}.find(word.back()) != std::string::npos;
+    if (takes_code || is_among(word, {"--eval", "--command", "--execute", "-Command"}))
+      return {code_place::word, at + 1, false, name};
+    if (!is_option(word) && !is_database) return {code_place::file, at, false, name};
+  }
+  return {code_place::standard_input, 0, false, name};
+}
+
+/// The index of the word after the first of `options`; words.size() if there is none.
+std::size_t after_option(word_span words, std::size_t from, std::initializer_list<std::string_view> options) {
+  for (std::size_t at = from; at < words.size(); ++at) {
+    if (is_among(words[at], options)) return at + 1;
+  }
+  return words.size();
+}
+
+code_source code_of_program(word_span words, std::size_t at) {
+  const std::string name{program_of(words[at])};
+  if (is_shell_name(name)) return code_of_shell(words, at);
+  if (is_interpreter_name(name)) return code_of_interpreter(words, at);
+  if (is_among(name, {"eval", "trap", "let", "alias", "watch", "parallel", "ssh"}))
+    return {code_place::remaining, at + 1, false, name};
+  if (is_among(name, {"awk", "gawk", "mawk"})) {
+    std::size_t code = at + 1;
+    while (code < words.size() && is_option(words[code]) && words[code] != "-f")
+      code += is_among(words[code], {"-v", "-F"}) ? 2 : 1;
+    return {code_place::word, code, false, name};
+  }
+  if (name == "env" && at + 2 < words.size() && words[at + 1] == "-S" && words[at + 2].find(' ') != std::string::npos)
+    return {code_place::word, at + 2, false, "env -S"};
+  const bool has_command_option =
+      is_among(name, {"su", "runuser", "script"}) ||
+      (name == "flock" && std::none_of(words.begin(), words.end(),
+                                       [](const std::string& word) { return is_shell_name(program_of(word)); }));
+  const std::size_t code = has_command_option ? after_option(words, at + 1, {"-c", "-lc", "--command"}) : words.size();
+  return code < words.size() ? code_source{code_place::word, code, true, name} : code_source{};
+}
+
+}  // namespace
+
+code_source find_code(std::span<const std::string> words) {
+  const std::size_t searched = std::min(words.size(), searched_words_max);
+  bool is_launched = false;
+  for (std::size_t at = 0; at < searched; ++at) {
+    if (code_source found = code_of_program(words, at); found.from != code_place::none) return found;
+    const std::string& word = words[at];
+    is_launched = is_launched || is_launcher_name(program_of(word));
+    const bool is_setting =
+        at > 0 && (is_option(word) || is_option(words[at - 1]) || word.find('=') != std::string::npos ||
+                   (!word.empty() && is_digit(word.front())));
+    if (!is_launched && !is_setting && !is_wrapper_name(program_of(word))) break;
+  }
+  // Behind a wrapper that is not listed above, only `SHELL -c` is unmistakable.
+  for (std::size_t at = 1; at < searched; ++at) {
+    if (!is_shell_name(program_of(words[at]))) continue;
+    if (code_source found = code_of_shell(words, at); found.from == code_place::word) return found;
+  }
+  return {};
+}
+
+std::vector<std::string> interpreter_words(std::string_view script) {
+  constexpr std::string_view blanks = " \t\r";
+  std::vector<std::string> words;
+  const std::string_view line = script.starts_with("#!") ? script.substr(2, script.find('\n') - 2) : "";
+  for (std::size_t at = line.find_first_not_of(blanks); at != std::string_view::npos;) {
+    const std::size_t end = std::min(line.find_first_of(blanks, at), line.size());
+    words.emplace_back(line.substr(at, end - at));
+    at = line.find_first_not_of(blanks, end);
+  }
+  if (words.empty()) words.emplace_back("/bin/sh");
+  return words;
+}
+
+}  // namespace hive::expr

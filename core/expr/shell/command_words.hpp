@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+// Finds where a command line takes code. The rules depend on the answers, so changing them needs a new edition.
+namespace hive::expr {
+
+/// Where a command takes its code from.
+struct code_source {
+  enum class place : std::uint8_t {
+    none,
+    word,       // the word at `index`
+    remaining,  // all words from `index` on
+    file,       // the file that the word at `index` names
+    standard_input,
+  };
+  place from = place::none;
+  std::size_t index = 0;
+  bool is_shell = false;  // a POSIX shell reads the code exactly as it is given
+  std::string program;    // without its folder
+};
+
+/// Recognizes shells behind options and wrappers (`timeout 5 bash -euo pipefail -c CODE`), other common interpreters,
+/// and commands such as `eval` and `ssh`. O(words squared) at worst.
+code_source find_code(std::span<const std::string> words);
+
+/// The words of a script's `#!` line, or /bin/sh if it has none.
+std::vector<std::string> interpreter_words(std::string_view script);
+
+}  // namespace hive::expr

@@ -1,0 +1,245 @@
+#include "core/expr/shell/shell_scanner.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/expr/notation/characters.hpp"
+
+namespace hive::expr {
+namespace {
+
+constexpr std::size_t shell_depth_max = 64;
+
+bool is_quoted_context(shell_context context) {
+  return context == shell_context::double_quotes || context == shell_context::quoted_braces ||
+         context == shell_context::inner_quotes || context == shell_context::here_document || !has_quoting(context);
+}
+
+}  // namespace
+
+std::string shell_scanner::script() && {
+  commands(false);
+  return std::move(out_);
+}
+
+char shell_scanner::peek(std::size_t ahead) const {
+  return ahead < rest_.size() ? rest_[rest_.size() - 1 - ahead] : '\n';
+}
+
+bool shell_scanner::sees(std::string_view text) const {
+  return text.size() <= rest_.size() && std::equal(text.begin(), text.end(), rest_.rbegin());
+}
+
+char shell_scanner::drop() {
+  const char letter = rest_.back();
+  rest_.pop_back();
+  return letter;
+}
+
+char shell_scanner::take() {
+  out_ += drop();
+  return out_.back();
+}
+
+bool shell_scanner::take(std::string_view text) {
+  if (!sees(text)) return false;
+  out_ += text;
+  rest_.resize(rest_.size() - text.size());
+  return true;
+}
+
+void shell_scanner::put_back(std::string_view text) { rest_.append(text.rbegin(), text.rend()); }
+
+/// Bounds the recursion. After true, the caller decrements the depth when it is done.
+bool shell_scanner::enter() {
+  const bool has_room = fill_.depth < shell_depth_max;
+  fill_.depth += has_room ? 1 : 0;
+  fill_.is_uncertain = fill_.is_uncertain || !has_room;
+  return has_room;
+}
+
+/// One character or construct of an unquoted word.
+void shell_scanner::word_part(command& in, shell_context context) {
+  if (take("'")) return single_quotes(in, shell_context::single_quotes);
+  if (take("$'")) return single_quotes(in, shell_context::dollar_quotes);
+  if (take("\"")) return expanded_text(in, shell_context::double_quotes);
+  if (!expansion(in, context)) in.word += take();
+}
+
+void shell_scanner::single_quotes(command& in, shell_context context) {
+  while (!is_done()) {
+    if (take("'")) return;
+    if (peek() == shell_hole) {
+      place_value(in, context);
+      continue;
+    }
+    in.word += take();
+    if (context != shell_context::dollar_quotes || out_.back() != '\\' || is_done()) continue;
+    if (peek() == '\'' || peek() == shell_hole) fill_.is_uncertain = true;  // dash would end the quotes here
+    if (peek() != shell_hole) take();
+  }
+  fill_.is_uncertain = true;
+}
+
+/// Double quotes up to the closing one, or a here-document up to the end of the text.
+void shell_scanner::expanded_text(command& in, shell_context context) {
+  const bool is_document = context == shell_context::here_document;
+  while (!is_done()) {
+    if (!is_document && take("\"")) return;
+    if (!expansion(in, context)) in.word += take();
+  }
+  if (!is_document) fill_.is_uncertain = true;
+}
+
+/// False if the next character stands for itself.
+bool shell_scanner::expansion(command& in, shell_context context) {
+  const char letter = peek();
+  if (letter == shell_hole) {
+    place_value(in, context);
+  } else if (letter == '\\') {
+    if (!separate_from_value()) backslash(in, context);
+  } else if (letter == '$') {
+    if (!separate_from_value()) dollar(in, context);
+  } else if (letter == '`') {
+    backticks(context);
+    in.word += 'x';
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void shell_scanner::backslash(command& in, shell_context context) {
+  take();
+  if (is_done()) return;
+  const char escaped = take();
+  const bool is_special = is_one_of(escaped, context == shell_context::here_document ? "$`\\" : "$`\\\"");
+  if (escaped == '\n') return;
+  if (is_quoted_context(context) && !is_special) in.word += '\\';
+  in.word += escaped;
+}
+
+/// A `$` or `\` just before a value would combine with it. That is allowed for a simple word. For any other value, the
+/// character is escaped.
+bool shell_scanner::separate_from_value() {
+  if (peek(1) != shell_hole) return false;
+  const std::string& text = fill_.values[fill_.next_value].text;
+  const char sign = drop();
+  if (std::all_of(text.begin(), text.end(), [](char one) { return is_name_part(one) || is_one_of(one, ".-/"); })) {
+    drop();
+    put_back(sign + text);
+    ++fill_.next_value;
+  } else {
+    put_back(std::string{'\\', sign});
+  }
+  return true;
+}
+
+void shell_scanner::dollar(command& in, shell_context context) {
+  take();
+  in.word += 'x';  // for whatever it expands to
+  if (sees("\\\n")) fill_.is_uncertain = true;
+  if (take("$")) {
+    if (peek() == shell_hole || is_one_of(peek(), "({['")) fill_.is_uncertain = true;  // bash may look at the second $
+    return;
+  }
+  if (!is_one_of(peek(), "({[") || !enter()) return;
+  if (take("((")) {
+    arithmetic('(', ')', shell_context::arithmetic);
+  } else if (take("(")) {
+    commands(true);
+  } else if (take("[")) {
+    arithmetic('[', ']', shell_context::restricted);
+  } else {
+    braces(context);
+  }
+  --fill_.depth;
+}
+
+void shell_scanner::braces(shell_context outside) {
+  take();
+  if (is_one_of(peek(), " \t\n|")) fill_.is_uncertain = true;  // a command substitution in some shells
+  bool has_name = false;
+  for (; is_name_part(peek()) || (!has_name && is_one_of(peek(), "@*")); has_name = true) take();
+  // Subscripts and offsets are arithmetic; only defaults and patterns are ordinary words.
+  const bool is_word = has_name && (is_one_of(peek(), "-=+?#%/") || (peek() == ':' && is_one_of(peek(1), "-=+?")));
+  const bool is_quoted = is_quoted_context(outside);
+  const bool is_restricted = !is_word || (is_quoted && outside != shell_context::double_quotes);
+  restrictions_ += is_restricted ? 1 : 0;
+  command inside;
+  while (!is_done() && peek() != '}') {
+    if (!is_quoted) {
+      word_part(inside, shell_context::braces);
+    } else if (take("\"")) {
+      expanded_text(inside, shell_context::inner_quotes);
+    } else if (take("'")) {
+      apostrophe_in_quoted_braces();
+    } else if (!expansion(inside, shell_context::quoted_braces)) {
+      take();
+    }
+  }
+  restrictions_ -= is_restricted ? 1 : 0;
+  if (!take("}")) fill_.is_uncertain = true;
+}
+
+/// Some shells take it for a quote and others do not. That makes no difference if a second one follows simple text.
+void shell_scanner::apostrophe_in_quoted_braces() {
+  while (!is_done() && peek() != shell_hole && !is_one_of(peek(), "'\"}$`\\")) take();
+  if (!take("'")) fill_.is_uncertain = true;
+}
+
+/// Scans to the end of `$((`, `((` or `$[`, which has been taken.
+void shell_scanner::arithmetic(char opening, char closing, shell_context context) {
+  command inside;
+  std::size_t depth = 0;
+  ++restrictions_;
+  while (!is_done() && (peek() != closing || depth > 0)) {
+    // Shells disagree on quotes here, and dash reads `((` and `$[` as commands.
+    if (is_one_of(peek(), "'\"") || (context == shell_context::restricted && (sees("<<") || sees(" #"))))
+      fill_.is_uncertain = true;
+    if (expansion(inside, context)) continue;
+    const char letter = take();
+    if (letter == opening) ++depth;
+    if (letter == closing) --depth;
+  }
+  --restrictions_;
+  if (!take(closing == ')' ? "))" : "]")) fill_.is_uncertain = true;
+}
+
+/// A shell finds the closing backtick first, removes one layer of backslashes, and then reads the commands.
+void shell_scanner::backticks(shell_context outside) {
+  take();
+  std::string written;
+  std::string code;
+  while (!is_done() && peek() != '`') {
+    written += drop();
+    const bool is_escape = written.back() == '\\' && !is_done() && peek() != shell_hole;
+    if (!is_escape) {
+      code += written.back();
+      continue;
+    }
+    const char escaped = drop();
+    written += escaped;
+    const bool is_quote = escaped == '"' && is_quoted_context(outside);
+    if (is_quote && outside != shell_context::double_quotes) fill_.is_uncertain = true;
+    if (escaped == '\n') continue;
+    if (!is_quote && !is_one_of(escaped, "$`\\")) code += '\\';
+    code += escaped;
+  }
+  if (code.find(shell_hole) == std::string::npos) {
+    out_ += written;
+  } else {
+    // Quoting inside backticks inside "${ }" differs between shells.
+    const bool is_unclear =
+        outside == shell_context::quoted_braces || outside == shell_context::inner_quotes || restrictions_ > 0;
+    fill_.is_uncertain = fill_.is_uncertain || is_unclear;
+    if (!fill_.cost.spend_bytes(2 * code.size())) fill_.failure = out_of_work(fill_.cost);
+    const std::string filled = shell_scanner{code, fill_, rest_.empty() ? after_end_ : '\n'}.script();
+    // bash looks for $( in the whole word before it runs the backticks, and does not see the quotes inside them.
+    out_ += with_backslashes(filled, outside == shell_context::double_quotes ? "\\`$\"" : "\\`$");
+    if (!fill_.cost.spend_bytes(2 * filled.size())) fill_.failure = out_of_work(fill_.cost);
+  }
+  if (!take("`")) fill_.is_uncertain = true;
+}
+
+}  // namespace hive::expr

@@ -1,0 +1,129 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/expr/shell/command_words.hpp"
+#include "core/expr/shell/shell_context.hpp"
+#include "core/expr/shell/shell_script.hpp"
+
+// Private to this folder: the scanner behind fill_shell_script().
+namespace hive::expr {
+
+/// Shared by the scanner of a script and the scanners of its parts.
+struct shell_fill {
+  std::span<shell_value> values;
+  budget& cost;
+  std::size_t depth = 0;
+  std::size_t next_value = 0;
+  /// Set where shells would read the script in different ways, or the scanner cannot follow it. All later values are
+  /// restricted.
+  bool is_uncertain = false;
+  std::optional<error> failure = {};
+};
+
+/// Copies a script from left to right, as a shell would read it. At each hole it chooses the form of the value, and
+/// then scans that form like any other code, so it always knows the context of the script that it really produces.
+class shell_scanner {
+ public:
+  /// `after_end` is what a value at the very end is followed by.
+  shell_scanner(std::string_view text, shell_fill& fill, char after_end = '\n')
+      : rest_(text.rbegin(), text.rend()), fill_(fill), after_end_(after_end) {}
+
+  /// Scans all of the text as commands, and returns it with its values.
+  std::string script() &&;
+
+ private:
+  enum class target : std::uint8_t { none, file, descriptor, here_string };
+
+  /// The simple command that is being read.
+  struct command {
+    std::vector<std::string> words;  // without assignments and redirections
+    std::string word;                // the current word, after quote removal
+    bool is_in_word = false;
+    bool is_literal = true;      // the current word has no quotes or expansions
+    bool is_assignment = false;  // the current word begins with NAME=
+    bool has_prefix = false;     // assignments or redirections came before the name
+    std::size_t subscripts = 0;  // open brackets of NAME[
+    target redirected = target::none;
+    std::optional<code_source> reader;  // of a here-document: known beforehand
+  };
+
+  struct here_document {
+    std::string marker;
+    std::size_t marker_end = 0;  // in out_
+    bool is_literal = false;
+    bool strips_tabs = false;
+    std::optional<code_source> reader;  // set at the end of its command
+  };
+
+  enum class opened : std::uint8_t { parenthesis, case_subject, case_in, pattern_start, pattern, case_body };
+
+  /// A list of commands: the script, or the inside of $( ).
+  struct command_list {
+    bool is_substitution = false;
+    command current;
+    std::vector<opened> open;
+    std::vector<here_document> documents;  // their bodies begin at the next line
+    std::size_t first_piped_value = 0;     // of the current pipeline
+    std::size_t first_own_value = 0;       // of the current command
+    std::size_t first_piped_document = 0;
+
+    [[nodiscard]] bool is_in(opened what) const { return !open.empty() && open.back() == what; }
+  };
+
+  // shell_scanner.cpp: characters, quotes and expansions.
+  [[nodiscard]] bool is_done() const { return rest_.empty() || fill_.failure.has_value(); }
+  [[nodiscard]] char peek(std::size_t ahead = 0) const;
+  [[nodiscard]] bool sees(std::string_view text) const;
+  char take();
+  bool take(std::string_view text);
+  char drop();
+  void put_back(std::string_view text);
+  bool enter();
+  void word_part(command& in, shell_context context);
+  void single_quotes(command& in, shell_context context);
+  void expanded_text(command& in, shell_context context);
+  bool expansion(command& in, shell_context context);
+  void backslash(command& in, shell_context context);
+  bool separate_from_value();
+  void dollar(command& in, shell_context context);
+  void braces(shell_context outside);
+  void apostrophe_in_quoted_braces();
+  void arithmetic(char opening, char closing, shell_context context);
+  void backticks(shell_context outside);
+
+  // shell_commands.cpp: commands, redirections and here-documents.
+  void commands(bool is_substitution);
+  void separator(command_list& list);
+  void open_parenthesis(command_list& list);
+  bool close_parenthesis(command_list& list);
+  void redirection(command_list& list);
+  void word(command& in);
+  static void end_word(command_list& list);
+  static bool follow_keyword(command_list& list, std::string_view keyword);
+  void end_command(command_list& list, bool is_piped);
+  void open_document(command_list& list);
+  void document_bodies(command_list& list);
+  std::string drop_body(const here_document& document, bool is_in_substitution);
+  std::string fill_body(const std::string& body, const here_document& document);
+
+  // shell_script.cpp: values.
+  void place_value(command& in, shell_context context);
+  [[nodiscard]] static code_source reader_of(const command& in);
+  std::optional<std::string> nested_form(const std::string& code, shell_value& value);
+  void refuse_value(const shell_value& value, shell_context context);
+
+  std::string rest_;  // reversed, so that a value can be put in front
+  std::string out_;
+  shell_fill& fill_;
+  char after_end_;
+  std::size_t restrictions_ = 0;  // open constructs whose contents bash evaluates even if they are quoted
+};
+
+}  // namespace hive::expr

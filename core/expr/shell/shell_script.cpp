@@ -1,0 +1,106 @@
+#include "core/expr/shell/shell_script.hpp"
+
+#include <utility>
+
+#include "core/expr/shell/shell_scanner.hpp"
+
+namespace hive::expr {
+namespace {
+
+bool is_unquoted_context(shell_context context) {
+  return context <= shell_context::single_word || context == shell_context::braces;
+}
+
+/// The form of a value that only this shell reads.
+std::string form_of(const shell_value& value, shell_context context, char next, bool keeps_quotes) {
+  if (value.has_quote && value.is_trusted && is_unquoted_context(context)) return value.text;
+  // The script's own quotes take the place of those that quote() has added.
+  if (value.is_quote && context == shell_context::single_quotes && !keeps_quotes)
+    return value.text.substr(1, value.text.size() - 2);
+  const bool may_expand = !value.has_quote || is_unquoted_context(context);
+  return may_expand && is_harmless(value.text, context, next) ? value.text : as_shell_text(value.text, context);
+}
+
+}  // namespace
+
+/// The program that runs the current word as code, if there is one.
+code_source shell_scanner::reader_of(const command& in) {
+  using place = code_source::place;
+  if (in.reader) return *in.reader;
+  if (in.words.empty() || in.redirected == target::file) return {};
+  if (in.redirected == target::here_string) {
+    code_source found = find_code(in.words);
+    return found.from == place::standard_input ? found : code_source{};
+  }
+  std::vector<std::string> words = in.words;
+  words.emplace_back("x");
+  code_source found = find_code(words);
+  const bool is_code = (found.from == place::word && found.index == in.words.size()) || found.from == place::remaining;
+  return is_code ? found : code_source{};
+}
+
+/// The form that a nested shell needs for a value that follows `code`.
+std::optional<std::string> shell_scanner::nested_form(const std::string& code, shell_value& value) {
+  if (!fill_.cost.spend_bytes(4 * code.size())) fill_.failure = out_of_work(fill_.cost);
+  if (fill_.failure) return std::nullopt;
+  shell_fill inner{{&value, 1}, fill_.cost, fill_.depth + 1};
+  const std::string filled = shell_scanner{code + shell_hole, inner, shell_hole}.script();
+  if (inner.failure) fill_.failure = std::move(inner.failure);
+  if (!fill_.failure && !filled.starts_with(code)) refuse_value(value, shell_context::restricted);
+  return fill_.failure ? std::nullopt : std::optional{filled.substr(code.size())};
+}
+
+void shell_scanner::place_value(command& in, shell_context context) {
+  drop();
+  shell_value& value = fill_.values[fill_.next_value++];
+  const char next = rest_.empty() ? after_end_ : peek();
+  if (fill_.is_uncertain || (restrictions_ > 0 && context != shell_context::arithmetic))
+    context = shell_context::restricted;
+  if (!has_quoting(context)) {
+    if (!is_harmless(value.text, context, next)) return refuse_value(value, context);
+    return put_back(value.text);
+  }
+  std::size_t word_bytes = 0;
+  for (const std::string& one : in.words) word_bytes += one.size();
+  if (!fill_.cost.spend_bytes(word_bytes)) fill_.failure = out_of_work(fill_.cost);
+  const code_source reader = reader_of(in);
+  value.is_command = context <= shell_context::word && in.words.empty() && in.redirected == target::none;
+  std::string form;
+  // A value that is the start of a nested shell's code is meant as code. $'...' has escapes that are not followed here.
+  if (reader.is_shell && (in.reader || !in.word.empty()) && context != shell_context::dollar_quotes) {
+    const auto inner = nested_form(in.word, value);
+    if (!inner) return;
+    // This shell must hand the text on unchanged; it may only expand the variables in a harmless value.
+    const bool is_pasted =
+        *inner == value.text && !value.has_quote &&
+        inner->find_first_of(is_unquoted_context(context) ? "\\'\"{}*?[ \t\n" : "\\") == std::string::npos &&
+        is_harmless(*inner, context, next);
+    form = is_pasted ? *inner : as_shell_text(*inner, context);
+  } else {
+    value.evaluator = reader.program;
+    form = form_of(value, context, next, !reader.program.empty());
+  }
+  value.was_escaped = value.was_escaped || (form != value.text && !value.is_trusted);
+  if (!fill_.cost.spend_bytes(form.size())) fill_.failure = out_of_work(fill_.cost);
+  put_back(form);
+}
+
+void shell_scanner::refuse_value(const shell_value& value, shell_context context) {
+  const std::string place =
+      context == shell_context::arithmetic ? "in shell arithmetic" : "at this place in the script";
+  const std::string problem = value.has_quote ? "quote() cannot protect a value " + place
+                                              : "the value contains shell syntax, and cannot be quoted " + place;
+  fill_.failure =
+      error{errc::invalid_argument, "${{ " + value.source + " }}: " + problem + "; pass it through env", {}};
+}
+
+result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost) {
+  if (values.empty()) return std::string{script};
+  if (!cost.spend_bytes(script.size())) return out_of_work(cost);
+  shell_fill fill{values, cost};
+  std::string filled = shell_scanner{script, fill}.script();
+  if (fill.failure) return *std::move(fill.failure);
+  return filled;
+}
+
+}  // namespace hive::expr

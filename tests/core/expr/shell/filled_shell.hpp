@@ -1,0 +1,36 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "core/expr/json.hpp"
+#include "core/expr/process_template.hpp"
+#include "tests/core/expr/map_scope.hpp"
+
+namespace hive::test {
+
+/// Replaces `@V` with `${{ v }}`, and `@Q` with `${{ quote(v) }}`.
+inline std::string with_templates(std::string text) {
+  for (std::size_t at = text.find('@'); at != std::string::npos; at = text.find('@', at + 1)) {
+    if (text[at + 1] == 'V' || text[at + 1] == 'Q')
+      text.replace(at, 2, text[at + 1] == 'V' ? "${{ v }}" : "${{ quote(v) }}");
+  }
+  return text;
+}
+
+inline std::string run_payload(const std::string& script) {
+  return expr::write_json(expr::map{{"argv", expr::list{"/bin/sh", "-c", with_templates(script)}}});
+}
+
+inline result<expr::filled_process> fill_with(const std::string& payload, const std::string& value) {
+  map_scope names{expr::write_json(expr::map{{"v", value}, {"shell", "bash"}})};
+  expr::budget cost;
+  return expr::fill_process_template(payload, names, cost);
+}
+
+inline std::string script_of(const expr::filled_process& filled) {
+  expr::budget cost;
+  return expr::read_json(filled.payload, cost)->member("argv").as_list().back().as_string();
+}
+
+}  // namespace hive::test

@@ -1,0 +1,237 @@
+// Runs random scripts with random values in dash and bash. The values contain only harmless commands. Each shell runs
+// in an empty temporary folder, with a PATH that holds nothing but itself.
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdlib>
+#include <filesystem>
+#include <random>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "core/expr/shell/shell_context.hpp"
+#include "tests/core/expr/shell/filled_shell.hpp"
+
+namespace hive::test {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// A command that prints `[`, the value, and `]`.
+struct printer {
+  std::string script;         // `@` stands for the value
+  bool shows_quotes = false;  // the result of quote() is printed with its quotation marks
+  bool is_silent = false;     // the value is not printed
+};
+
+const std::vector<printer> printers{
+    {"printf '[%s]' @"},
+    {"printf %s [@]"},
+    {"x=@; printf '[%s]' \"$x\""},
+    {"printf %s '[@]'"},
+    {"printf %s \"[@]\"", true},
+    {": \"a\nb\" \"c\n@\"; printf %s \"[@]\"", true},
+    {"printf '[%s]' ${unset:-@}"},
+    {"printf %s \"[${unset:-@}]\"", true},
+    {"printf %s \"[${unset:-\"@\"}]\"", true},
+    {"printf [] # it's @", false, true},
+    {"show <<EOF\n[\n@\n]\nEOF", true},
+    {"show <<'EOF'\n[\n@\n]\nEOF", true},
+    {": <<\\A; show <<EOF\n@\nA\n[\n@\n]\nEOF", true},
+    {"case \"@\" in a) ;; *) ;; esac; case a in \"@\") ;; esac; printf []", false, true},
+    {"sh -c 'printf \"[%s]\" @'"},
+    {"sh -c \"printf '[%s]' @\""},
+    {"sh -ec \"printf '[%s]' \"@"},
+    {"sh <<EOF\nprintf '[%s]' @\nEOF"},
+    {"sh <<'EOF'\nprintf %s \"[@]\"\nEOF", true},
+};
+
+/// `show` prints a here-document of the form above, without the line ends that frame the value.
+constexpr std::string_view prelude = R"(set -f
+show() {
+  read -r all
+  separator=
+  last=
+  while IFS= read -r line; do
+    all=$all$last
+    last=$separator$line
+    separator='
+'
+  done
+  printf '%s]' "$all"
+}
+)";
+
+class script_maker {
+ public:
+  explicit script_maker(std::uint64_t seed) : random_(seed) {}
+
+  std::size_t below(std::size_t count) { return random_() % count; }
+
+  std::string value() {
+    static const std::vector<std::string> pieces{"$(echo >ran)",
+                                                 "`echo >ran`",
+                                                 ";echo >ran;",
+                                                 "\necho >ran\n",
+                                                 "|echo >ran",
+                                                 "&echo >ran",
+                                                 ">ran",
+                                                 "<(echo >ran)",
+                                                 "\nEOF\n",
+                                                 "\nA\n",
+                                                 "EOF)",
+                                                 "\nEO\\\nF\n",
+                                                 "'",
+                                                 "\"",
+                                                 "\\",
+                                                 "\\\n",
+                                                 "`",
+                                                 "$",
+                                                 "$'",
+                                                 "${",
+                                                 "$[",
+                                                 "$((",
+                                                 "(",
+                                                 ")",
+                                                 "}",
+                                                 "{",
+                                                 "{a,b}",
+                                                 "#",
+                                                 " ",
+                                                 "\t",
+                                                 "\n",
+                                                 "a",
+                                                 "esac",
+                                                 "*",
+                                                 "!",
+                                                 "\xC3\xA9"};
+    std::string text;
+    for (std::size_t i = below(5) + 1; i > 0; --i) text += pieces[below(pieces.size())];
+    return text;
+  }
+
+  /// The same output from inside another construct.
+  std::string wrapped(const std::string& script) {
+    const std::string body = script + "\n";
+    switch (below(8)) {
+      case 0:
+        return "printf %s \"$(" + body + ")\"";
+      case 1:
+        return "y=$(case a in b) ;; a) " + body + ";; esac); printf %s \"$y\"";
+      case 2:
+        return "y=`" + expr::with_backslashes(body, "\\`") + "`; printf %s \"$y\"";
+      case 3:
+        return "printf %s \"`" + expr::with_backslashes(body, "\\`$\"") + "`\"";
+      case 4:
+        return "# don't \"\n: ')' \"'\" \\\" $((1 << 2)) ${#y} a#b\n" + script;
+      case 5:
+        return "if true; then ( " + body + ") fi";
+      case 6:
+        return "for i in 1; do { " + body + "} 2>&1; done";
+      default:
+        return script;
+    }
+  }
+
+ private:
+  std::mt19937_64 random_;
+};
+
+class shell_sandbox {
+ public:
+  explicit shell_sandbox(const std::string& shell) {
+    std::string pattern = (fs::temp_directory_path() / "hive-shell-XXXXXX").string();
+    REQUIRE(::mkdtemp(pattern.data()) != nullptr);
+    root_ = pattern;
+    fs::create_directory(root_ / "bin");
+    fs::create_directory(root_ / "work");
+    REQUIRE(fs::exists("/bin/" + shell));
+    fs::create_symlink("/bin/" + shell, root_ / "bin/sh");
+    program_ = "/bin/" + shell;
+  }
+  shell_sandbox(const shell_sandbox&) = delete;
+  shell_sandbox& operator=(const shell_sandbox&) = delete;
+  ~shell_sandbox() {
+    std::error_code ignored;
+    fs::remove_all(root_, ignored);
+  }
+
+  /// Standard output and standard error together.
+  [[nodiscard]] std::string run(const std::string& script) const {
+    const std::string path = "PATH=" + (root_ / "bin").string();
+    const std::string folder = (root_ / "work").string();
+    const std::array<const char*, 2> environment{path.c_str(), nullptr};
+    std::array<int, 2> ends{};
+    REQUIRE(::pipe(ends.data()) == 0);
+    const pid_t child = ::fork();
+    if (child == 0) {
+      ::dup2(ends[1], STDOUT_FILENO);
+      ::dup2(ends[1], STDERR_FILENO);
+      ::close(STDIN_FILENO);
+      if (::chdir(folder.c_str()) == 0)
+        ::execle(program_.c_str(), program_.c_str(), "-c", script.c_str(), nullptr, environment.data());
+      ::_exit(1);
+    }
+    ::close(ends[1]);
+    std::string output;
+    std::array<char, 4096> buffer{};
+    for (ssize_t count = 0; (count = ::read(ends[0], buffer.data(), buffer.size())) > 0;)
+      output.append(buffer.data(), static_cast<std::size_t>(count));
+    ::close(ends[0]);
+    ::waitpid(child, nullptr, 0);
+    return output;
+  }
+
+  [[nodiscard]] bool is_untouched() const { return fs::is_empty(root_ / "work"); }
+
+ private:
+  fs::path root_;
+  std::string program_;
+};
+
+std::uint64_t number_from(const char* variable, std::uint64_t fallback) {
+  const char* const text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): the test has one thread
+  return text != nullptr ? std::stoull(text) : fallback;
+}
+
+std::string with_marks(std::string script, const char* mark) {
+  for (std::size_t at = script.find('@'); at != std::string::npos; at = script.find('@', at + 1))
+    script.insert(at + 1, mark);
+  return script;
+}
+
+}  // namespace
+
+TEST_CASE("no value runs a command in dash or bash, and an escaped one arrives unchanged") {
+  const std::string shell = GENERATE("dash", "bash");
+  const shell_sandbox sandbox{shell};
+  const std::uint64_t first_seed = number_from("HIVE_PROPERTY_SEED", 1);
+  const std::uint64_t count = number_from("HIVE_PROPERTY_SEQUENCES", 600);
+  for (std::uint64_t seed = first_seed; seed < first_seed + count; ++seed) {
+    script_maker maker{seed};
+    const printer& print = printers[seed % printers.size()];
+    const bool is_quoted = maker.below(2) == 0;
+    const std::string value = maker.value();
+    const std::string source =
+        ": <<'X'\n'\"`$(\nX\n" + maker.wrapped(maker.wrapped(with_marks(print.script, is_quoted ? "Q" : "V")));
+    CAPTURE(shell, seed, source, value);
+    const auto filled = fill_with(run_payload(std::string{prelude} + source + "\nprintf .end"), value);
+    if (!filled) FAIL(filled.failure().message);
+    const std::string script = script_of(*filled).substr(prelude.size());
+    const std::string output = sandbox.run(std::string{prelude} + script);
+    CAPTURE(script, output);
+    REQUIRE(sandbox.is_untouched());
+    REQUIRE_THAT(output, Catch::StartsWith("[") && Catch::EndsWith("].end"));
+    // A harmless bare value is still split into words, and loses its own quotes.
+    const bool is_exact =
+        is_quoted || (!filled->escaped.empty() && script.find(value) == std::string::npos &&
+                      print.script.find("sh ") == std::string::npos && print.script.find("<<") == std::string::npos);
+    const std::string shown =
+        is_quoted && print.shows_quotes ? expr::as_shell_text(value, expr::shell_context::word) : value;
+    if (is_exact || print.is_silent) REQUIRE(output == "[" + (print.is_silent ? "" : shown) + "].end");
+  }
+}
+
+}  // namespace hive::test
