@@ -7,16 +7,16 @@
 #include <utility>
 #include <vector>
 
+#include "actors/context/firing_weight.hpp"
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
-#include "actors/timers/firing_weight.hpp"
 #include "base/edition.hpp"
 #include "core/cron/firings.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
-#include "core/schedules/run_rows.hpp"
+#include "core/records/schedule_runs.hpp"
 #include "core/steps/gate_warnings.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/spec_rules.hpp"

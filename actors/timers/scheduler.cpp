@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "actors/context/firing_weight.hpp"
 #include "actors/front/front_actor.hpp"
-#include "actors/timers/firing_weight.hpp"
 #include "core/cron/firings.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"

@@ -1,5 +1,5 @@
 #include "core/checker/check_run.hpp"
-#include "core/schedules/run_rows.hpp"
+#include "core/records/schedule_runs.hpp"
 
 namespace hive::core::views {
 namespace {

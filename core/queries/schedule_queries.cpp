@@ -3,7 +3,7 @@
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/schedules/run_rows.hpp"
+#include "core/records/schedule_runs.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

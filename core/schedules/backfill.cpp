@@ -2,7 +2,7 @@
 
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_record.hpp"
-#include "core/schedules/run_rows.hpp"
+#include "core/records/schedule_runs.hpp"
 #include "core/schedules/schedule_record.hpp"
 #include "core/tasks/uniqueness.hpp"
 

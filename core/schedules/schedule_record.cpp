@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/schedules/run_rows.hpp"
+#include "core/records/schedule_runs.hpp"
 #include "core/schedules/schedules.hpp"
 
 namespace hive::core {
