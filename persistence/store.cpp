@@ -37,6 +37,10 @@ result<void> check_options(const store_options& options) {
 std::string store::why_full() const {
   const auto now = figures();
   const auto lacking = lacks();
+  if (lacking == shortage::map && now.used_bytes <= now.limit_bytes) {
+    return "the storage is full: its free pages cannot be reused, usually because a backup or another program is still "
+           "reading data.mdb. New work is rejected until that reader ends or you raise storage.map_bytes_max";
+  }
   if (lacking == shortage::map) {
     return "the storage is full: " + std::to_string(now.used_bytes) + " of " + std::to_string(now.map_bytes) +
            " bytes are used. New work is rejected until you purge tasks or raise storage.map_bytes_max";

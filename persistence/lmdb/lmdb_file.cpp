@@ -280,8 +280,7 @@ result<void> lmdb_file::keep_former_format(const std::filesystem::path& target) 
 }
 
 result<void> lmdb_file::start(const store_options& options) {
-  int stale = 0;
-  ::mdb_reader_check(context_.env, &stale);  // of a process that was killed
+  ::mdb_reader_check(context_.env, nullptr);  // of a process that was killed
   const auto format =
       check_version(scoped_transaction{context_.env, MDB_RDONLY}.get(), context_.version_table, context_.file);
   if (!format) return format.failure();

@@ -170,6 +170,8 @@ lmdb_write_transaction::lmdb_write_transaction(lmdb_context& context) : context_
   if (context_.is_writing.exchange(true)) {
     throw core::table_error{errc::internal, "a write transaction is open already"};
   }
+  // A reader in a process that was killed, such as mdb_copy, would keep every later page from being reused.
+  ::mdb_reader_check(context_.env, nullptr);
   try {
     lmdb::txn_begin(context_.env, nullptr, 0, &transaction_);
   } catch (const lmdb::error& failure) {

@@ -144,7 +144,8 @@ logged_store::logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file
       file_(std::move(file)),
       id_(file_->redo().id != 0 ? file_->redo().id : system_random() | 1U),
       writes_through_(options.writes_through),
-      log_(options.folder, id_) {}
+      log_(options.folder, id_),
+      mark_(options.folder, id_) {}
 
 result<void> logged_store::start() {
   checkpointed_ = file_->redo().generation;
@@ -173,6 +174,7 @@ result<void> logged_store::recover() {
     }
   });
   if (!last) return last.failure();
+  if (auto whole = mark_.check(checkpointed_, {*last, log_.last_batch()}); !whole) return whole;
   found.generation = *last;
   recent_.newer = {std::make_shared<memtable>(), {}, *last + 1};
   if (found.rows.changes == 0 && file_->redo().is_partial)
@@ -204,6 +206,7 @@ result<void> logged_store::close() {
   thread_.join();
   reader_.reset();
   if (failure_) return *failure_;
+  mark_.remove();
   // From now on data.mdb may be copied and read without the log.
   return file_->write_redo({0, checkpointed_, false});
 }
@@ -253,10 +256,16 @@ result<void> logged_store::commit(transaction& changes, bool may_wait) {
   return written;
 }
 
+result<void> logged_store::append(std::uint64_t generation, redo_record& record) {
+  auto written = log_.append(generation, record);
+  if (written) mark_.advance({generation, log_.last_batch()});
+  return written;
+}
+
 result<void> logged_store::write_ahead(transaction& changes) {
   const std::size_t before = later_.changes().size();
   if (before > 0) later_.add(changes.record());
-  if (auto written = log_.append(changes.newest().generation, before > 0 ? later_ : changes.record()); !written) {
+  if (auto written = append(changes.newest().generation, before > 0 ? later_ : changes.record()); !written) {
     later_.cut(before);
     const std::lock_guard lock(mutex_);
     note_failure(written.failure());
@@ -362,6 +371,7 @@ storage_figures logged_store::figures() const {
   found.map_bytes = file_->map_bytes();
   found.page_bytes = file_->page_bytes();
   found.free_pages = file.pages.free.load(std::memory_order_relaxed);
+  found.log_bytes = file.pages.log.load(std::memory_order_relaxed) * file_->page_bytes();
   found.commits = commits_.load(std::memory_order_relaxed);
   {
     const std::lock_guard lock(mutex_);
@@ -388,7 +398,11 @@ shortage logged_store::lacks() const {
     const std::lock_guard lock(mutex_);
     if (needed_bytes() > limit_bytes()) return shortage::map;
     // Only a whole checkpoint counts: on a full disk some of its small parts succeed again and again.
-    has_failed = has_failed || (failure_ && failure_->code == errc::resource_exhausted);
+    const bool is_checkpoint_stuck = failure_ && failure_->code == errc::resource_exhausted;
+    // The file has reached the end of the map, and a reader keeps its free pages from being reused.
+    const std::uint64_t free_bytes = file_->context().pages.free.load(std::memory_order_relaxed) * file_->page_bytes();
+    if (is_checkpoint_stuck && file_->used_bytes() + free_bytes > limit_bytes()) return shortage::map;
+    has_failed = has_failed || is_checkpoint_stuck;
   }
   // A full disk: let completions reuse free pages, but no new work until a commit succeeds or there is room.
   return has_failed && disk_bytes_available(file_->context().file) < disk_reserve_bytes ? shortage::disk

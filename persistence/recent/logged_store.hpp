@@ -10,6 +10,7 @@
 
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_file.hpp"
+#include "persistence/recent/commit_mark.hpp"
 #include "persistence/recent/layered_view.hpp"
 #include "persistence/recent/redo_log.hpp"
 #include "persistence/store.hpp"
@@ -54,6 +55,8 @@ class logged_store final : public store {
   result<void> make_room(const transaction& changes);
   result<void> commit(transaction& changes, bool may_wait);
   [[nodiscard]] static bool is_bulky(const transaction& changes);
+  /// Appends a batch to the log, and marks it once it is durable. Under commit_mutex_.
+  result<void> append(std::uint64_t generation, redo_record& record);
   result<void> write_ahead(transaction& changes);
   result<void> write_later(transaction& changes);
   result<void> write_through(const layer& newest);
@@ -74,6 +77,7 @@ class logged_store final : public store {
   const std::uint64_t id_;  // of the redo log
   const bool writes_through_;
   redo_log log_;
+  commit_mark mark_;
   std::optional<lmdb_snapshot> reader_;  // of the write transaction
   gap_memory gaps_;                      // the same
   redo_record later_;                    // the same: committed, and in the log with what is committed next

@@ -73,7 +73,7 @@ void logged_store::wait_for_work(std::unique_lock<std::mutex>& lock) {
 
 result<void> logged_store::log_later() {
   if (later_.is_empty()) return {};
-  auto written = log_.append(recent_.newer.generation, later_);
+  auto written = append(recent_.newer.generation, later_);
   if (written) forget_later();
   return written;
 }

@@ -19,7 +19,8 @@ namespace {
 
 // A file: the head, then batches, each at a multiple of 8 bytes.
 constexpr std::string_view magic = "hiveredo";
-constexpr std::size_t file_head_bytes = 40;   // magic, id, generation, number of the batch before, checksum
+constexpr std::size_t file_head_bytes = 40;   // magic, id, generation, number of the batch before, checksum, flags
+constexpr std::uint32_t both_heads_flag = 1;  // the other file has a head, too, and can never lose it
 constexpr std::size_t batch_head_bytes = 16;  // size of the changes, checksum, number
 constexpr std::size_t alignment = 8;
 constexpr std::size_t change_head_bytes = 7;  // table and kind, size of the key, size of the value
@@ -50,6 +51,7 @@ struct batch {
 struct file_head {
   std::uint64_t generation = 0;
   std::uint64_t last_batch = 0;  // before its first
+  bool has_both_heads = false;
 };
 
 /// Nothing if it is of another log, or cannot be read.
@@ -58,7 +60,7 @@ std::optional<file_head> read_head(std::string_view text, std::uint64_t id) {
   if (head.size() < file_head_bytes || !head.starts_with(magic) || core::read_u64(head, 8) != id ||
       core::read_u32(head, 32) != checksum(0, head.substr(0, 32)))
     return std::nullopt;
-  return file_head{core::read_u64(head, 16), core::read_u64(head, 24)};
+  return file_head{core::read_u64(head, 16), core::read_u64(head, 24), core::read_u32(head, 36) == both_heads_flag};
 }
 
 /// The batch that begins at `offset`, if there is a whole one.
@@ -185,12 +187,16 @@ result<void> visit_batches(const std::filesystem::path& folder, const std::funct
 
 // ---- redo_log
 
-std::filesystem::path redo_log::path_of(std::size_t place) const { return folder_ / ("redo." + std::to_string(place)); }
+std::filesystem::path redo_file(const std::filesystem::path& folder, std::uint64_t generation) {
+  return folder / ("redo." + std::to_string(generation % 2));
+}
+
+std::filesystem::path redo_log::path_of(std::size_t place) const { return redo_file(folder_, place); }
 
 std::string redo_log::head_of(std::uint64_t generation) const {
   std::string head{magic};
   head.append(core::key{}.u64(id_).u64(generation).u64(last_batch_).view());
-  head.append(core::key{}.u32(checksum(0, head)).u32(0).view());
+  head.append(core::key{}.u32(checksum(0, head)).u32(has_both_heads_ ? both_heads_flag : 0).view());
   return head;
 }
 
@@ -217,15 +223,15 @@ result<void> redo_log::create(std::uint64_t generation) {
     write_ahead(files_[place], 0);
     files_[place].written_end = ahead_bytes;
   }
-  // From the first moment on one of the files names its log.
-  first_generation_ = generation;
-  const std::size_t first = generation % files_.size();
-  std::string head = head_of(generation);
-  int code = write_all(files_[first].opened.get(), {part_of(head), iovec{}}, 0);
-  for (const file& one : files_) {
-    if (code == 0 && ::fdatasync(one.opened.get()) != 0) code = errno;
+  // Both files name their log from the start, so that one without a head is known to be damaged.
+  has_both_heads_ = true;
+  for (const std::uint64_t named : {generation - 1, generation}) {
+    const std::size_t place = named % files_.size();
+    std::string head = head_of(named);
+    int code = write_all(files_[place].opened.get(), {part_of(head), iovec{}}, 0);
+    if (code == 0 && ::fdatasync(files_[place].opened.get()) != 0) code = errno;
+    if (code != 0) return to_failure(code, "cannot write", path_of(place));
   }
-  if (code != 0) return to_failure(code, "cannot write", path_of(first));
   return sync_folder(folder_);
 }
 
@@ -248,6 +254,13 @@ result<std::uint64_t> redo_log::read(std::uint64_t checkpointed, const change_vi
         path_of(0).string() +
             " and redo.1 do not belong to the data.mdb beside them: put the matching files back, or restore a backup",
         "storage.folder"};
+  has_both_heads_ = heads[0] && heads[1];
+  if (const std::size_t lost = heads[0] ? 1 : 0; !has_both_heads_ && heads[1 - lost]->has_both_heads)
+    return error{errc::data_loss,
+                 path_of(lost).string() +
+                     " was emptied or overwritten, and data.mdb is incomplete without it: put the complete file back "
+                     "or restore a backup",
+                 "storage.folder"};
   const auto damage = [&](std::size_t place, std::size_t offset) {
     return error{errc::data_loss,
                  path_of(place).string() + " is damaged at byte " + std::to_string(offset) +
@@ -344,10 +357,10 @@ result<void> redo_log::fail(int code, file& target, const std::filesystem::path&
   std::string nothing = target.end == 0 ? head_of(generation_) : std::string{};
   nothing.append(batch_head_bytes, '\0');
   bool is_undone = write_all(target.opened.get(), {part_of(nothing), iovec{}}, target.end) == 0;
-  // A shorter file needs no room. One that has no batch may be the only one that names the log.
-  if (!is_undone && (target.end > 0 || generation_ != first_generation_)) {
-    is_undone = ::ftruncate(target.opened.get(), static_cast<off_t>(target.end)) == 0;
-    target.written_end = target.end;
+  // A shorter file needs no room. It must keep its head, the old one or the new one.
+  if (!is_undone) {
+    target.written_end = std::max<std::uint64_t>(target.end, file_head_bytes);
+    is_undone = ::ftruncate(target.opened.get(), static_cast<off_t>(target.written_end)) == 0;
   }
   is_undone = is_undone && ::fdatasync(target.opened.get()) == 0;
   if (is_undone && why.code == errc::resource_exhausted) return why;

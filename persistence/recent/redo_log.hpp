@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <compare>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -40,6 +41,17 @@ using change_visitor = std::function<void(core::table, std::string_view key, std
 /// False: these are no changes.
 bool read_changes(std::string_view changes, const change_visitor& visit);
 
+/// A batch of the log. Later batches compare greater.
+struct redo_position {
+  std::uint64_t generation = 0;
+  std::uint64_t batch = 0;
+
+  auto operator<=>(const redo_position&) const = default;
+};
+
+/// The file that holds the batches of this generation.
+std::filesystem::path redo_file(const std::filesystem::path& folder, std::uint64_t generation);
+
 /// A commit as it stands in a file of the log.
 struct logged_batch {
   std::filesystem::path file;
@@ -64,7 +76,7 @@ class redo_log {
   /// Makes the files, if they are not there, and longer than needed at first. `generation`: of the first memtable.
   result<void> create(std::uint64_t generation);
   /// Reads the batches of memtables after `checkpointed`; the last of these memtables, or `checkpointed`. data_loss: a
-  /// file is missing, of another log, or damaged elsewhere than at its very end.
+  /// file is missing, emptied, of another log, or damaged elsewhere than at its very end.
   result<std::uint64_t> read(std::uint64_t checkpointed, const change_visitor& visit);
   /// Durable when it returns without a failure. resource_exhausted: the disk is full, and nothing of the batch is
   /// there. After any other failure every further call fails.
@@ -73,6 +85,8 @@ class redo_log {
   [[nodiscard]] bool has_begun(std::uint64_t generation) const {
     return generation == generation_ && files_[generation % files_.size()].end > 0;
   }
+  /// The number of the last batch that was read or appended.
+  [[nodiscard]] std::uint64_t last_batch() const { return last_batch_; }
   /// That failure.
   [[nodiscard]] const std::optional<error>& failure() const { return failure_; }
 
@@ -94,9 +108,9 @@ class redo_log {
   std::filesystem::path folder_;
   std::uint64_t id_;
   std::array<file, 2> files_;
-  std::uint64_t generation_ = 0;        // of the file that is written to
-  std::uint64_t first_generation_ = 0;  // when the log was made now
-  std::uint32_t seed_ = 0;              // of its checksums
+  std::uint64_t generation_ = 0;  // of the file that is written to
+  bool has_both_heads_ = false;   // false only in a log that release 1.0.0 made
+  std::uint32_t seed_ = 0;        // of its checksums
   std::uint64_t last_batch_ = 0;
   std::optional<error> failure_;
 };

@@ -139,7 +139,8 @@ TEST_CASE("a damaged member is told to be replaced, and a backup in its place be
   require_done(members, members.ctl({"backup", backup}));
   members.kill(lost);
   const std::string data = members.data_folder(lost);
-  std::filesystem::remove(members.data_folder(lost) / "redo.0");
+  SECTION("a redo file is missing") { std::filesystem::remove(members.data_folder(lost) / "redo.0"); }
+  SECTION("a redo file is empty") { std::filesystem::resize_file(members.data_folder(lost) / "redo.0", 0); }
   const auto started = run({program("hived"), "--data-dir", data, "--listen", members.endpoint(lost), "--set",
                             "cluster.name=test", "--set", "cluster.node_id=" + id});
   CHECK(started.status == exit_status(errc::data_loss));
