@@ -330,6 +330,11 @@ TEST_CASE("the token file is made once, for its owner alone, and can be handed o
   CHECK(make_plain_access({}, false, folder.path().string())->token == first->token);
   CHECK(*read_token_file(path.string()) == first->token);
 
+  REQUIRE(::chmod(path.c_str(), 0660) == 0);  // as Kubernetes leaves it with an fsGroup
+  CHECK(make_plain_access({}, false, folder.path().string()).value().token == first->token);
+  CHECK(std::filesystem::status(path).permissions() ==
+        (std::filesystem::perms::owner_read | std::filesystem::perms::owner_write));
+
   REQUIRE(::chmod(path.c_str(), 0644) == 0);
   const auto open_to_others = make_plain_access({}, false, folder.path().string());
   REQUIRE_FALSE(open_to_others);

@@ -64,17 +64,31 @@ result<void> make_token_file(const std::string& path) {
   const int file = ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
   if (file < 0) return file_failure(draft);
   const std::string line = random_token() + "\n";
-  const bool is_written = ::write(file, line.data(), line.size()) == static_cast<ssize_t>(line.size());
+  // Synced before the rename, or a power cut could leave an empty file under the final name.
+  const bool is_written =
+      ::write(file, line.data(), line.size()) == static_cast<ssize_t>(line.size()) && ::fsync(file) == 0;
   const bool is_closed = ::close(file) == 0;
   if (!is_written || !is_closed || ::rename(draft.c_str(), path.c_str()) != 0) return file_failure(path);
-  return {};
+  // Users copy the token, so it must not change after a power cut.
+  const int folder = ::open(std::filesystem::path(path).parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const bool is_synced = folder >= 0 && ::fsync(folder) == 0;
+  result<void> made = is_synced ? result<void>{} : file_failure(path);
+  if (folder >= 0) ::close(folder);
+  return made;
+}
+
+/// Kubernetes gives the pod's fsGroup access to every file of a volume whenever it mounts it. That access is taken
+/// back here. A token that every user could read may be known, and is not trusted.
+bool make_private(const std::string& path, mode_t mode) {
+  if ((mode & S_IRWXO) != 0) return false;
+  return (mode & S_IRWXG) == 0 || ::chmod(path.c_str(), S_IRUSR | S_IWUSR) == 0;
 }
 
 result<std::string> token_of_node(const std::string& path) {
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) {
     if (auto made = make_token_file(path); !made) return made.failure();
-  } else if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+  } else if (!make_private(path, status.st_mode)) {
     return error{errc::unavailable,
                  "other users can access the token file " + path + ": run chmod 600 on it, or delete it",
                  "node.data_dir"};
