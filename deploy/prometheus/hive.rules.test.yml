@@ -239,3 +239,28 @@ tests:
             exp_annotations:
               summary: "schedules are 5m 0s late"
               runbook: docs/operate/monitoring.md#hivescheduleslate
+  - interval: 1m
+    input_series:
+      - {series: 'hive_webhook_state{instance="n1",webhook="chat",state="active"}', values: '1x20 0x30'}
+      - {series: 'hive_webhook_state{instance="n1",webhook="chat",state="failing"}', values: '0x20 1x30'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: HiveWebhookFails}
+      - eval_time: 40m
+        alertname: HiveWebhookFails
+        exp_alerts:
+          - exp_labels: {severity: warning, webhook: chat}
+            exp_annotations:
+              summary: "webhook chat is failing or paused"
+              runbook: docs/operate/monitoring.md#hivewebhookfails
+  - interval: 1m
+    input_series:
+      - {series: 'hive_webhook_events_given_up_total{instance="n1",webhook="chat"}', values: '5x10 105x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HiveWebhookEventsGivenUp}
+      - eval_time: 15m
+        alertname: HiveWebhookEventsGivenUp
+        exp_alerts:
+          - exp_labels: {severity: warning, webhook: chat}
+            exp_annotations:
+              summary: "webhook chat has given up events"
+              runbook: docs/operate/monitoring.md#hivewebhookeventsgivenup

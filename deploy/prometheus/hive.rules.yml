@@ -142,3 +142,16 @@ groups:
         annotations:
           summary: "schedules are {{ $value | humanizeDuration }} late"
           runbook: docs/operate/monitoring.md#hivescheduleslate
+      - alert: HiveWebhookFails
+        expr: max by (webhook) (hive_webhook_state{state=~"failing|paused"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "webhook {{ $labels.webhook }} is failing or paused"
+          runbook: docs/operate/monitoring.md#hivewebhookfails
+      - alert: HiveWebhookEventsGivenUp
+        expr: max by (webhook) (increase(hive_webhook_events_given_up_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "webhook {{ $labels.webhook }} has given up events"
+          runbook: docs/operate/monitoring.md#hivewebhookeventsgivenup

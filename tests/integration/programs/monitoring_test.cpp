@@ -131,6 +131,32 @@ TEST_CASE("each alert has a case that proves it, a paragraph that says what to d
   }
 }
 
+TEST_CASE("the dashboard's p99 wait counts the tasks of all types, and each task once") {
+  const auto all = expressions();
+  const auto p99 = std::find_if(all.begin(), all.end(),
+                                [](const std::string& one) { return has(one, "0.99") && has(one, "queue_wait"); });
+  REQUIRE(p99 != all.end());
+  // Two members each count 90 tasks a minute that wait under 1 ms, and 10 that wait from 1 to 2 s.
+  json series = json::array();
+  for (const std::string member : {"n1", "n2"}) {
+    for (const std::string bound : {"0.001", "1", "2", "+Inf"}) {
+      const std::string name = "hive_task_queue_wait_seconds_bucket{instance='" + member + "',le='" + bound + "',type=";
+      series.push_back({{"series", name + "'quick'}"}, {"values", "0+90x10"}});
+      series.push_back(
+          {{"series", name + "'slow'}"}, {"values", bound == "2" || bound == "+Inf" ? "0+10x10" : "0x10"}});
+    }
+  }
+  const json query{{"expr", "round(1000 * " + *p99 + ")"},
+                   {"eval_time", "10m"},
+                   {"exp_samples", json::array({{{"labels", "{}"}, {"value", 1'900}}})}};
+  const json test{{"interval", "1m"}, {"input_series", series}, {"promql_expr_test", json::array({query})}};
+  const temporary_folder folder;
+  const auto tried =
+      run({"promtool", "test", "rules", folder.write("p99.yml", json{{"tests", json::array({test})}}.dump())});
+  INFO(tried.output);
+  CHECK(tried.status == 0);
+}
+
 TEST_CASE("a real Prometheus evaluates all rules, answers every panel with data, and tells of a dead node") {
   cluster nodes(3);
   const std::size_t leader = nodes.wait_leader();
