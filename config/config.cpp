@@ -1,7 +1,9 @@
 #include "config/config.hpp"
 
+#include <algorithm>
 #include <mutex>
 #include <set>
+#include <type_traits>
 
 #include <spdlog/logger.h>
 
@@ -24,6 +26,11 @@ void warn_of(const std::vector<unknown_variable>& variables) {
   }
 }
 
+bool is_given(const std::vector<setting>& settings, const std::string& name) {
+  return std::any_of(settings.begin(), settings.end(),
+                     [&](const setting& entry) { return full_name(entry) == name && entry.origin != "default"; });
+}
+
 template <class Config, class OtherConfig>
 result<Config> load(const std::string& path, const std::vector<setting_override>& overrides) {
   Config config;
@@ -37,6 +44,11 @@ result<Config> load(const std::string& path, const std::vector<setting_override>
   if (auto done = read_environment(settings); !done) return done.failure();
   if (auto done = read_overrides(overrides, settings); !done) return done.failure();
   if (auto done = check_together(settings); !done) return done.failure();
+  if constexpr (std::is_same_v<Config, node_config>) {
+    // Whoever sets a size, or 0 to keep all history, has decided how much to keep.
+    if (is_given(settings, "storage.keep_bytes_max") && !is_given(settings, "storage.keep_percent_max"))
+      config.storage.keep_percent_max = 0;
+  }
   return config;
 }
 

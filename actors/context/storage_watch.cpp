@@ -1,5 +1,6 @@
 #include "actors/context/storage_watch.hpp"
 
+#include <algorithm>
 #include <exception>
 #include <string>
 
@@ -17,11 +18,21 @@ constexpr int looks_with_room_min = 3;
 
 }  // namespace
 
+std::uint64_t purge_threshold_bytes(const config::node_config& settings, const persistence::storage_figures& figures) {
+  const auto& storage = settings.storage;
+  if (storage.keep_percent_max == 0 || figures.map_bytes == 0) return storage.keep_bytes_max;
+  const std::uint64_t disk_room = figures.file_bytes + std::min(figures.disk_free_bytes, figures.map_bytes);
+  const std::uint64_t share = std::min(figures.map_bytes, disk_room) * storage.keep_percent_max / 100;
+  const std::uint64_t for_tables = share > figures.log_bytes ? share - figures.log_bytes : 1;
+  return storage.keep_bytes_max == 0 ? for_tables : std::min(storage.keep_bytes_max, for_tables);
+}
+
 void storage_watch::look() {
   try {
     // A start reads again what the disk has, and writes it anew.
     if (const auto why = context_->store->broken(); why && context_->on_actor_ended)
       context_->on_actor_ended("storage", why->message);
+    context_->purge_above_bytes = purge_threshold_bytes(context_->config, context_->store->figures());
     auto& told = context_->storage_trouble;
     const std::string why = context_->store->why_full();
     const bool was_full = !told.get().empty();

@@ -7,10 +7,14 @@
 
 namespace hive {
 
+/// The size of the tables above which history is purged early, by the storage settings; 0: never. The room that
+/// storage.keep_percent_max divides is what this database can use, so other files on a large disk purge nothing.
+std::uint64_t purge_threshold_bytes(const config::node_config& settings, const persistence::storage_figures& figures);
+
 /// Looks once a second whether new work is refused because the storage or its disk is full, tells that to
 /// service_context::storage_trouble, and logs each change. A storage that can only go on after a start is told as a
 /// part of the node that has ended. On a thread of its own: who looks at a disk that does not answer waits for ever.
-/// The store outlives it.
+/// Also keeps service_context::purge_above_bytes. The store outlives it.
 class storage_watch {
  public:
   explicit storage_watch(service_context_ptr context) : context_(std::move(context)) {}

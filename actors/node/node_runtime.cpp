@@ -9,6 +9,7 @@
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 
+#include "actors/context/storage_watch.hpp"
 #include "actors/events/event_bus.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/node/node.hpp"
@@ -142,7 +143,7 @@ void node_runtime::spawn_all() {
       caf::actor_cast<caf::actor>(bus),   caf::actor_cast<caf::actor>(manager),   caf::actor_cast<caf::actor>(writer_)};
   actors_.push_back(caf::actor_cast<caf::actor>(schedules));
   actors_.push_back(caf::actor_cast<caf::actor>(webhooks));
-  if (context->config.storage.keep_bytes_max > 0)
+  if (purge_threshold_bytes(context->config, context->store->figures()) != 0)
     actors_.push_back(caf::actor_cast<caf::actor>(system_.spawn(purger, context, ledger_handle)));
   if (!context->config.tracing.endpoint.empty()) {
     const auto traces = system_.spawn(tracer, context);

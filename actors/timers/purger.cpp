@@ -1,11 +1,12 @@
 #include "actors/timers/purger.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "actors/front/front_actor.hpp"
+#include "core/machine/rules_level.hpp"
 #include "core/queries/history.hpp"
+#include "core/tables/keys.hpp"
 
 namespace hive {
 namespace {
@@ -14,110 +15,179 @@ using std::chrono::milliseconds;
 
 /// So many stay, however old.
 constexpr std::uint64_t events_min = 1'000;
-constexpr std::uint32_t purge_tick_limit = 1'000;
+/// Events that go between two looks at the size. Published events can be large.
+constexpr std::uint64_t events_per_look = 1'000;
 constexpr milliseconds look_interval{1'000};
-/// While events and large plans are erased by timers.
+/// While large plans are erased by timers.
 constexpr milliseconds erasure_pause{20};
-/// Where the rules are of an older level, events go with the next sweep only.
-constexpr milliseconds events_patience{2'000};
-/// While nothing is left to purge.
+/// While nothing is left to purge, of one class or at all.
 constexpr milliseconds futile_pause{10'000};
+/// Tasks of a queue with a short retention can appear behind a search, so searches begin anew this often.
+constexpr std::chrono::minutes search_lifetime{10};
 /// Who purges all the time says so once; after such a pause it says so again.
 constexpr std::chrono::minutes told_again_after{10};
+
+/// By stage.
+constexpr std::array purge_notices{
+    "the oldest completed tasks are being purged before their retention period ends",
+    "the oldest events are being purged before their retention period ends",
+    "the oldest failed tasks are being purged before their retention period ends",
+    "finished tasks with a unique or idempotency key are being purged, which frees their keys",
+    "events are being purged although a webhook has not received them"};
 
 }  // namespace
 
 void purger_state::wake_after(milliseconds pause) { self->delayed_send(self, pause, caf::tick_atom::value); }
 
-void purger_state::tell(const char* what, std::uint64_t used_bytes) const {
-  config::logger(name)->warn("the tables have reached storage.keep_bytes_max state_bytes={} keep_bytes_max={}: {}",
-                             used_bytes, context->config.storage.keep_bytes_max, what);
+std::uint64_t purger_state::limit_bytes() const {
+  const std::uint64_t measured = context->purge_above_bytes;
+  return measured != 0 ? measured : context->config.storage.keep_bytes_max;
+}
+
+void purger_state::tell(const char* what) const {
+  const std::uint64_t used = context->store->state_bytes();
+  const std::uint64_t limit = limit_bytes();
+  if (limit == context->config.storage.keep_bytes_max) {
+    config::logger(name)->warn("the tables have reached storage.keep_bytes_max state_bytes={} keep_bytes_max={}: {}",
+                               used, limit, what);
+  } else {
+    config::logger(name)->warn("the tables have reached storage.keep_percent_max state_bytes={} purge_bytes={}: {}",
+                               used, limit, what);
+  }
 }
 
 void purger_state::start_over() {
-  looked_to.clear();
+  current = stage::completed;
   parents.clear();
-  events_from = 0;
+  events_end = 0;
   wake_after(look_interval);
+}
+
+void purger_state::next_stage() {
+  current = static_cast<stage>(static_cast<std::uint8_t>(current) + 1);
+  wake_after({});
 }
 
 void purger_state::on_wake() {
   try {
     look();
   } catch (...) {
+    searches = {};
     start_over();  // nobody else wakes it
     throw;
   }
 }
 
 void purger_state::look() {
-  const bool is_leader = leadership_of(*context).is_leader();
-  if (is_leader && is_erasing()) return wake_after(erasure_pause);
+  const std::uint64_t limit = limit_bytes();
+  const bool is_on = limit != 0 && leadership_of(*context).is_leader();
+  if (is_on && is_erasing()) return wake_after(erasure_pause);
   parents.clear();
-  events_from = 0;
-  const std::uint64_t used = is_leader ? context->store->state_bytes() : 0;
-  if (used > context->config.storage.keep_bytes_max) return purge_next(used);
-  context->events_kept_max = std::numeric_limits<std::uint64_t>::max();
-  futile_looks = 0;
-  start_over();
+  const std::uint64_t used = is_on ? context->store->state_bytes() : 0;
+  if (used <= limit) {
+    futile_looks = 0;
+    return start_over();
+  }
+  const std::uint64_t first_event = core::events_since(*context->store->read(), 0).first;
+  if (first_event < events_end) return purge_events(events_end);
+  if (self->clock().now() >= searches_reset_at) {
+    searches = {};
+    searches_reset_at = self->clock().now() + search_lifetime;
+  }
+  switch (current) {
+    case stage::completed:
+      return purge_tasks(core::history_class::completed, used - limit);
+    case stage::failed:
+      return purge_tasks(core::history_class::failed, used - limit);
+    case stage::with_live_key:
+      return purge_tasks(core::history_class::with_live_key, used - limit);
+    case stage::delivered_events:
+    case stage::all_events: {
+      const auto end = purgeable_events_end(*context->store->read(), log_now_unix_ms(*context) - kept_min.count());
+      return end > first_event ? purge_events(std::min(end, first_event + events_per_look)) : next_stage();
+    }
+    case stage::exhausted:
+      return on_nothing_left();
+  }
 }
 
 bool purger_state::is_erasing() const {
-  if (parents.empty() && events_from == 0) return false;
+  if (parents.empty()) return false;
   const auto tables = context->store->read();
   const auto is_there = [&](std::uint64_t parent) { return core::is_being_erased(*tables, parent); };
-  if (std::any_of(parents.begin(), parents.end(), is_there)) return true;
-  return core::events_since(*tables, 0).first < events_from && steady::now() < events_wait_until;
+  return std::any_of(parents.begin(), parents.end(), is_there);
 }
 
-void purger_state::limit_events(const core::table_reader& tables, std::int64_t from_unix_ms) {
-  const core::event_span kept = core::events_since(tables, from_unix_ms);
-  const std::uint64_t count = std::max(events_min, kept.count());
-  context->events_kept_max = count;
-  events_from = kept.end - std::min(kept.end, count);
-  events_wait_until = steady::now() + events_patience;
+std::uint64_t purger_state::purgeable_events_end(const core::table_reader& tables, std::int64_t unix_ms) const {
+  if (context->rules_level < core::level_20) return 0;  // older members do not know the command
+  const core::event_span kept = core::events_since(tables, unix_ms);
+  const std::uint64_t end = std::min(kept.first, kept.end - std::min(kept.end, events_min));
+  return current == stage::all_events ? end : std::min(end, core::first_undelivered_event(tables));
 }
 
-void purger_state::purge_next(std::uint64_t used_bytes) {
+void purger_state::purge_events(std::uint64_t before_seq) {
+  auto request = std::make_shared<ledger_request>();
+  request->commands.emplace_back().mutable_purge_events()->set_before_seq(before_seq);
+  submit(std::move(request));
+}
+
+void purger_state::purge_tasks(core::history_class wanted, std::uint64_t excess_bytes) {
+  search& own = searches[static_cast<std::size_t>(wanted)];
+  if (self->clock().now() < own.rests_until) return next_stage();
   const auto tables = context->store->read();
   const std::int64_t before = log_now_unix_ms(*context) - kept_min.count();
-  auto found = core::find_ended_tasks(
-      *tables, looked_to, {before, context->limits.retention_ms, used_bytes - context->config.storage.keep_bytes_max});
-  looked_to = std::move(found.looked_to);
+  const std::int64_t retention_ms = context->limits.retention_ms;
+  if (own.began_before_unix_ms == 0) own.began_before_unix_ms = before;
+  auto found = core::find_ended_tasks(*tables, own.after, {before, retention_ms, excess_bytes, wanted});
+  const bool is_pass_over = found.looked_to.empty();
+  own.after = std::move(found.looked_to);
+  if (is_pass_over) {
+    // The next pass begins at the tasks that were too young for this one.
+    own.after = core::key{}.time(std::exchange(own.began_before_unix_ms, 0) + retention_ms).view();
+  }
+  if (found.ids.empty()) {
+    if (!is_pass_over) return wake_after({});
+    own.rests_until = self->clock().now() + futile_pause;
+    return next_stage();
+  }
   parents = std::move(found.parents);
-  const bool is_nothing_left = found.ids.empty();
-  if (is_nothing_left && !looked_to.empty()) return wake_after({});
-  // Events go with the tasks that they tell of, and further ones only when no task is left.
-  limit_events(*tables, is_nothing_left ? before : found.ended_unix_ms);
+  events_end = purgeable_events_end(*tables, found.ended_unix_ms);  // events go with the tasks that they tell of
   auto request = std::make_shared<ledger_request>();
   for (const std::uint64_t id : found.ids) request->commands.emplace_back().mutable_purge_task()->set_task_id(id);
-  if (is_nothing_left) {
-    request->commands.emplace_back().mutable_tick()->set_limit(purge_tick_limit);  // with it goes the limit of events
-  } else {
-    const auto last = std::exchange(purged_at, steady::now());
-    if (!last || *purged_at - *last > told_again_after)
-      tell("the oldest finished tasks are being purged before their retention period ends", used_bytes);
-  }
-  when_answered(
-      self, self->request(writer, caf::infinite, std::move(request)),
-      [this, is_nothing_left](ledger_reply_ptr& reply) { is_nothing_left ? on_nothing_left() : on_purged(*reply); },
-      [this](caf::error&) { start_over(); });  // another node leads, or the writer says why
+  submit(std::move(request));
 }
 
-void purger_state::on_purged(const ledger_reply& reply) {
+void purger_state::submit(ledger_request_ptr request) {
+  const time_point now = self->clock().now();
+  const auto index = static_cast<std::size_t>(current);
+  const auto last = std::exchange(purged_at.at(index), now);
+  if (!last || now - *last > told_again_after) tell(purge_notices.at(index));
+  const bool are_tasks = request->commands.front().has_purge_task();
+  when_answered(
+      self, self->request(writer, caf::infinite, std::move(request)),
+      [this, are_tasks](ledger_reply_ptr& reply) { on_purged(*reply, are_tasks); },
+      [this](caf::error&) {  // another node leads, or the writer says why
+        searches = {};
+        start_over();
+      });
+}
+
+void purger_state::on_purged(const ledger_reply& reply, bool are_tasks) {
   const auto count = std::count_if(reply.outcomes.begin(), reply.outcomes.end(),
                                    [](const v1::Outcome& outcome) { return is_ok(outcome.status()); });
-  if (context->probe != nullptr) context->probe->purged_for_room(static_cast<std::uint32_t>(count));
+  if (are_tasks && context->probe != nullptr) context->probe->purged_for_room(static_cast<std::uint32_t>(count));
+  if (!are_tasks && reply.outcomes.front().count() == 0) events_end = 0;  // retention was faster
+  if (static_cast<std::size_t>(count) == reply.outcomes.size()) return wake_after({});
   // One that was refused may have been retried meanwhile, and would be waited for in vain.
-  if (static_cast<std::size_t>(count) < reply.outcomes.size()) return start_over();
-  wake_after({});
+  searches = {};
+  start_over();
 }
 
 void purger_state::on_nothing_left() {
-  // At the first time there were events left.
-  if (++futile_looks == 2)
-    tell("nothing is left to purge: waiting, running and just-finished tasks exceed the limit",
-         context->store->state_bytes());
+  // The first time, a search may have been resting, or may have missed tasks behind it.
+  if (++futile_looks == 2) tell("nothing is left to purge: waiting, running and just-finished tasks exceed the limit");
+  searches = {};
+  current = stage::completed;
   wake_after(futile_looks == 1 ? look_interval : futile_pause);
 }
 

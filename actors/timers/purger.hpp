@@ -1,6 +1,8 @@
 #pragma once
 
+#include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,44 +13,61 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "core/queries/history.hpp"
 
 namespace hive {
 
-/// Keeps the tables below storage.keep_bytes_max: looks once a second how much they take, and has what ended first
-/// purged until that is enough, and the events of that time. Only the node that leads does so, by the commands by which
-/// people purge tasks and settings limit events, so that all nodes do the same. Not there without that setting.
+/// Purges history before its retention ends while the tables are larger than service_context::purge_above_bytes. Only
+/// the leader does so, through commands, so that all members purge the same. It goes through stages, from the least
+/// valuable history to the most valuable, and begins at the first stage again once the tables are small enough.
 struct purger_state {
   static inline const char* const name = "purger";
   using pointer = purger_actor::stateful_pointer<purger_state>;
-  using steady = std::chrono::steady_clock;
+  using time_point = caf::actor_clock::time_point;
 
   /// What ended within so long stays: whoever waits for a result reads it first, and who repeats a create, which
   /// clients do for a minute, finds its idempotency key.
   static constexpr std::chrono::milliseconds kept_min{120'000};
 
+  enum class stage : std::uint8_t { completed, delivered_events, failed, with_live_key, all_events, exhausted };
+
+  /// The search for one class of tasks. It is kept between rounds, so that the tasks of other classes, which may be
+  /// millions, are not read again every second.
+  struct search {
+    std::string after;                      // the timer row after which it continues
+    std::int64_t began_before_unix_ms = 0;  // this pass finds all tasks that ended before this time; 0: none has begun
+    time_point rests_until;                 // after a pass that found nothing
+  };
+
+  /// Until the disk has been measured, only storage.keep_bytes_max applies. 0: there is no limit.
+  [[nodiscard]] std::uint64_t limit_bytes() const;
   void on_wake();
   void look();
-  /// Waits for nothing that was to go, and looks from the first timer on.
+  /// Ends the round: the next look begins at the first stage.
   void start_over();
-  void purge_next(std::uint64_t used_bytes);
-  void on_purged(const ledger_reply& reply);
+  void next_stage();
+  void purge_tasks(core::history_class wanted, std::uint64_t excess_bytes);
+  /// The end of the events that the current stage may purge, among those from before this time.
+  [[nodiscard]] std::uint64_t purgeable_events_end(const core::table_reader& tables, std::int64_t unix_ms) const;
+  void purge_events(std::uint64_t before_seq);
+  void submit(ledger_request_ptr request);
+  void on_purged(const ledger_reply& reply, bool are_tasks);
   void on_nothing_left();
-  /// Events are purged by timers once the rules have the lower limit.
-  void limit_events(const core::table_reader& tables, std::int64_t from_unix_ms);
-  /// What was to go is still being erased.
+  /// Timers are still erasing the steps or items of what was purged last.
   [[nodiscard]] bool is_erasing() const;
   void wake_after(std::chrono::milliseconds pause);
-  void tell(const char* what, std::uint64_t used_bytes) const;
+  void tell(const char* what) const;
 
   pointer self = nullptr;
   service_context_ptr context;
   ledger_actor writer;
-  std::string looked_to;               // core::ended_tasks
-  std::vector<std::uint64_t> parents;  // the same
-  std::uint64_t events_from = 0;       // the first one that is to stay; 0: none was to go
-  steady::time_point events_wait_until;
-  int futile_looks = 0;  // since the tables became too large: those that found no task to purge
-  std::optional<steady::time_point> purged_at;
+  stage current = stage::completed;
+  std::array<search, core::history_class_count> searches;
+  time_point searches_reset_at;
+  std::vector<std::uint64_t> parents;  // core::ended_tasks
+  std::uint64_t events_end = 0;        // the events before it belong to tasks that this round has purged
+  int futile_looks = 0;                // since the tables became too large: those that found nothing to purge
+  std::array<std::optional<time_point>, static_cast<std::size_t>(stage::exhausted)> purged_at;  // by stage
 };
 
 purger_actor::behavior_type purger(purger_actor::stateful_pointer<purger_state> self, service_context_ptr context,

@@ -1,7 +1,9 @@
 #include "core/queries/history.hpp"
 
 #include <algorithm>
+#include <limits>
 
+#include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
 #include "hive/v1/array.pb.h"
 
@@ -63,6 +65,37 @@ bool is_outdated(const table_reader& tables, std::string_view timer, const v1::T
   return timer < std::string_view{last} && tables.get(table::timer, last);
 }
 
+std::int64_t retention_ms_of(const table_reader& tables, const v1::TaskSpec& spec, std::int64_t node_retention_ms) {
+  const std::string_view name = spec.queue().empty() ? default_queue : std::string_view{spec.queue()};
+  const auto queue = views::read_record<v1::Queue>(tables, table::limit, queue_settings_row(name));
+  return queue && queue->retention_ms() != 0 ? queue->retention_ms() : node_retention_ms;
+}
+
+/// hive's clients give every create a key, which they need only while they retry it: 32 hex digits in C++, and 20 hex
+/// digits, a dash and a count in Python.
+bool is_chosen_key(std::string_view name) {
+  const std::size_t digits = std::min(name.size(), name.find_first_not_of("0123456789abcdef"));
+  if (digits == name.size()) return digits != 0 && digits != 32;
+  return digits != 20 || name[digits] != '-' ||
+         name.find_first_not_of("0123456789", digits + 1) != std::string_view::npos;
+}
+
+bool has_live_key(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status, const v1::TaskSpec& spec,
+                  std::int64_t unix_ms) {
+  if (const auto holder = spec.has_unique() ? tables.get(table::unique, spec.unique().key()) : std::nullopt) {
+    const auto until_unix_ms = static_cast<std::int64_t>(read_u64(*holder, 8));
+    if (read_u64(*holder, 0) == id && (until_unix_ms == 0 || until_unix_ms > unix_ms)) return true;
+  }
+  const auto plan = status.is_plan_parent() ? views::read_plan(tables, id) : std::nullopt;
+  return is_chosen_key(spec.idempotency_key()) || (plan && is_chosen_key(plan->idempotency_key()));
+}
+
+history_class class_of(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status,
+                       const v1::TaskSpec& spec, std::int64_t unix_ms) {
+  if (has_live_key(tables, id, status, spec, unix_ms)) return history_class::with_live_key;
+  return status.state() == v1::TASK_STATE_FAILED ? history_class::failed : history_class::completed;
+}
+
 event_span all_events(const table_reader& tables) {
   event_span all;
   tables.scan(table::event, {}, [&](std::string_view at, std::string_view) {
@@ -83,7 +116,6 @@ ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after,
   std::size_t looked_at = 0;
   std::uint64_t bytes = 0;
   bool is_end = true;
-  // The timers of retention stand in the order in which their tasks ended.
   tables.scan(table::timer, after, [&](std::string_view row, std::string_view) {
     if (row == after) return true;
     if (looked_at == timers_max || found.ids.size() == tasks_max || bytes >= bounds.bytes) {
@@ -95,11 +127,18 @@ ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after,
     if (static_cast<timer_kind>(read_number(row, 8, 1)) != timer_kind::retention) return true;
     const std::uint64_t id = read_u64(row, 9);
     const auto status = views::read_status(tables, id);
-    if (!status || !can_be_purged(tables, id, *status) || status->finished_unix_ms() >= bounds.before_unix_ms ||
-        is_outdated(tables, row, *status, bounds.retention_ms) ||
+    if (!status || !can_be_purged(tables, id, *status) || status->finished_unix_ms() >= bounds.before_unix_ms)
+      return true;
+    const auto spec = views::read_spec_without_payload(tables, id);
+    // A key may have expired since the search for a lower class passed its task.
+    if (!spec || class_of(tables, id, *status, *spec, bounds.before_unix_ms) > bounds.wanted) return true;
+    const std::int64_t retention_ms = retention_ms_of(tables, *spec, bounds.retention_ms);
+    if (is_outdated(tables, row, *status, retention_ms) ||
         std::find(found.ids.begin(), found.ids.end(), id) != found.ids.end())
       return true;
-    const std::int64_t ended = status->finished_unix_ms();
+    // A task with a short retention comes before older tasks, and must not take their events with it.
+    const std::int64_t ended =
+        status->finished_unix_ms() - std::max<std::int64_t>(0, bounds.retention_ms - retention_ms);
     found.ended_unix_ms = found.ids.empty() ? ended : std::min(found.ended_unix_ms, ended);
     found.ids.push_back(id);
     if (status->is_plan_parent()) found.parents.push_back(id);
@@ -128,6 +167,15 @@ event_span events_since(const table_reader& tables, std::int64_t unix_ms) {
     }
   }
   return found;
+}
+
+std::uint64_t first_undelivered_event(const table_reader& tables) {
+  std::uint64_t first = std::numeric_limits<std::uint64_t>::max();
+  tables.scan(table::webhook, {}, [&](std::string_view, std::string_view value) {
+    first = std::min(first, views::parse_record<v1::Webhook>(table::webhook, value)->cursor() + 1);
+    return true;
+  });
+  return first;
 }
 
 }  // namespace hive::core

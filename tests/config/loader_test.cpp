@@ -211,3 +211,10 @@ TEST_CASE("the connection limits are still read under [tls], where release 0.1.0
   CHECK(overridden->node.handshake_ms == 900);
   CHECK_FALSE(load_node_config(file, {{"tls.handshake_ms", "1"}}));
 }
+
+TEST_CASE("history is purged for room by default, but not once storage.keep_bytes_max is set to 0") {
+  CHECK(load_node_config("", {})->storage.keep_percent_max == 85);
+  CHECK(load_node_config("", {{"storage.keep_bytes_max", "0"}})->storage.keep_percent_max == 0);
+  const temporary_folder folder;
+  CHECK(load_node_config(folder.write("printed.toml", print_node_config({})), {})->storage.keep_percent_max == 85);
+}

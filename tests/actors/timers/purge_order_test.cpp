@@ -1,0 +1,109 @@
+// When a node purges history for room, and in which order.
+#include <algorithm>
+
+#include "actors/context/storage_watch.hpp"
+#include "core/queries/history.hpp"
+#include "core/tables/keys.hpp"
+#include "tests/actors/fixture.hpp"
+
+namespace hive {
+namespace {
+
+constexpr std::uint64_t gib = 1ULL << 30U;
+
+/// A node whose limit the test lowers, and tasks of which each takes 100 kB.
+struct purge_order_fixture : test::node_fixture {
+  purge_order_fixture() {
+    context->config.storage.keep_bytes_max = gib;
+    start();
+  }
+
+  std::uint64_t finished(v1::TaskState state, v1::TaskSpec spec = {}) {
+    spec.set_type("by_hand");
+    spec.set_payload(std::string(100'000, 'x'));
+    v1::CreateTasksRequest request;
+    *request.add_specs() = std::move(spec);
+    const auto made = ask<v1::CreateTasksResponse>(tasks(), request);
+    REQUIRE(made);
+    const std::uint64_t id = made->items(0).task_id();
+    for (const v1::TaskState next : {v1::TASK_STATE_RUNNING, state}) {
+      v1::UpdateTaskStatusesRequest update;
+      update.add_items()->set_task_id(id);
+      update.mutable_items(0)->set_state(next);
+      REQUIRE(ask<v1::UpdateTaskStatusesResponse>(tasks(), update));
+    }
+    REQUIRE(get(id).status().state() == state);
+    advance(std::chrono::milliseconds{10});
+    return id;
+  }
+  /// Asks for this much room, and returns the tasks that were purged for it.
+  std::vector<std::uint64_t> purged_for(std::uint64_t bytes, std::vector<std::uint64_t>& left) {
+    context->purge_above_bytes = store.state_bytes() - bytes;
+    advance(std::chrono::seconds{12});
+    const auto gone = std::stable_partition(left.begin(), left.end(), [this](std::uint64_t id) {
+      return store.tables().get(core::table::task_status, core::key{}.u64(id)).has_value();
+    });
+    std::vector<std::uint64_t> purged(gone, left.end());
+    left.erase(gone, left.end());
+    return purged;
+  }
+  [[nodiscard]] std::uint64_t first_event() const { return core::events_since(store.tables(), 0).first; }
+};
+
+}  // namespace
+
+TEST_CASE("by default history is purged at 85 percent of the map, or of the disk space that the database can use") {
+  config::node_config settings;
+  persistence::storage_figures figures;
+  figures.map_bytes = 100 * gib;
+  figures.file_bytes = gib;
+  CHECK(purge_threshold_bytes(settings, figures) == 85 * gib);
+  figures.disk_free_bytes = 19 * gib;
+  CHECK(purge_threshold_bytes(settings, figures) == 17 * gib);
+  figures.log_bytes = gib;
+  CHECK(purge_threshold_bytes(settings, figures) == 16 * gib);
+  settings.storage.keep_bytes_max = 2 * gib;
+  CHECK(purge_threshold_bytes(settings, figures) == 2 * gib);
+  settings.storage.keep_bytes_max = 0;
+  settings.storage.keep_percent_max = 0;
+  CHECK(purge_threshold_bytes(settings, figures) == 0);
+}
+
+TEST_CASE_METHOD(purge_order_fixture, "completed tasks are purged first, then failed ones, and last those with keys") {
+  v1::TaskSpec unique;
+  unique.mutable_unique()->set_key("once");
+  unique.mutable_unique()->set_lasting(v1::Unique::ALWAYS);
+  v1::TaskSpec chosen;
+  chosen.set_idempotency_key("invoice-17");
+  v1::TaskSpec generated;
+  generated.set_idempotency_key(GENERATE("0123456789abcdef0123456789abcdef", "0123456789abcdef0123-41"));
+  const std::vector<std::uint64_t> oldest_first{
+      finished(v1::TASK_STATE_COMPLETED, unique), finished(v1::TASK_STATE_COMPLETED, chosen),
+      finished(v1::TASK_STATE_FAILED), finished(v1::TASK_STATE_COMPLETED, generated),
+      finished(v1::TASK_STATE_COMPLETED)};
+  advance(std::chrono::seconds{121});
+  auto left = oldest_first;
+  for (const std::size_t next : {3U, 4U, 2U, 0U, 1U})
+    CHECK(purged_for(50'000, left) == std::vector<std::uint64_t>{oldest_first[next]});
+  check_tables();
+}
+
+TEST_CASE_METHOD(purge_order_fixture, "events that a webhook has not received are purged after everything else") {
+  for (int i = 0; i < 2; ++i) create(500);
+  v1::SetWebhookRequest request;
+  request.mutable_webhook()->set_name("chat");
+  request.mutable_webhook()->set_url("http://127.0.0.1:9/");  // this node has no poster
+  const auto made = ask<v1::SetWebhookResponse>(of<event_bus_actor>(runtime->directory().event_bus), request);
+  REQUIRE(made);
+  const std::uint64_t undelivered = made->webhook().cursor() + 1;
+  for (int i = 0; i < 2; ++i) create(500);
+  std::vector<std::uint64_t> left{finished(v1::TASK_STATE_FAILED), finished(v1::TASK_STATE_COMPLETED)};
+  advance(std::chrono::seconds{121});
+  CHECK(purged_for(100'000 + 2'000 * 60, left).size() == 2);
+  CHECK(first_event() == undelivered);
+  purged_for(10'000, left);
+  CHECK(first_event() > undelivered);
+  check_tables();
+}
+
+}  // namespace hive
