@@ -97,12 +97,15 @@ result<copy_file_ptr> copy_store(const service_context& context, const std::file
     return error{errc::resource_exhausted,
                  "a copy needs " + std::to_string(needed) + " bytes of disk space in " + disk.string() +
                      ", but the free space is only " + std::to_string(space.available),
-                 {}};
+                 "storage"};
   }
   if (auto copied = context.store->copy_to(folder); !copied) {
     std::error_code ignored;
     std::filesystem::remove_all(folder, ignored);
-    return copied.failure();
+    error why = copied.failure();
+    // With a field, clients do not retry: a full disk stays full until somebody makes room.
+    if (why.code == errc::resource_exhausted) why.field = "storage";
+    return why;
   }
   return copy_file::open(folder);
 }

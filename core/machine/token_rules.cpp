@@ -66,7 +66,7 @@ v1::Outcome apply_create_token(context& on, const v1::CreateToken& command) {
     return refuse(errc::already_exists, "another token has this secret", "secret_hash");
   if (on.tables.size(table::token) >= tokens_max)
     return refuse(errc::resource_exhausted,
-                  "there are " + std::to_string(tokens_max) + " tokens already: revoke unused ones first", {});
+                  "there are " + std::to_string(tokens_max) + " tokens already: revoke unused ones first", "name");
   v1::Outcome outcome;
   v1::Token& token = *outcome.mutable_token();
   token.set_name(command.name());

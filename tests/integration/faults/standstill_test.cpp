@@ -386,6 +386,7 @@ TEST_CASE("a full disk is told by the pages, once by the log, and by metrics, an
   const auto backup = server.ctl({"--timeout", "2s", "backup", copy});
   INFO(backup.output);
   CHECK(backup.status == exit_status(errc::resource_exhausted));
+  CHECK(backup.output.find("gave up") == std::string::npos);  // it was not retried
   CHECK(std::chrono::steady_clock::now() - asked_at < 10s);
   CHECK(count_of(log_of(server), "cannot copy the store") == 1);
   disk.fill(60 << 20);  // a copy leaves 64 MiB
