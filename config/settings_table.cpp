@@ -186,9 +186,8 @@ std::vector<setting> outgoing_sections(node_config& config) {
        "Allow webhooks to loopback and private networks. Anyone who can create a webhook can then send requests to "
        "internal services."},
       {"webhooks", "ca_file", &config.webhooks.ca_file,
-       "PEM file with the CA certificates to trust for https webhooks. Empty means SSL_CERT_FILE or the system's "
-       "bundle.",
-       0, 0, nullptr, "a path or empty"},
+       "PEM file with CA certificates to trust for https webhooks, besides the system's bundle or SSL_CERT_FILE.", 0, 0,
+       nullptr, "a path or empty"},
       {"webhooks", "proxy", &config.webhooks.proxy,
        "HTTP proxy for webhooks, such as http://proxy.example.org:3128. Proxy environment variables are ignored.", 0, 0,
        check_url, "a URL or empty"},
@@ -197,9 +196,8 @@ std::vector<setting> outgoing_sections(node_config& config) {
        "tracing.",
        0, 0, check_url, "a URL or empty"},
       {"tracing", "ca_file", &config.tracing.ca_file,
-       "PEM file with the CA certificates to trust for the collector. Empty means SSL_CERT_FILE or the system's "
-       "bundle.",
-       0, 0, nullptr, "a path or empty"},
+       "PEM file with CA certificates to trust for the collector, besides the system's bundle or SSL_CERT_FILE.", 0, 0,
+       nullptr, "a path or empty"},
       {"tracing", "proxy", &config.tracing.proxy, "HTTP proxy for the collector.", 0, 0, check_url, "a URL or empty"},
   };
 }

@@ -39,10 +39,17 @@ prometheus::MetricFamily single(const names::metric& what, std::uint64_t value) 
   return family;
 }
 
+/// Makes the family one of counters.
+void add_count(prometheus::MetricFamily& family, label_list labels, std::uint64_t value) {
+  family.type = prometheus::MetricType::Counter;
+  prometheus::ClientMetric& metric = family.metric.emplace_back();
+  metric.label = std::move(labels);
+  metric.counter.value = static_cast<double>(value);
+}
+
 prometheus::MetricFamily single_counter(const names::metric& what, std::uint64_t value) {
   auto family = gauge_family(what);
-  family.type = prometheus::MetricType::Counter;
-  family.metric.emplace_back().counter.value = static_cast<double>(value);
+  add_count(family, {}, value);
   return family;
 }
 
@@ -103,6 +110,22 @@ void add_limits(const v1::StatusResponse& status, std::vector<prometheus::Metric
   families.push_back(std::move(waiting));
 }
 
+void add_webhooks(const v1::StatusResponse& status, std::vector<prometheus::MetricFamily>& families) {
+  auto states = gauge_family(names::webhook_state);
+  auto delivered = gauge_family(names::webhook_delivered);
+  auto given_up = gauge_family(names::webhook_given_up);
+  for (const auto& webhook : status.webhooks()) {
+    const prometheus::ClientMetric::Label name{names::label::webhook, webhook.name()};
+    for (const char* const state : {"active", "failing", "paused"})
+      add_value(states, {{names::label::state, state}, name}, webhook.state() == state ? 1 : 0);
+    add_count(delivered, {name}, webhook.events_delivered());
+    add_count(given_up, {name}, webhook.events_given_up());
+  }
+  families.push_back(std::move(states));
+  families.push_back(std::move(delivered));
+  families.push_back(std::move(given_up));
+}
+
 prometheus::MetricFamily schedule_family(const v1::StatusResponse& status) {
   auto next = gauge_family(names::schedule_next);
   if (status.next_schedule_unix_ms() != 0) add_seconds(next, {}, status.next_schedule_unix_ms());
@@ -129,6 +152,7 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   families.push_back(plans_family(status));
   add_queues(status, families);
   add_limits(status, families);
+  add_webhooks(status, families);
   families.push_back(schedule_family(status));
 
   auto workers = gauge_family(names::workers);
@@ -156,6 +180,7 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   families.push_back(single(names::storage_recent, seen.storage.recent_bytes));
   families.push_back(single(names::storage_free, seen.storage.free_pages));
   families.push_back(single(names::storage_limit, seen.storage.limit_bytes));
+  families.push_back(single(names::storage_purge, status.storage_purge_bytes()));
   families.push_back(single(names::storage_disk_free, seen.storage.disk_free_bytes));
   families.push_back(single(names::storage_full, seen.storage.is_full ? 1 : 0));
   auto clock = gauge_family(names::clock_ahead_of_log);

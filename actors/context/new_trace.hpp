@@ -5,16 +5,20 @@
 #include "actors/context/service_context.hpp"
 #include "base/random.hpp"
 #include "base/trace_context.hpp"
+#include "core/machine/rules_level.hpp"
 
 namespace hive {
 
-/// While the node traces, what comes without a trace begins one.
+/// While the node traces, what comes without a trace begins one. A tracestate is dropped until all members can store
+/// it: tracing libraries add the header by themselves, so refusing it would refuse their users' work.
 inline void begin_trace(const service_context& context, v1::TaskSpec& spec) {
+  if (!spec.trace_state().empty() && (spec.trace_parent().empty() || context.rules_level < core::level_20))
+    spec.clear_trace_state();
   if (context.config.tracing.endpoint.empty() || !spec.trace_parent().empty()) return;
   thread_local std::mt19937_64 random{system_random()};
   const std::string trace = derive_trace_id(random(), random());
   // Nobody has this span: the task's own one is the first of the trace.
-  spec.set_trace_parent(to_trace_parent({trace, span_id_of(trace, 0, 0, span_part::task)}));
+  spec.set_trace_parent(to_trace_parent({trace, root_marker_of(trace)}));
 }
 
 }  // namespace hive

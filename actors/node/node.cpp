@@ -4,6 +4,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "core/checker/check.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/webhook_views.hpp"
 
 namespace hive {
 namespace {
@@ -61,6 +62,7 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   const auto snapshot = context.store->read();
   v1::StatusResponse status = core::summarize(*snapshot);
   core::add_limits(*snapshot, context.usage->report(), status);
+  core::add_webhooks(*snapshot, status);
   const auto uptime = std::chrono::steady_clock::now() - started_at;
   status.set_version(context.version);
   status.set_uptime_ms(std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count());
@@ -71,6 +73,7 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   const auto figures = context.store->figures();
   status.set_storage_used_bytes(figures.used_bytes);
   status.set_storage_map_bytes(figures.map_bytes);
+  status.set_storage_purge_bytes(context.purge_above_bytes);
   status.set_is_storage_full(context.store->is_nearly_full());
   status.set_subscribers(context.subscribers);
   status.set_data_dir(context.config.node.data_dir);

@@ -17,12 +17,10 @@ trace_context trace_of(const v1::Task& task) {
   return {derive_trace_id(whole, 0), {}};
 }
 
-std::string parent_of(const v1::Task& task, const trace_context& trace) {
-  if (task.array_task_id() != 0) return span_id_of(trace.trace_id, task.array_task_id(), 0, span_part::task);
-  if (task.status().plan_id() != 0) return span_id_of(trace.trace_id, task.status().plan_id(), 0, span_part::task);
-  // The span that the node made up for a trace of its own: there is nothing above the task.
-  const bool is_own = trace.span_id == span_id_of(trace.trace_id, 0, 0, span_part::task);
-  return is_own ? std::string{} : trace.span_id;
+std::string parent_of(const v1::Task& task, const trace_context& trace, std::uint32_t parent_reruns) {
+  const std::uint64_t parent = task.array_task_id() != 0 ? task.array_task_id() : task.status().plan_id();
+  if (parent != 0) return span_id_of(trace.trace_id, parent, parent_reruns, span_part::task);
+  return trace.span_id == root_marker_of(trace.trace_id) ? std::string{} : trace.span_id;
 }
 
 std::string name_of(const v1::Task& task) {
@@ -47,10 +45,11 @@ class span_maker {
   span_maker(const v1::Task& task, std::vector<trace_span>& spans)
       : task_(task), trace_(trace_of(task)), spans_(spans) {}
 
-  void add_task() {
+  void add_task(std::uint32_t parent_reruns) {
     const v1::TaskStatus& status = task_.status();
-    trace_span& whole = add(0, span_part::task, name_of(task_), status.created_unix_ms(), status.finished_unix_ms());
-    whole.parent_id = parent_of(task_, trace_);
+    const std::int64_t begin = status.has_rerun() ? status.rerun().since_unix_ms() : status.created_unix_ms();
+    trace_span& whole = add(status.rerun().count(), span_part::task, name_of(task_), begin, status.finished_unix_ms());
+    whole.parent_id = parent_of(task_, trace_, parent_reruns);
     whole.attributes = {{"hive.task_id", to_string(task_id{task_.id()})}, {"hive.type", task_.spec().type()}};
     if (!status.created_by().empty()) whole.attributes.emplace_back("hive.created_by", status.created_by());
     whole.is_failed = status.state() == v1::TASK_STATE_FAILED;
@@ -59,6 +58,7 @@ class span_maker {
 
   /// `before`: the number of the attempt before it; 0: there was none.
   void add_attempt(const v1::PastAttempt& one, std::uint32_t before) {
+    if (one.attempt() <= task_.status().rerun().after_attempt()) return;  // exported with an earlier run
     const std::int64_t ended = one.ended_unix_ms();
     const std::int64_t started = one.started_unix_ms() != 0 ? one.started_unix_ms() : ended;
     add_part(one.attempt(), span_part::wait, "wait", one.queued_unix_ms(), one.leased_unix_ms());
@@ -80,7 +80,8 @@ class span_maker {
     trace_span& made = spans_.emplace_back();
     made.trace_id = trace_.trace_id;
     made.span_id = span_id_of(trace_.trace_id, task_.id(), attempt, part);
-    made.parent_id = span_id_of(trace_.trace_id, task_.id(), 0, span_part::task);
+    made.parent_id = span_id_of(trace_.trace_id, task_.id(), task_.status().rerun().count(), span_part::task);
+    made.trace_state = task_.spec().trace_state();
     made.name = std::move(name);
     made.begin_unix_ms = begin;
     made.end_unix_ms = std::max(begin, end);
@@ -94,10 +95,11 @@ class span_maker {
 
 }  // namespace
 
-std::vector<trace_span> spans_of(const v1::Task& task) {
+std::vector<trace_span> spans_of(const v1::Task& task, std::uint32_t parent_reruns) {
   std::vector<trace_span> spans;
+  if (!trace_of(task).is_sampled) return spans;
   span_maker maker{task, spans};
-  maker.add_task();
+  maker.add_task(parent_reruns);
   const v1::TaskStatus& status = task.status();
   if (status.is_plan_parent() || status.is_array()) return spans;
   std::uint32_t before = 0;

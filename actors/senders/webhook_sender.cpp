@@ -7,6 +7,7 @@
 #include <caf/send.hpp>
 
 #include "actors/front/front_actor.hpp"
+#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 
@@ -14,6 +15,8 @@ namespace hive {
 namespace {
 
 constexpr std::uint32_t events_max = 100;
+constexpr std::uint32_t successes_before_growth = 10;
+constexpr std::uint32_t status_too_large = 413;
 constexpr std::chrono::milliseconds look_interval{200};
 /// The cursor of a webhook that nothing passes is written down so often.
 constexpr std::chrono::seconds silent_max{30};
@@ -58,7 +61,10 @@ void webhook_sender_state::on_tick() {
   const auto tables = context->store->read();
   const std::int64_t now = log_now_unix_ms(*context);
   const auto webhooks = read_webhooks(*tables);
-  if (looked_at.size() > webhooks.size()) looked_at.clear();  // one was deleted
+  if (looked_at.size() > webhooks.size()) {  // one was deleted
+    looked_at.clear();
+    batch_limits.clear();
+  }
   for (const v1::Webhook& webhook : webhooks) {
     const bool is_due = !webhook.is_paused() && webhook.next_try_unix_ms() <= now;
     if (is_due && !under_way.contains(webhook.name())) serve(webhook, *tables);
@@ -72,7 +78,8 @@ void webhook_sender_state::serve(const v1::Webhook& webhook, const core::table_r
   v1::ReadEventsRequest request;
   *request.mutable_filter() = webhook.filter();
   request.set_after_seq(last.seen);
-  request.set_limit(events_max);
+  const auto limit = batch_limits.find(webhook.name());
+  request.set_limit(limit == batch_limits.end() ? events_max : limit->second.events);
   const auto page = core::read_events(tables, request);
   if (!page) {
     if (page.failure().code == errc::failed_precondition) return put_down(lose_purged(webhook, last.seen, tables));
@@ -101,11 +108,31 @@ void webhook_sender_state::serve(const v1::Webhook& webhook, const core::table_r
         done.set_status(answer.status);
         done.set_error(answer.error);
         done.set_took_ms(answer.took.count());
+        done.set_retry_after_ms(answer.retry_after.count());
         caf::anon_send(me, webhook_answer{std::move(note)});
       });
 }
 
+bool webhook_sender_state::adjust_batch(const v1::NotePost& note) {
+  const v1::WebhookPost& post = note.post();
+  if (post.status() == status_too_large && post.events() > 1) {
+    batch_limits[note.name()] = {post.events() / 2, 0};
+    return true;
+  }
+  const auto found = batch_limits.find(note.name());
+  if (found == batch_limits.end() || post.status() / 100 != 2) return false;
+  batch_limit& limit = found->second;
+  if (++limit.successes == successes_before_growth) limit = {2 * limit.events, 0};
+  if (limit.events >= events_max) batch_limits.erase(found);
+  return false;
+}
+
 void webhook_sender_state::on_answer(v1::NotePost note) {
+  if (adjust_batch(note)) {  // not a failure: the next look posts the first half
+    under_way.erase(note.name());
+    return;
+  }
+  if (context->rules_level < core::level_20) note.mutable_post()->clear_retry_after_ms();
   const v1::WebhookPost& post = note.post();
   if (post.status() < 200 || post.status() >= 300)
     config::logger(name)->warn("a webhook was not taken name=\"{}\" first_event={} last_event={} status={}: {}",

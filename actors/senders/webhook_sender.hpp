@@ -43,11 +43,20 @@ struct webhook_sender_state {
     std::chrono::steady_clock::time_point since;  // the cursor is this one
   };
 
+  /// Of a receiver that has answered 413. It is halved at each 413, and doubled after a run of successes.
+  struct batch_limit {
+    std::uint32_t events = 0;
+    std::uint32_t successes = 0;
+  };
+  /// Returns true if the post was too large and can be split.
+  bool adjust_batch(const v1::NotePost& note);
+
   pointer self = nullptr;
   service_context_ptr context;
   ledger_actor writer;
-  std::map<std::string, look> looked_at;  // by webhook
-  std::set<std::string> under_way;        // webhooks with a post, or a note of one, that is not answered yet
+  std::map<std::string, look> looked_at;            // by webhook
+  std::map<std::string, batch_limit> batch_limits;  // by webhook
+  std::set<std::string> under_way;                  // webhooks with a post, or a note of one, that is not answered yet
 };
 
 webhook_sender_actor::behavior_type webhook_sender(webhook_sender_actor::stateful_pointer<webhook_sender_state> self,

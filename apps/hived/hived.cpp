@@ -27,8 +27,8 @@
 #include "apps/hived/listener.hpp"
 #include "apps/hived/membership.hpp"
 #include "apps/hived/notify.hpp"
-#include "apps/hived/outgoing/sender.hpp"
 #include "apps/hived/pages.hpp"
+#include "apps/hived/senders.hpp"
 #include "apps/hived/web.hpp"
 #include "base/random.hpp"
 #include "config/config.hpp"
@@ -155,18 +155,6 @@ void end_process(const std::string& data_dir, const std::string& actor, const st
   std::_Exit(actor_ended_exit_status);
 }
 
-/// Webhooks and traces.
-std::shared_ptr<poster> make_poster(const config::node_config& settings) {
-  outgoing::sender_options options;
-  options.may_webhooks_be_private = settings.webhooks.allow_private_addresses;
-  options.traces_url = settings.tracing.endpoint;
-  options.version = HIVE_VERSION;
-  options.on_dropped = [](std::size_t count, const std::string& why) {
-    config::logger("node")->warn("spans were dropped count={}: {}", count, why);
-  };
-  return std::make_shared<outgoing::sender>(std::move(options));
-}
-
 service_context_ptr make_context(const config::node_config& settings, persistence::store& store,
                                  metrics::node_probe& probe) {
   auto context = std::make_shared<service_context>();
@@ -181,7 +169,6 @@ service_context_ptr make_context(const config::node_config& settings, persistenc
   context->work_admission =
       std::make_shared<admission>(settings.ledger.inflight_commands_max, settings.ledger.inflight_bytes_max);
   context->sessions = std::make_shared<session_table>();
-  context->poster = make_poster(settings);
   return context;
 }
 
@@ -226,6 +213,9 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
                    std::optional<startup_watch>& watch) {
   metrics::node_probe probe(HIVE_VERSION);
   const auto context = make_context(settings, store, probe);
+  auto senders = make_poster(settings, HIVE_VERSION, probe);
+  if (!senders) return senders.failure();
+  context->poster = std::move(*senders);
   membership member(settings, *context);
   system_config caf_settings(settings.node.scheduler_threads);
   caf::actor_system system(caf_settings);

@@ -74,6 +74,7 @@ std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& a
   content.clear_idempotency_key();
   content.clear_retry();
   content.clear_trace_parent();  // who asks again does so with another one
+  content.clear_trace_state();
   content_hash hash;
   std::string scratch;
   add_message(hash, content, scratch);
@@ -87,6 +88,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   hash.add(std::to_string(request.parent_task_id()));
   v1::TaskSpec parent = request.parent_spec();
   parent.clear_trace_parent();
+  parent.clear_trace_state();
   add_message(hash, parent, scratch);
   const v1::PlanDocument& document = request.document();
   hash.add(document.name());

@@ -19,6 +19,7 @@ constexpr std::size_t error_bytes_max = 256;
 constexpr int posts_kept = 20;
 constexpr std::int64_t pause_ms_min = 1'000;
 constexpr std::int64_t pause_ms_max = 600'000;
+constexpr std::int64_t retry_after_ms_max = 3'600'000;
 constexpr std::int64_t patience_ms = 3LL * 24 * 3600 * 1000;
 constexpr std::uint32_t status_gone = 410;
 constexpr std::uint32_t refusals_max = 8;
@@ -98,24 +99,32 @@ std::uint32_t refusals_in_a_row(const v1::Webhook& webhook) {
   return std::min(static_cast<std::uint32_t>(std::distance(recent.rbegin(), last)), webhook.failures());
 }
 
+/// Moves on to `cursor` without having delivered the post's events.
+void give_up(const context& on, v1::Webhook& webhook, const v1::WebhookPost& post, std::uint64_t cursor) {
+  append(*webhook.mutable_given_up(), post);
+  // Nobody can tell any more which of the purged events the filter would have let through.
+  const std::uint64_t purged = post.last_seq() < post.first_seq() ? 0 : post.last_seq() - post.first_seq() + 1;
+  if (on.has_level_20())
+    webhook.set_events_given_up(webhook.events_given_up() + (post.events() != 0 ? post.events() : purged));
+  webhook.set_cursor(cursor);
+  begin_anew(webhook);
+}
+
 void note_failure(context& on, v1::Webhook& webhook, const v1::WebhookPost& post, std::uint64_t cursor) {
   if (webhook.failures() == 0) webhook.set_failing_since_unix_ms(on.now);
   webhook.set_failures(webhook.failures() + 1);
   if (post.status() == status_gone)
     return pause(on, webhook,
                  hive_text(on, reworded("the receiver answered 410 Gone", "its address says that it is gone (410)")));
-  if (refusals_in_a_row(webhook) >= refusals_max) {
-    append(*webhook.mutable_given_up(), post);
-    webhook.set_cursor(cursor);
-    return begin_anew(webhook);
-  }
+  if (refusals_in_a_row(webhook) >= refusals_max) return give_up(on, webhook, post, cursor);
   if (on.now - webhook.failing_since_unix_ms() >= patience_ms)
     return pause(
         on, webhook,
         hive_text(on, reworded("every delivery failed for three days", "nobody took its posts for three days")));
   std::int64_t pause_ms = pause_ms_min;
   for (std::uint32_t i = 1; i < webhook.failures() && pause_ms < pause_ms_max; ++i) pause_ms *= 2;
-  webhook.set_next_try_unix_ms(due_after(on.now, std::min(pause_ms, pause_ms_max)));
+  const std::int64_t asked_ms = on.has_level_20() ? std::min(post.retry_after_ms(), retry_after_ms_max) : 0;
+  webhook.set_next_try_unix_ms(due_after(on.now, std::max(std::min(pause_ms, pause_ms_max), asked_ms)));
 }
 
 }  // namespace
@@ -133,7 +142,8 @@ v1::Outcome apply_set_webhook(context& on, const v1::SetWebhook& command) {
     if (asked.secret().empty()) return refuse(invalid("webhook.secret", "is missing"));
     if (on.tables.size(table::webhook) >= webhooks_max)
       return refuse(errc::resource_exhausted,
-                    "there are " + std::to_string(webhooks_max) + " webhooks already: delete unused ones first");
+                    "there are " + std::to_string(webhooks_max) + " webhooks already: delete unused ones first",
+                    "webhook.name");
     webhook.emplace();
     webhook->set_name(asked.name());
     webhook->set_created_unix_ms(on.now);
@@ -195,9 +205,7 @@ v1::Outcome apply_note_post(context& on, const v1::NotePost& command) {
   post.set_error(std::string{cut_text(post.error(), error_bytes_max)});
   append(*webhook->mutable_recent(), post);
   if (command.is_lost()) {
-    append(*webhook->mutable_given_up(), post);
-    webhook->set_cursor(command.cursor());
-    begin_anew(*webhook);
+    give_up(on, *webhook, post, command.cursor());
   } else if (is_taken(post)) {
     webhook->set_cursor(command.cursor());
     webhook->set_events_delivered(webhook->events_delivered() + post.events());

@@ -129,6 +129,7 @@ def do_webhooks(api: Connection, url: str) -> str:
     hook = {"name": "chat", "url": url, "filter": {"names": ["task.failed"]}, "secret": "s" * 16}
     assert api.ask("SetWebhook", hook)["webhook"]["name"] == "chat"
     assert api.ask("PauseWebhook", {"message": "why not"}, name="chat")["webhook"]["pause_text"] == "why not"
+    assert api.ask("TestWebhook", {}, name="chat")["post"]["status"] == 204
     api.ask("ResumeWebhook", {}, name="chat")
     assert len(api.ask("ListWebhooks")["webhooks"]) == 1
     api.ask("SetWebhook", {"name": "brief", "url": url})

@@ -38,3 +38,18 @@ TEST_CASE("each part of each attempt of each task has a span of its own, always 
   CHECK(spans.begin()->size() == 16);
   CHECK(span_id_of(trace, 7, 1, span_part::run) == span_id_of(trace, 7, 1, span_part::run));
 }
+
+TEST_CASE("a traceparent keeps its sampled flag, and a header of a later version is read as version 00") {
+  const std::string ids = "-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-";
+  CHECK(to_trace_parent(parse_trace_parent("00" + ids + "00").value()) == "00" + ids + "00");
+  CHECK(parse_trace_parent("00" + ids + "03").value().is_sampled);
+  CHECK(accept_trace_parent("01" + ids + "01-more") == "00" + ids + "01");
+  for (const std::string& invalid : {"00" + ids + "zz", "ff" + ids + "01", "00" + ids + "01-more", "01" + ids + "01x"})
+    CHECK(accept_trace_parent(invalid).empty());
+}
+
+TEST_CASE("a tracestate is cut between its entries, and an invalid one is dropped") {
+  CHECK(accept_trace_state(" a=b ,, c=d") == "a=b,c=d");
+  CHECK(accept_trace_state("a=b,c=" + std::string(600, 'x')) == "a=b");
+  CHECK(accept_trace_state(GENERATE("a", "a=", "=b", "a=b,c", "a=\n")).empty());
+}

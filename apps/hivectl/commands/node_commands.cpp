@@ -28,6 +28,24 @@ std::string held_up_text(const v1::StatusResponse& status) {
   return count == 0 ? "" : plural(count, "queued task") + " by limits, queues and holds";
 }
 
+/// "2 active, 1 failing (chat), 100 events given up"; empty without webhooks.
+std::string webhooks_text(const v1::StatusResponse& status) {
+  std::string text;
+  for (const std::string state : {"active", "failing", "paused"}) {
+    std::size_t count = 0;
+    std::string names;
+    for (const v1::WebhookSummary& webhook : status.webhooks()) {
+      if (webhook.state() == state) names += (count++ == 0 ? "" : ", ") + webhook.name();
+    }
+    if (count == 0) continue;
+    text += (text.empty() ? "" : ", ") + std::to_string(count) + " " + state;
+    if (state != "active") text += " (" + names + ")";
+  }
+  std::uint64_t given_up = 0;
+  for (const v1::WebhookSummary& webhook : status.webhooks()) given_up += webhook.events_given_up();
+  return given_up == 0 ? text : text + ", " + plural(given_up, "event") + " given up";
+}
+
 int show_status(session& context) {
   const auto connection = context.any_connection();
   if (!connection) return context.failed_status;
@@ -54,6 +72,7 @@ int show_status(session& context) {
        {"plans", counts_text(*status)},
        {"events", std::to_string(status->event_seq_first()) + " to " + std::to_string(status->event_seq_last()) + ", " +
                       plural(status->subscribers(), "subscriber")},
+       {"webhooks", webhooks_text(*status)},
        {"storage", byte_count(status->storage_used_bytes()) + " of " + byte_count(status->storage_map_bytes()) +
                        (status->is_storage_full() ? "  FULL: new work is refused" : "") + "  in " + status->data_dir()},
        {"clock", skew_text(status->clock_ahead_of_log_ms(), "the log's time, which drives timers")}});

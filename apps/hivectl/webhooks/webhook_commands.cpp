@@ -1,10 +1,12 @@
 #include <charconv>
 #include <cstdint>
+#include <iostream>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "apps/hivectl/session.hpp"
+#include "core/queries/webhook_views.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -19,17 +21,23 @@ struct webhook_options {
   std::string after;
 };
 
+/// A webhook whose filter looks misspelled is not shown as plainly active.
 std::string state_of(const v1::Webhook& webhook) {
-  if (webhook.is_paused()) return "paused";
-  return webhook.failures() == 0 ? "active" : "failing";
+  return core::webhook_state(webhook) + (webhook.warnings().empty() ? "" : " (check --event)");
+}
+
+std::string outcome_of(const v1::WebhookPost& post) {
+  return post.status() == 0 ? "no response: " + post.error() : "status " + std::to_string(post.status());
+}
+
+void warn_of_filter(const v1::Webhook& webhook) {
+  for (const std::string& warning : webhook.warnings()) std::cerr << "warning: " << warning << "\n";
 }
 
 /// "200 in 12ms", "no answer: Connection refused".
 std::string describe(const v1::WebhookPost& post) {
-  const std::string told =
-      post.status() == 0 ? "no response: " + post.error() : "status " + std::to_string(post.status());
   return std::to_string(post.events()) + (post.events() == 1 ? " event" : " events") + " from " +
-         std::to_string(post.first_seq()) + " to " + std::to_string(post.last_seq()) + ": " + told;
+         std::to_string(post.first_seq()) + " to " + std::to_string(post.last_seq()) + ": " + outcome_of(post);
 }
 
 int print(const session& context, const result<v1::Webhook>& changed, const std::string& line) {
@@ -51,8 +59,24 @@ int create(session& context, const webhook_options& told) {
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   const auto made = connection->set_webhook(std::move(webhook));
-  return print(context, made,
-               made ? told.name + "  posts to " + told.url + "; signed with " + made->secret() : std::string{});
+  if (!made) return fail(context, made.failure());
+  warn_of_filter(*made);
+  const std::string secret = made->secret().empty() ? "its secret is unchanged" : "signed with " + made->secret();
+  return print(context, made, told.name + "  posts to " + told.url + "; " + secret);
+}
+
+int send_test(session& context, const webhook_options& told) {
+  const auto connection = context.connection();
+  if (!connection) return context.failed_status;
+  const auto post = connection->test_webhook(told.name);
+  if (!post) return fail(context, post.failure());
+  if (!context.out.is_table()) context.out.print(*post);
+  if (post->status() / 100 != 2)
+    return fail({errc::failed_precondition, "the receiver did not accept the test event: " + outcome_of(*post), {}},
+                "check the receiver, and the URL in hivectl webhook show " + told.name);
+  if (context.out.is_table())
+    context.out.print_line(told.name + "  " + outcome_of(*post) + " in " + std::to_string(post->took_ms()) + " ms");
+  return 0;
 }
 
 int list(session& context) {
@@ -64,10 +88,10 @@ int list(session& context) {
     context.out.print_list({all->webhooks().pointer_begin(), all->webhooks().pointer_end()});
     return 0;
   }
-  table rows{{"NAME", "STATE", "DELIVERED", "CURSOR", "URL"}, {}};
+  table rows{{"NAME", "STATE", "DELIVERED", "GIVEN UP", "CURSOR", "URL"}, {}};
   for (const v1::Webhook& one : all->webhooks())
-    rows.rows.push_back(
-        {one.name(), state_of(one), std::to_string(one.events_delivered()), std::to_string(one.cursor()), one.url()});
+    rows.rows.push_back({one.name(), state_of(one), std::to_string(one.events_delivered()),
+                         std::to_string(one.events_given_up()), std::to_string(one.cursor()), one.url()});
   context.out.print(rows);
   return 0;
 }
@@ -88,11 +112,13 @@ int show(session& context, const std::string& name) {
        {"state", state_of(one)},
        {"why", one.pause_text()},
        {"delivered", std::to_string(one.events_delivered()) + " events, up to " + std::to_string(one.cursor())},
+       {"given up", one.events_given_up() == 0 ? "" : std::to_string(one.events_given_up()) + " events"},
        {"failing", one.failures() == 0 ? ""
                                        : "since " + short_time(one.failing_since_unix_ms()) + ", " +
                                              std::to_string(one.failures()) + " times"},
        {"next try", one.next_try_unix_ms() == 0 ? "" : short_time(one.next_try_unix_ms())},
        {"by", one.created_by()}});
+  warn_of_filter(one);
   const auto print_posts = [&](const char* heading, const auto& posts) {
     if (posts.empty()) return;
     context.out.print_line(std::string{"\n"} + heading);
@@ -146,6 +172,7 @@ void add_webhook_commands(CLI::App& app, session& context) {
       [](session& on, const webhook_options&) { return list(on); }, false);
   add("show", "Show a webhook with its recent and abandoned deliveries.",
       [](session& on, const webhook_options& told) { return show(on, told.name); });
+  add("test", "Post a test event, and fail unless the receiver accepts it.", send_test);
   const auto [pausing, paused] =
       add("pause", "Pause a webhook. Its events are delivered after it is resumed.",
           [](session& on, const webhook_options& told) {

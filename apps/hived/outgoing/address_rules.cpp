@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <cstring>
+#include <optional>
 
 #include <netinet/in.h>
 
@@ -23,34 +24,63 @@ bool is_private_v4(std::uint32_t address) {
                      [address](const range& one) { return (address ^ one.first) >> (32 - one.bits) == 0; });
 }
 
-bool is_private_v6(const in6_addr& address) {
-  const auto* const bytes = address.s6_addr;
-  const auto embedded = [bytes](int at) {
-    return (std::uint32_t{bytes[at]} << 24U) | (std::uint32_t{bytes[at + 1]} << 16U) |
-           (std::uint32_t{bytes[at + 2]} << 8U) | bytes[at + 3];
-  };
-  if (IN6_IS_ADDR_V4MAPPED(&address) || IN6_IS_ADDR_V4COMPAT(&address)) return is_private_v4(embedded(12));
-  constexpr std::array<unsigned char, 12> translated{0x00, 0x64, 0xff, 0x9b};  // 64:ff9b::/96
-  if (std::equal(translated.begin(), translated.end(), bytes)) return is_private_v4(embedded(12));
-  if (bytes[0] == 0x20 && bytes[1] == 0x02) return is_private_v4(embedded(2));  // 6to4
-  const bool is_global = (bytes[0] & 0xe0U) == 0x20;                            // 2000::/3 is all that is given out
-  return !is_global;
+/// An address as 16 bytes. An IPv4 address, or an IPv6 address that leads to one, takes the form ::ffff:a.b.c.d.
+using address_bytes = std::array<unsigned char, 16>;
+constexpr std::size_t v4_offset = 12;
+constexpr address_bytes v4_prefix{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+
+address_bytes from_v4(const void* four_bytes) {
+  address_bytes bytes = v4_prefix;
+  std::memcpy(&bytes[v4_offset], four_bytes, 4);
+  return bytes;
+}
+
+std::optional<address_bytes> canonical(const sockaddr& address) {
+  if (address.sa_family == AF_INET) {
+    sockaddr_in known{};
+    std::memcpy(&known, &address, sizeof known);
+    return from_v4(&known.sin_addr);
+  }
+  if (address.sa_family != AF_INET6) return std::nullopt;
+  sockaddr_in6 known{};
+  std::memcpy(&known, &address, sizeof known);
+  address_bytes bytes{};
+  std::memcpy(bytes.data(), &known.sin6_addr, bytes.size());
+  constexpr std::array<unsigned char, v4_offset> translated{0x00, 0x64, 0xff, 0x9b};  // 64:ff9b::/96
+  if (IN6_IS_ADDR_V4COMPAT(&known.sin6_addr) || std::equal(translated.begin(), translated.end(), bytes.begin()))
+    return from_v4(&bytes[v4_offset]);
+  if (bytes[0] == 0x20 && bytes[1] == 0x02) return from_v4(&bytes[2]);  // 6to4
+  return bytes;
 }
 
 }  // namespace
 
 bool is_private(const sockaddr& address) {
-  if (address.sa_family == AF_INET) {
-    sockaddr_in known{};
-    std::memcpy(&known, &address, sizeof known);
-    return is_private_v4(ntohl(known.sin_addr.s_addr));
+  const auto bytes = canonical(address);
+  if (!bytes) return true;
+  if (!std::equal(v4_prefix.begin(), v4_prefix.begin() + v4_offset, bytes->begin()))
+    return (bytes->front() & 0xe0U) != 0x20;  // 2000::/3 is all that is given out
+  std::uint32_t v4 = 0;
+  std::memcpy(&v4, &(*bytes)[v4_offset], sizeof v4);
+  return is_private_v4(ntohl(v4));
+}
+
+bool is_among(const sockaddr& address, const ifaddrs* interfaces) {
+  const auto wanted = canonical(address);
+  for (const ifaddrs* one = interfaces; wanted && one != nullptr; one = one->ifa_next) {
+    if (one->ifa_addr != nullptr && canonical(*one->ifa_addr) == wanted) return true;
   }
-  if (address.sa_family == AF_INET6) {
-    sockaddr_in6 known{};
-    std::memcpy(&known, &address, sizeof known);
-    return is_private_v6(known.sin6_addr);
-  }
-  return true;
+  return false;
+}
+
+bool is_guarded(const sockaddr& address) {
+  if (is_private(address)) return true;
+  // Read for each new connection, because interfaces come and go. An address that cannot be checked is refused.
+  ifaddrs* interfaces = nullptr;
+  if (::getifaddrs(&interfaces) != 0) return true;
+  const bool is_own = is_among(address, interfaces);
+  ::freeifaddrs(interfaces);
+  return is_own;
 }
 
 }  // namespace hive::outgoing

@@ -1,9 +1,11 @@
 #include "apps/hived/outgoing/http_poster.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <map>
 #include <mutex>
+#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -11,19 +13,36 @@
 #include <unistd.h>
 
 #include "apps/hived/outgoing/address_rules.hpp"
+#include "apps/hived/outgoing/trust.hpp"
 
 namespace hive::outgoing {
 namespace {
 
 constexpr int wait_ms = 1'000;
+constexpr std::chrono::milliseconds check_timeout{2'000};
+constexpr std::chrono::seconds retry_after_max{3'600};
+constexpr std::size_t transfers_max = 256;
+/// A body that nobody waits for is still read, so that the connection can be reused, but only within these limits.
+constexpr std::size_t unread_bodies_max = 32;
+constexpr std::size_t read_body_bytes_max = 1UL << 20U;
+constexpr std::size_t kept_body_bytes_max = 4UL << 10U;
+
+constexpr const char* guard_refusal =
+    "the address is local or private; to allow it, set webhooks.allow_private_addresses";
 
 struct transfer {
   http_post what;
-  std::function<void(http_answer)> done;
+  std::function<void(http_answer)> done;  // empty once it has been called
   CURL* easy = nullptr;
   curl_slist* headers = nullptr;
-  bool may_be_private = false;
-  bool is_private = false;  // the address was, and might not be
+  bool is_check = false;  // it ends before it connects
+  bool is_unguarded = false;
+  bool is_strict = false;  // one guarded address refuses the host, although it has others
+  bool has_guarded_address = false;
+  bool has_allowed_address = false;
+  bool has_headers = false;  // of the final response
+  std::size_t body_bytes = 0;
+  std::string body;
   std::array<char, CURL_ERROR_SIZE> error{};
 
   transfer() = default;
@@ -35,16 +54,44 @@ struct transfer {
   }
 };
 
-std::size_t skip_body(char*, std::size_t size, std::size_t count, void*) { return size * count; }
+std::size_t on_header(char* data, std::size_t, std::size_t size, void* asked) {
+  auto& of = *static_cast<transfer*>(asked);
+  const std::string_view line{data, size};
+  if (line != "\r\n" && line != "\n") return size;
+  long status = 0;
+  curl_easy_getinfo(of.easy, CURLINFO_RESPONSE_CODE, &status);
+  of.has_headers = status >= 200;
+  return size;
+}
+
+std::size_t on_body(char* data, std::size_t, std::size_t size, void* asked) {
+  auto& of = *static_cast<transfer*>(asked);
+  if (of.what.wants_body) of.body.append(data, std::min(size, kept_body_bytes_max - of.body.size()));
+  of.body_bytes += size;
+  return of.body_bytes <= read_body_bytes_max ? size : 0;
+}
 
 /// Asked with the address that the name has led to: nothing between the look and the connection can change it.
 curl_socket_t open_socket(void* asked, curlsocktype, curl_sockaddr* address) {
   auto& of = *static_cast<transfer*>(asked);
-  if (!of.may_be_private && is_private(address->addr)) {
-    of.is_private = true;
-    return CURL_SOCKET_BAD;
-  }
+  const bool is_allowed = of.is_unguarded || !is_guarded(address->addr);
+  (is_allowed ? of.has_allowed_address : of.has_guarded_address) = true;
+  if (!is_allowed || of.is_check) return CURL_SOCKET_BAD;
   return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+}
+
+void set_route(CURL* easy, const http_route& route, const std::string& ca_bundle) {
+  curl_easy_setopt(easy, CURLOPT_PROXY, route.proxy.c_str());
+  curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
+  curl_easy_setopt(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+  if (!route.trusted_pem.empty()) {
+    curl_blob trusted{const_cast<char*>(route.trusted_pem.data()), route.trusted_pem.size(), CURL_BLOB_NOCOPY};
+    for (const CURLoption option : {CURLOPT_CAINFO_BLOB, CURLOPT_PROXY_CAINFO_BLOB})
+      curl_easy_setopt(easy, option, &trusted);
+  } else if (!ca_bundle.empty()) {
+    for (const CURLoption option : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO})
+      curl_easy_setopt(easy, option, ca_bundle.c_str());
+  }
 }
 
 /// False if libcurl has no memory for it.
@@ -62,7 +109,13 @@ bool prepare(transfer& one) {
   set(CURLOPT_HTTPHEADER, one.headers);
   set(CURLOPT_TIMEOUT_MS, static_cast<long>(one.what.timeout.count()));
   set(CURLOPT_NOSIGNAL, 1L);
-  set(CURLOPT_WRITEFUNCTION, skip_body);
+  // Otherwise libcurl waits for a slow name lookup when its transfer ends, and all other transfers wait with it.
+  set(CURLOPT_QUICK_EXIT, 1L);
+  set(CURLOPT_FRESH_CONNECT, one.is_check ? 1L : 0L);
+  set(CURLOPT_HEADERFUNCTION, on_header);
+  set(CURLOPT_HEADERDATA, static_cast<void*>(&one));
+  set(CURLOPT_WRITEFUNCTION, on_body);
+  set(CURLOPT_WRITEDATA, static_cast<void*>(&one));
   set(CURLOPT_ERRORBUFFER, one.error.data());
   set(CURLOPT_OPENSOCKETFUNCTION, open_socket);
   set(CURLOPT_OPENSOCKETDATA, static_cast<void*>(&one));
@@ -76,10 +129,14 @@ http_answer answer_of(const transfer& one, CURLcode code) {
   curl_easy_getinfo(one.easy, CURLINFO_RESPONSE_CODE, &status);
   curl_easy_getinfo(one.easy, CURLINFO_TOTAL_TIME_T, &took_us);
   answer.took = std::chrono::milliseconds(took_us / 1'000);
-  if (code == CURLE_OK) {
+  if (one.has_headers) {
+    curl_off_t retry_after_s = 0;
+    curl_easy_getinfo(one.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
     answer.status = static_cast<unsigned>(status);
-  } else if (one.is_private) {
-    answer.error = "the address is local or private; to allow it, set webhooks.allow_private_addresses";
+    answer.retry_after = std::chrono::seconds{std::clamp<curl_off_t>(retry_after_s, 0, retry_after_max.count())};
+    answer.body = one.body;
+  } else if (one.has_guarded_address && (one.is_strict || !one.has_allowed_address)) {
+    answer.error = guard_refusal;
   } else {
     answer.error = one.error[0] != '\0' ? one.error.data() : curl_easy_strerror(code);
   }
@@ -89,7 +146,7 @@ http_answer answer_of(const transfer& one, CURLcode code) {
 }  // namespace
 
 struct http_poster::state {
-  explicit state(bool private_too) : may_be_private(private_too) {
+  state(bool private_too, http_route way) : may_be_private(private_too), route(std::move(way)) {
     static const CURLcode begun = curl_global_init(CURL_GLOBAL_DEFAULT);
     static_cast<void>(begun);
     multi = curl_multi_init();
@@ -112,6 +169,7 @@ struct http_poster::state {
       int running = 0;
       curl_multi_perform(multi, &running);
       end_done();
+      answer_early();
       curl_multi_poll(multi, nullptr, 0, wait_ms, nullptr);
     }
   }
@@ -122,7 +180,13 @@ struct http_poster::state {
       fresh.swap(arrived);
     }
     for (auto& one : fresh) {
-      if (!prepare(*one) || curl_multi_add_handle(multi, one->easy) != CURLM_OK) {
+      if (under_way.size() >= transfers_max) {
+        one->done({0, "too many requests are in flight", {}});
+        continue;
+      }
+      const bool is_prepared = prepare(*one);
+      if (is_prepared && !one->is_check) set_route(one->easy, route, ca_bundle);
+      if (!is_prepared || curl_multi_add_handle(multi, one->easy) != CURLM_OK) {
         one->done({0, "libcurl could not start the request", {}});
         continue;
       }
@@ -140,11 +204,43 @@ struct http_poster::state {
       const auto one = std::move(found->second);
       under_way.erase(found);
       curl_multi_remove_handle(multi, easy);
-      one->done(answer_of(*one, code));
+      if (one->done) one->done(answer_of(*one, code));
     }
+  }
+  /// The status is the answer, however long the body takes.
+  void answer_early() {
+    std::size_t unread = 0;
+    for (auto at = under_way.begin(); at != under_way.end();) {
+      transfer& one = *at->second;
+      const bool is_answered = one.has_headers && !one.what.wants_body;
+      if (is_answered && one.done) std::exchange(one.done, nullptr)(answer_of(one, CURLE_OK));
+      if (is_answered && ++unread > unread_bodies_max) {
+        curl_multi_remove_handle(multi, one.easy);
+        at = under_way.erase(at);
+      } else {
+        ++at;
+      }
+    }
+  }
+  /// Any thread.
+  void add(http_post what, bool is_check, std::function<void(http_answer)> done) {
+    auto one = std::make_unique<transfer>();
+    one->what = std::move(what);
+    one->done = std::move(done);
+    one->is_check = is_check;
+    // A post through a proxy connects to the proxy, which may then choose any address of the host.
+    one->is_unguarded = may_be_private || (!is_check && !route.proxy.empty());
+    one->is_strict = !route.proxy.empty();
+    {
+      const std::lock_guard lock(mutex);
+      arrived.push_back(std::move(one));
+    }
+    curl_multi_wakeup(multi);
   }
 
   const bool may_be_private;
+  const http_route route;
+  const std::string ca_bundle = find_ca_bundle();
   CURLM* multi = nullptr;
   std::mutex mutex;
   std::vector<std::unique_ptr<transfer>> arrived;
@@ -152,19 +248,27 @@ struct http_poster::state {
   std::jthread thread;                                   // last: it uses the others
 };
 
-http_poster::http_poster(bool may_be_private) : state_(std::make_unique<state>(may_be_private)) {}
+http_poster::http_poster(bool may_be_private, http_route route)
+    : state_(std::make_unique<state>(may_be_private, std::move(route))) {}
 http_poster::~http_poster() = default;
 
 void http_poster::post(http_post what, std::function<void(http_answer)> done) {
-  auto one = std::make_unique<transfer>();
-  one->what = std::move(what);
-  one->done = std::move(done);
-  one->may_be_private = state_->may_be_private;
-  {
-    const std::lock_guard lock(state_->mutex);
-    state_->arrived.push_back(std::move(one));
-  }
-  curl_multi_wakeup(state_->multi);
+  if (state_->route.proxy.empty()) return state_->add(std::move(what), false, std::move(done));
+  const std::string url = what.url;
+  check(url, [own = state_.get(), what = std::move(what), done = std::move(done)](std::string refusal) mutable {
+    if (refusal.empty()) return own->add(std::move(what), false, std::move(done));
+    done({0, std::move(refusal), {}});
+  });
+}
+
+void http_poster::check(const std::string& url, std::function<void(std::string)> done) {
+  if (state_->may_be_private) return done({});
+  http_post what;
+  what.url = url;
+  what.timeout = check_timeout;
+  state_->add(std::move(what), true, [done = std::move(done)](const http_answer& answer) {
+    done(answer.error == guard_refusal ? answer.error : std::string{});
+  });
 }
 
 }  // namespace hive::outgoing

@@ -4,6 +4,7 @@
 
 #include "core/checker/check.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/webhook_views.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 
 using namespace hive;
@@ -173,4 +174,27 @@ TEST_CASE("the last twenty posts are kept") {
   hive.set();
   for (int i = 0; i < 50; ++i) hive.post(200);
   CHECK(hive.webhook().recent_size() == 20);
+}
+
+TEST_CASE("a retry waits as long as Retry-After asks, up to an hour, but never less than the backoff") {
+  webhook_fixture hive;
+  hive.set();
+  const auto [asked_ms, waited_ms] = GENERATE(
+      Catch::Generators::table<std::int64_t, std::int64_t>({{1, 1'000}, {30'000, 30'000}, {86'400'000, 3'600'000}}));
+  v1::Command command;
+  command.mutable_note_post()->set_name("chat");
+  command.mutable_note_post()->mutable_post()->set_status(429);
+  command.mutable_note_post()->mutable_post()->set_retry_after_ms(asked_ms);
+  CHECK(hive.apply(command).webhook().next_try_unix_ms() == hive.now + waited_ms);
+}
+
+TEST_CASE("the status counts the events that were given up, and names a failing webhook") {
+  webhook_fixture hive;
+  hive.set();
+  for (int tries = 0; tries < 9; ++tries) hive.post(422);
+  v1::StatusResponse status;
+  add_webhooks(hive.tables, status);
+  REQUIRE(status.webhooks_size() == 1);
+  CHECK(status.webhooks(0).events_given_up() == 2);
+  CHECK(status.webhooks(0).state() == "failing");
 }

@@ -98,10 +98,9 @@ TEST_CASE("a webhook is paused, goes on, begins again and is deleted") {
 TEST_CASE("webhooks do not reach the node's own machine unless they may") {
   const node server;
   receiver target;
-  ask(server, {"webhook", "create", "chat", target.url()});
-  REQUIRE(eventually([&] {
-    return server.ctl({"webhook", "show", "chat"}).output.find("webhooks.allow_private_addresses") != std::string::npos;
-  }));
+  const auto refused = server.ctl({"webhook", "create", "chat", target.url()});
+  CHECK(refused.status == exit_status(errc::invalid_argument));
+  CHECK_THAT(refused.output, Contains("webhooks.allow_private_addresses"));
 }
 
 TEST_CASE("a plan of shell steps is a trace, with each attempt and what the processes know of it") {

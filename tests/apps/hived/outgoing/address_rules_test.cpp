@@ -7,7 +7,7 @@
 
 namespace {
 
-bool is_private(const std::string& text) {
+sockaddr_storage address_of(const std::string& text) {
   sockaddr_storage address{};
   if (text.find(':') == std::string::npos) {
     auto& v4 = reinterpret_cast<sockaddr_in&>(address);
@@ -18,6 +18,11 @@ bool is_private(const std::string& text) {
     v6.sin6_family = AF_INET6;
     REQUIRE(inet_pton(AF_INET6, text.c_str(), &v6.sin6_addr) == 1);
   }
+  return address;
+}
+
+bool is_private(const std::string& text) {
+  auto address = address_of(text);
   return hive::outgoing::is_private(reinterpret_cast<sockaddr&>(address));
 }
 
@@ -37,4 +42,33 @@ TEST_CASE("addresses of the internet are not") {
                                        "100.128.0.1", "2606:4700::1111", "::ffff:8.8.8.8", "64:ff9b::808:808");
   CAPTURE(address);
   CHECK_FALSE(is_private(address));
+}
+
+TEST_CASE("a public address of one of the machine's interfaces is its own, in every spelling") {
+  auto v4 = address_of("203.0.113.7");
+  auto v6 = address_of("2001:db8::7");
+  ifaddrs last{};
+  last.ifa_addr = reinterpret_cast<sockaddr*>(&v6);
+  ifaddrs without_address{};
+  without_address.ifa_next = &last;
+  ifaddrs first{};
+  first.ifa_addr = reinterpret_cast<sockaddr*>(&v4);
+  first.ifa_next = &without_address;
+  const auto is_own = [&first](const char* text) {
+    auto address = address_of(text);
+    return hive::outgoing::is_among(reinterpret_cast<sockaddr&>(address), &first);
+  };
+  for (const char* const own : {"203.0.113.7", "::ffff:203.0.113.7", "64:ff9b::cb00:7107", "2001:db8::7"})
+    CHECK(is_own(own));
+  for (const char* const other : {"203.0.113.8", "2001:db8::8"}) CHECK_FALSE(is_own(other));
+}
+
+TEST_CASE("the guard refuses every address that this machine has") {
+  ifaddrs* interfaces = nullptr;
+  REQUIRE(::getifaddrs(&interfaces) == 0);
+  for (const ifaddrs* one = interfaces; one != nullptr; one = one->ifa_next)
+    CHECK((one->ifa_addr == nullptr || hive::outgoing::is_guarded(*one->ifa_addr)));
+  ::freeifaddrs(interfaces);
+  auto other = address_of("203.0.113.8");
+  CHECK_FALSE(hive::outgoing::is_guarded(reinterpret_cast<sockaddr&>(other)));
 }

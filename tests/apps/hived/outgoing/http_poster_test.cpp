@@ -67,3 +67,11 @@ TEST_CASE("who does not answer is not waited for, and nobody stands behind them"
   CHECK(answer_to(poster, to(good.url())).status == 204);
   CHECK(late.get_future().wait_for(std::chrono::seconds{30}) == std::future_status::ready);
 }
+
+TEST_CASE("a proxy does not lead past the address guard") {
+  receiver proxy;
+  const receiver target;
+  outgoing::http_poster poster{false, {{}, proxy.url("")}};
+  CHECK_THAT(answer_to(poster, to(target.url())).error, Catch::Contains("local or private"));
+  CHECK(proxy.wait(0UL).empty());
+}

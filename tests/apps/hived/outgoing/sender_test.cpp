@@ -125,3 +125,8 @@ TEST_CASE("what is too large for the collector goes in halves") {
   CHECK(count(got.front()) == 100);
   CHECK(count(got[1]) <= 50);
 }
+
+TEST_CASE("OpenTelemetry's lists of pairs are decoded, and malformed ones are refused whole") {
+  CHECK(outgoing::parse_otel_pairs(" a = b%2Cc ,,d=e=") == outgoing::text_pairs{{"a", "b,c"}, {"d", "e="}});
+  CHECK_FALSE(outgoing::parse_otel_pairs(GENERATE("a", "=b", "a=%", "a=%4", "a=%zz", "a=b%0D%0Ac", "a b=c", "a=b,c")));
+}
