@@ -120,6 +120,12 @@ def test_a_200_counts_before_its_body_has_arrived(node, peer):
         may_finish.set()
 
 
+def test_a_webhook_can_ask_for_one_subject(node, peer):
+    hivectl(node, "webhook", "create", "chat", peer.url, "--subject", "order-2").check_returncode()
+    api(node, "POST", "/events", [{"task": {"name": "my.event", "subject": f"order-{i}"}} for i in (1, 2)])
+    assert [event["task"]["subject"] for event in eventually(lambda: peer.posts)[0].events] == ["order-2"]
+
+
 def test_a_test_event_reports_the_receivers_status_and_changes_nothing(node, peer):
     create(node, peer.url)
     api(node, "POST", "/webhooks/chat/pause", {})

@@ -114,6 +114,7 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"webhook create", "chat https://chat.example.org/hook --event 'plan.*'"},
     {"webhook list", ""},
     {"webhook show", "chat"},
+    {"webhook test", "chat"},
     {"webhook pause", "chat --message 'receiver is down'"},
     {"webhook resume", "chat"},
     {"webhook resume", "chat --after 1200"},

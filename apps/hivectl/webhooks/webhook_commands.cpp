@@ -16,6 +16,7 @@ struct webhook_options {
   std::string url;
   std::vector<std::string> events;
   std::vector<std::string> types;
+  std::vector<std::string> subjects;
   std::string secret;
   std::string message;
   std::string after;
@@ -56,6 +57,7 @@ int create(session& context, const webhook_options& told) {
   webhook.set_secret(told.secret);
   for (const std::string& name : told.events) webhook.mutable_filter()->add_names(name);
   for (const std::string& type : told.types) webhook.mutable_filter()->add_task_types(type);
+  for (const std::string& subject : told.subjects) webhook.mutable_filter()->add_subjects(subject);
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   const auto made = connection->set_webhook(std::move(webhook));
@@ -166,6 +168,8 @@ void add_webhook_commands(CLI::App& app, session& context) {
                    "Only events with this name, such as plan.* or task.failed; repeatable (default: all)")
       ->allow_extra_args(false);
   making->add_option("--type", made->types, "Only events of tasks of this type; repeatable")->allow_extra_args(false);
+  making->add_option("--subject", made->subjects, "Only published events with this subject; repeatable")
+      ->allow_extra_args(false);
   making->add_option("--secret", made->secret, "Signing secret (default: keep the current one, or generate one)");
   add(
       "list", "List webhooks with their delivery progress.",
