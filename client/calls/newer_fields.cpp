@@ -34,6 +34,7 @@ bool uses_newer_fields(const caf::message& request) {
   if (const auto* one = dynamic_cast<const v1::ReadEventsRequest*>(any)) return uses_level_20(one->filter());
   if (const auto* one = dynamic_cast<const v1::SetWebhookRequest*>(any)) return uses_level_20(one->webhook().filter());
   if (const auto* one = dynamic_cast<const v1::SetLimitRequest*>(any)) return one->limit().reserve_after_ms() != 0;
+  if (const auto* one = dynamic_cast<const v1::SetQueueRequest*>(any)) return one->queue().retention_ms() != 0;
   if (const auto* one = dynamic_cast<const v1::CreatePlanRequest*>(any)) {
     return uses_level_20(one->parent_spec()) || uses_level_20(one->document().steps());
   }

@@ -28,8 +28,8 @@ struct purge_order_fixture : test::node_fixture {
     const std::uint64_t id = made->items(0).task_id();
     for (const v1::TaskState next : {v1::TASK_STATE_RUNNING, state}) {
       v1::UpdateTaskStatusesRequest update;
-      update.add_items()->set_task_id(id);
-      update.mutable_items(0)->set_state(next);
+      update.add_updates()->set_task_id(id);
+      update.mutable_updates(0)->set_state(next);
       REQUIRE(ask<v1::UpdateTaskStatusesResponse>(tasks(), update));
     }
     REQUIRE(get(id).status().state() == state);
