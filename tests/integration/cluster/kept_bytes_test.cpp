@@ -75,6 +75,32 @@ TEST_CASE("a node above storage.keep_bytes_max purges what ended first, says so,
   CHECK(server.ctl({"debug", "check"}).status == 0);
 }
 
+TEST_CASE("without storage.keep_bytes_max a node purges history before its map is full") {
+  const temporary_folder folder;
+  const shifted_clock clock{folder.path()};
+  node server({"--set", "storage.map_bytes_max=67108864"}, clock.environment());
+  const auto connection = server.connect();
+  const auto used = [&] { return metric(server.metrics_port(), "hive_storage_used_bytes"); };
+  const double threshold = 0.85 * (64 << 20);
+  std::vector<task_id> done;
+  const auto checkpointed = [&] { return metric(server.metrics_port(), "hive_storage_recent_bytes") == 0; };
+  while (used() < threshold + (1 << 20)) {
+    for (const task_id id : create(*connection, "nobody_does_this", used() < threshold - (8 << 20) ? 90 : 30))
+      done.push_back(id);
+    REQUIRE(eventually(checkpointed));
+  }
+  for (const task_id id : done) REQUIRE(connection->cancel_task(id));
+  REQUIRE(server.stop() == 0);
+  clock.shift(long_enough);
+  server.start();
+  CHECK(eventually([&] { return used() <= threshold; }, 60s));
+  CHECK(metric(server.metrics_port(), "hive_storage_purge_bytes") == Approx(threshold));
+  CHECK_FALSE(connection->get_task(done.front()));
+  CHECK(connection->get_task(done[done.size() / 4]));
+  CHECK_THAT(log_of(server), Catch::Contains("the tables have reached storage.keep_percent_max") &&
+                                 Catch::Contains("the oldest completed tasks"));
+}
+
 TEST_CASE("a node whose waiting work alone is above storage.keep_bytes_max says that nothing is left to purge") {
   const node server(keep_settings);
   const auto connection = server.connect();
