@@ -36,10 +36,12 @@ bool uses_newer_fields(const caf::message& request) {
   if (const auto* one = dynamic_cast<const v1::SetLimitRequest*>(any)) return one->limit().reserve_after_ms() != 0;
   if (const auto* one = dynamic_cast<const v1::SetQueueRequest*>(any)) return one->queue().retention_ms() != 0;
   if (const auto* one = dynamic_cast<const v1::CreatePlanRequest*>(any)) {
-    return uses_level_20(one->parent_spec()) || uses_level_20(one->document().steps());
+    return uses_level_20(one->parent_spec()) || uses_level_20(one->document().steps()) ||
+           !one->document().number_spellings().empty();
   }
   if (const auto* one = dynamic_cast<const v1::SetScheduleRequest*>(any)) {
-    return uses_level_20(one->spec().task()) || uses_level_20(one->spec().plan().steps());
+    return uses_level_20(one->spec().task()) || uses_level_20(one->spec().plan().steps()) ||
+           !one->spec().plan().number_spellings().empty();
   }
   return false;
 }

@@ -7,6 +7,7 @@
 
 #include "base/random.hpp"
 #include "wire/gate/access/access_token.hpp"
+#include "wire/gate/access/standard_signature.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::outgoing {
@@ -37,6 +38,11 @@ std::function<void(http_answer)> passed_to(std::function<void(poster::answer)> d
 
 }  // namespace
 
+std::string signature_of(const std::string& secret, std::int64_t unix_s, const std::string& body) {
+  const std::string time = std::to_string(unix_s);
+  return "t=" + time + ",v1=" + gate::sign(secret, time + "." + body);
+}
+
 sender::sender(const sender_options& options)
     : version_(options.version), webhooks_(options.may_webhooks_be_private, options.webhooks_route) {
   if (options.traces_url.empty()) return;
@@ -59,7 +65,7 @@ http_post sender::signed_post(const v1::Webhook& to, const std::string& events, 
                   "Hive-Signature: " + signature_of(to.secret(), unix_s, post.body),
                   "webhook-id: " + message_id,
                   "webhook-timestamp: " + std::to_string(unix_s),
-                  "webhook-signature: " + standard_signature_of(to.secret(), message_id, unix_s, post.body)};
+                  "webhook-signature: " + gate::standard_signature_of(to.secret(), message_id, unix_s, post.body)};
   return post;
 }
 

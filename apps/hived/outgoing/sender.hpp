@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -8,7 +9,6 @@
 
 #include "actors/context/poster.hpp"
 #include "apps/hived/outgoing/http_poster.hpp"
-#include "apps/hived/outgoing/signatures.hpp"
 #include "apps/hived/outgoing/span_exporter.hpp"
 
 namespace hive::outgoing {
@@ -46,5 +46,8 @@ class sender final : public hive::poster {
   http_poster webhooks_;
   std::unique_ptr<span_exporter> traces_;  // null: spans go nowhere
 };
+
+/// "t=SECONDS,v1=SIGNATURE" of "SECONDS.BODY", as the header Hive-Signature has it.
+std::string signature_of(const std::string& secret, std::int64_t unix_s, const std::string& body);
 
 }  // namespace hive::outgoing

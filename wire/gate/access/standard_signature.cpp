@@ -1,4 +1,4 @@
-#include "apps/hived/outgoing/signatures.hpp"
+#include "wire/gate/access/standard_signature.hpp"
 
 #include <array>
 #include <optional>
@@ -8,12 +8,12 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
-#include "wire/gate/access/access_token.hpp"
-
-namespace hive::outgoing {
+namespace hive::gate {
 namespace {
 
-const unsigned char* bytes_of(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
+const unsigned char* unsigned_bytes(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
+}
 
 /// Padding is optional.
 std::optional<std::string> decode_base64(std::string_view text) {
@@ -23,14 +23,14 @@ std::optional<std::string> decode_base64(std::string_view text) {
   padded.resize((padded.size() + 3) / 4 * 4, '=');
   std::string decoded(padded.size(), '\0');
   auto* const target = reinterpret_cast<unsigned char*>(decoded.data());
-  if (EVP_DecodeBlock(target, bytes_of(padded), static_cast<int>(padded.size())) < 0) return std::nullopt;
+  if (EVP_DecodeBlock(target, unsigned_bytes(padded), static_cast<int>(padded.size())) < 0) return std::nullopt;
   decoded.resize(size);
   return decoded;
 }
 
 std::string sign_v1(std::string_view key, std::string_view content) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), bytes_of(content), content.size(), digest.data(),
+  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), unsigned_bytes(content), content.size(), digest.data(),
        nullptr);
   std::array<unsigned char, 2 * digest.size()> encoded{};
   const int size = EVP_EncodeBlock(encoded.data(), digest.data(), static_cast<int>(digest.size()));
@@ -38,11 +38,6 @@ std::string sign_v1(std::string_view key, std::string_view content) {
 }
 
 }  // namespace
-
-std::string signature_of(const std::string& secret, std::int64_t unix_s, const std::string& body) {
-  const std::string time = std::to_string(unix_s);
-  return "t=" + time + ",v1=" + gate::sign(secret, time + "." + body);
-}
 
 std::string standard_signature_of(const std::string& secret, const std::string& message_id, std::int64_t unix_s,
                                   const std::string& body) {
@@ -54,4 +49,4 @@ std::string standard_signature_of(const std::string& secret, const std::string& 
   return has_prefix ? sign_v1(*key, content) : sign_v1(*key, content) + " " + sign_v1(secret, content);
 }
 
-}  // namespace hive::outgoing
+}  // namespace hive::gate
