@@ -46,7 +46,7 @@ void store_share(context& on, const limited_key& one) {
   v1::FairKey record;
   record.set_use(one.use);
   record.set_starts(one.starts);
-  record.set_turn(static_cast<std::uint64_t>(one.caught_up_unix_ms));
+  record.set_caught_up_unix_ms(one.caught_up_unix_ms);
   put_message(on, table::fair_key, one.row, record);
 }
 

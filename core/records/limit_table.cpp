@@ -210,7 +210,7 @@ limited_key& limit_table::join(const table_reader& tables, const std::string& ro
       const auto used = views::read_record<v1::FairKey>(tables, table::fair_key, row).value_or(v1::FairKey{});
       joined.use = used.use();
       joined.starts = used.starts();
-      joined.caught_up_unix_ms = static_cast<std::int64_t>(used.turn());
+      joined.caught_up_unix_ms = used.caught_up_unix_ms();
     }
     joined.bounds = bounds_of_row(row);
     if (const auto state = views::read_record<v1::LimitKey>(tables, table::limit_key, row)) joined.take_state(*state);
