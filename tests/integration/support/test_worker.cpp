@@ -54,7 +54,7 @@ hive::task_outcome run_recorded(hive::task_context& task) {
   };
   record("start");
   const bool is_canceled = nap(task, std::chrono::milliseconds{run_ms});
-  if (is_canceled) std::this_thread::sleep_for(std::chrono::milliseconds{stop_ms});
+  if (is_canceled) std::this_thread::sleep_for(std::chrono::milliseconds{stop_ms});  // sleep-allowed: slow to stop
   record("end");
   if (is_canceled) return hive::task_canceled{};
   return "null";

@@ -21,7 +21,8 @@ std::atomic<bool> may_slow_lookups_end{false};
 template <class Condition>
 bool wait_for_lookup(const Condition& is_met) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{20};
-  while (!is_met() && std::chrono::steady_clock::now() < end) std::this_thread::sleep_for(std::chrono::milliseconds{2});
+  while (!is_met() && std::chrono::steady_clock::now() < end)
+    std::this_thread::sleep_for(std::chrono::milliseconds{2});  // sleep-allowed: polls with a deadline
   return is_met();
 }
 
