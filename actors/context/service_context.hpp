@@ -87,8 +87,6 @@ struct service_context {
   shared_text storage_trouble;
   /// The size of the tables above which history is purged early; 0: never. Kept by storage_watch.
   std::atomic<std::uint64_t> purge_above_bytes{0};
-  /// The log keeps no more events than this, for room; the writer puts it into the limits of the rules. Kept by purger.
-  std::atomic<std::uint64_t> events_kept_max{std::numeric_limits<std::uint64_t>::max()};
   /// Events that are on their way to their readers: the writer adds, event_bus takes off.
   std::atomic<std::size_t> unread_events{0};
   /// Some queue says what its tasks do not say (core::take_queue_defaults): who creates tasks has to look.

@@ -140,8 +140,7 @@ std::vector<v1::Command> entry_maker::own_commands(std::uint32_t known_rules) co
     own.emplace_back().mutable_note_gap()->set_gap_ms(gap_ms);
   if (const std::uint32_t level = core::usable_level(known_rules); level > rules.rules_level())
     own.emplace_back().mutable_raise_rules()->set_level(level);
-  core::core_limits limits = context_->limits;
-  limits.events_max = std::min(limits.events_max, context_->events_kept_max.load());
+  const core::core_limits& limits = context_->limits;
   if (!rules.are_limits_stored() || rules.limits() != limits)
     *own.emplace_back().mutable_set_limits() = core::set_limits(limits);
   return own;
