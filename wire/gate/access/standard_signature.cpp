@@ -41,10 +41,10 @@ std::string sign_v1(std::string_view key, std::string_view content) {
 
 std::string standard_signature_of(const std::string& secret, const std::string& message_id, std::int64_t unix_s,
                                   const std::string& body) {
-  constexpr std::string_view prefix = "whsec_";
+  constexpr std::string_view secret_prefix = "whsec_";
   const std::string content = message_id + "." + std::to_string(unix_s) + "." + body;
-  const bool has_prefix = secret.starts_with(prefix);
-  const auto key = decode_base64(std::string_view{secret}.substr(has_prefix ? prefix.size() : 0));
+  const bool has_prefix = secret.starts_with(secret_prefix);
+  const auto key = decode_base64(std::string_view{secret}.substr(has_prefix ? secret_prefix.size() : 0));
   if (!key) return sign_v1(secret, content);
   return has_prefix ? sign_v1(*key, content) : sign_v1(*key, content) + " " + sign_v1(secret, content);
 }
