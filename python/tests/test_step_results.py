@@ -202,6 +202,40 @@ def test_the_result_of_an_array_is_the_list_of_its_values(plan):
     assert asyncio.run(main()) == [4, None, 9]
 
 
+def test_items_that_are_arguments_are_not_templates(plan):
+    values = ["${{ 1 + 1 }}", {"text": ["$${{ unclosed"]}]
+    listed = plan.call(same.with_options(items=values))
+    matrix = plan.call(same.with_options(items={"word": values[:1], "n": "${{ [1] }}"}))
+    evaluated = plan.call(same.with_options(items=values[:1], has_templates=True))
+    created = plan.submit()
+    assert created.result(SECONDS, step=listed) == values
+    assert created.result(step=matrix) == [{"n": 1, "word": values[0]}]
+    assert created.result(step=evaluated) == [2]
+
+
+def test_typed_items_can_be_any_collection(plan):
+    assert number_of.with_options(items={"a": Page(5)}.values()).submit().result(SECONDS) == [7]
+
+
+def test_an_array_refuses_to_pass_on_bytes(plan):
+    blobs = plan.call(blob.with_options(items=[1, 2]))
+    with pytest.raises(InvalidArgumentError, match="return bytes"):
+        plan.call(sizes, blobs)
+    with pytest.raises(InvalidArgumentError, match="return bytes"):
+        plan.call(same.with_options(items=blobs))
+    assert plan.submit().result(SECONDS) == [b"text", b"text"]
+
+
+def test_a_failed_array_has_the_error_of_an_item(plan):
+    squares = square.with_options(items=[1, -1])
+    plan.call(squares)
+    for result in (squares.submit().result, plan.submit().result):
+        with pytest.raises(TaskFailedError, match=r"1 failed.*negative") as failed:
+            result(SECONDS)
+        assert failed.value.error_type.endswith("TaskError")
+        assert ", in square" in failed.value.remote_traceback
+
+
 def test_a_step_is_no_list_of_items_outside_a_plan():
     step = PlanBuilder().call(same, [1])
     with pytest.raises(InvalidArgumentError, match="only in a plan"):

@@ -67,6 +67,17 @@ class Color(enum.Enum):
     RED = "red"
 
 
+class Rate(enum.Enum):
+    HALF = 0.5
+    RANGE = (1, 2)
+    NAMED = "flat"
+
+
+@dataclass
+class Tariff:
+    rate: Optional[Rate]
+
+
 class Pair(NamedTuple):
     day: date
     count: int
@@ -108,6 +119,9 @@ VALUES = [
     (OrderId, UUID(int=1), "00000000-0000-0000-0000-000000000001"),
     (Decimal, Decimal("0.12345678901234567890120"), "0.12345678901234567890120"),
     (Color, Color.RED, "red"),
+    (Rate, Rate.HALF, 0.5),
+    (list[Rate], [Rate.RANGE, Rate.NAMED], [[1, 2], "flat"]),
+    (Tariff, Tariff(Rate.HALF), {"rate": 0.5}),
     (Path, Path("a/b"), "a/b"),
     (set[int], {1}, [1]),
     (frozenset[Point], frozenset([Point(1)]), [{"x": 1, "y": 0}]),

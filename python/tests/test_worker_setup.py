@@ -23,11 +23,13 @@ from hive_orchestration import (
     TaskFailedError,
     Worker,
     create_task,
+    current_context,
     get_client,
     get_task,
     set_client,
     task,
     wait_all,
+    worker_engine,
 )
 
 # Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
@@ -106,7 +108,7 @@ def test_a_second_worker_with_another_function_of_the_same_name_is_refused(hive_
                 assert welcome.wait_active(SECONDS)
 
 
-def test_a_worker_leaves_out_what_an_older_node_refuses():
+def test_a_worker_leaves_out_what_an_older_node_refuses(caplog):
     assignments = iter([{"task_id": "task-1", "attempt": 1, "spec": {"type": "fails"}}])
     accepted, is_draining = [], threading.Event()
 
@@ -127,6 +129,32 @@ def test_a_worker_leaves_out_what_an_older_node_refuses():
 
     with FakeNode(answer) as node, Worker(tasks=[fails], url=node.url):
         assert eventually(lambda: accepted, "the failure is reported") == [{"message": "later", "is_retryable": True}]
+    assert caplog.text.count("refuses tracebacks and retry_after") == 1
+
+
+def test_a_worker_sends_details_again_once_the_cluster_is_upgraded(monkeypatch):
+    monkeypatch.setattr(worker_engine, "_OMIT_DETAILS_SECONDS", 0.0)
+    assignments = [{"task_id": f"task-{number}", "attempt": 1, "spec": {"type": "fails"}} for number in (1, 2)]
+    accepted, is_draining = [], threading.Event()
+
+    def answer(_action, place, body):
+        if place == "reports":
+            if not accepted and "retry_after_ms" in json.dumps(body):
+                return 400, {"code": "invalid_argument", "detail": "upgrade all nodes first"}
+            accepted.extend(report["failed"] for report in body["reports"] if "failed" in report)
+            return 200, {"items": [{} for _ in body["reports"]]}
+        if place == "drain":
+            is_draining.set()
+        is_due = place == "claim" and assignments and len(assignments) + len(accepted) == 2
+        tasks = [assignments.pop()] if is_due else []
+        return 200, {"session_id": "s", "grace_ms": 2000, "tasks": tasks, "is_draining": is_draining.is_set()}
+
+    def fails():
+        raise TaskError("later", retry_after=5)
+
+    with FakeNode(answer) as node, Worker(tasks=[fails], url=node.url):
+        eventually(lambda: len(accepted) == 2, "both failures are reported")
+    assert [report.get("retry_after_ms") for report in accepted] == [None, 5000]
 
 
 def test_an_integer_that_python_refuses_to_read_fails_only_its_task(hive_server):
@@ -215,12 +243,78 @@ def test_hooks_run_in_the_process_of_the_functions(hive_server, tmp_path, mode):
     assert notes.read_text().splitlines() == [f"{word} {pid}" for word in words]
 
 
-def test_an_async_hook_around_tasks_is_refused():
-    async def wrap(ctx):
-        yield ctx
+@MODES
+@pytest.mark.parametrize("is_async", [False, True], ids=["plain", "async"])
+def test_an_async_hook_runs_around_any_function(hive_server, mode, is_async):
+    worker = Worker(**mode)
 
-    with pytest.raises(InvalidArgumentError, match="cannot be async"):
+    @worker.around_task
+    async def wrap(ctx: Context):
+        if ctx.payload["what"] == "refuse":
+            raise TaskError("refused")
+        entered_by = asyncio.current_task()
+        ctx.log("before")
+        try:
+            yield
+        except KeyError as failure:
+            raise TaskError("translated") from failure
+        except IndexError:
+            ctx.log("swallowed")
+        await asyncio.sleep(0)
+        ctx.log(f"after {asyncio.current_task() is entered_by}")
+
+    def act(what):
+        current_context().log("inside")
+        if what != "work":
+            raise {"translate": KeyError, "swallow": IndexError, "exit": SystemExit}[what]
+        return "done"
+
+    async def act_async(what):
+        return act(what)
+
+    function = worker.task(max_attempts=1)(act_async if is_async else act)
+    with worker:
+        for what, message in (("refuse", "refused"), ("translate", "translated"), ("exit", "SystemExit")):
+            with pytest.raises(TaskFailedError, match=message) as failed:
+                function.submit(what).result(SECONDS)
+        handles = function.map(["work", "swallow"])
+        assert wait_all(handles, SECONDS) == ["done", None]
+    assert ", in act\n" in failed.value.remote_traceback
+    logs = [get_client().get_task_logs(handle.task_id) for handle in handles]
+    assert logs == ["before\ninside\nafter True\n", "before\ninside\nswallowed\nafter True\n"]
+
+
+def test_an_async_hook_that_does_not_yield_is_refused():
+    async def wrap(ctx):
+        return ctx
+
+    with pytest.raises(InvalidArgumentError, match="must yield"):
         Worker().around_task(wrap)
+
+
+def test_process_mode_captures_the_output_of_a_functions_threads(hive_server):
+    worker = Worker(capture_output=True, processes=1)
+
+    @worker.task
+    def speak(text):
+        thread = threading.Thread(target=print, args=[text])
+        thread.start()
+        thread.join()
+
+    with worker:
+        handles = speak.map(["one", "two"])
+        wait_all(handles, SECONDS)
+    assert [get_client().get_task_logs(handle.task_id) for handle in handles] == ["one\n", "two\n"]
+
+
+def test_process_mode_names_the_threads_that_its_children_lack(hive_server, caplog):
+    may_end = threading.Event()
+    thread = threading.Thread(target=may_end.wait, args=[SECONDS], name="cache-refresher")
+    thread.start()
+    with Worker(tasks=[greet], processes=1):
+        may_end.set()
+    thread.join()
+    assert "cache-refresher" in caplog.text
 
 
 @pytest.mark.parametrize("mode", [{"slots": 4}, {"processes": 2}], ids=["threads", "processes"])

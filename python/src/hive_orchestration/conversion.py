@@ -1,13 +1,14 @@
 """Converts typed values to plain JSON values and back, with msgspec.
 
-msgspec covers dataclasses, attrs classes and most of the standard library. This module adds paths, pydantic models
-and the unions that msgspec rejects because it cannot tell their members apart by JSON type.
+msgspec covers dataclasses, attrs classes and most of the standard library. This module adds paths, pydantic models,
+enums with any values, and the unions that msgspec rejects because it cannot tell their members apart by JSON type.
 """
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
+import enum
 import functools
 import json
 import re
@@ -53,6 +54,8 @@ def adapted(hint: Any) -> Any:
     try:
         msgspec.json.Decoder(hint)
     except TypeError:
+        if isinstance(hint, enum.EnumMeta):
+            return _Custom("Member", (), {"build": functools.partial(_member_of, hint)})
         if dataclasses.is_dataclass(hint) and origin is None:
             return _Custom("Fields", (), {"build": functools.partial(_from_fields, hint)})
         if not members or origin in (Annotated, Literal):
@@ -86,6 +89,14 @@ def _choose(members: list[Any], plain: Any) -> Any:
     if not candidates:
         raise InvalidArgumentError("matches no member of the union")
     return candidates[0]
+
+
+def _member_of(kind: Any, plain: Any) -> Any:
+    """The member of an enum whose values are not all strings or all integers."""
+    for member in kind:
+        if json.loads(json.dumps(to_plain(member.value, ""))) == json.loads(json.dumps(plain)):  # tuples become lists
+            return member
+    raise InvalidArgumentError(f"Invalid enum value {plain!r}")
 
 
 def _from_fields(kind: Any, plain: Any) -> Any:

@@ -11,7 +11,7 @@ from .errors import DeadlineExceededError, HiveError, InvalidArgumentError, Task
 from .exchange import Steps, get, in_path, once
 from .records import Id
 from .specs import Spec
-from .waiting import Deadline, any_end_of, end_of, item_results
+from .waiting import Deadline, any_end_of, end_of, first_failed_item, item_results
 
 if TYPE_CHECKING:
     from .client import Client
@@ -40,8 +40,8 @@ class Handle(Generic[T]):
         """
         if self.ended is None:
             self.ended = self.client.blocking.run(end_of(self.task_id, timeout))
-        if _lacks_item_results(self.ended):
-            self.ended["result"] = self.client.blocking.run(item_results(self.ended))
+        if _lacks_items(self.ended):
+            self.client.blocking.run(_add_items(self.ended))
         return self._value(self.ended)
 
     async def result_async(self, timeout: Optional[float] = None) -> T:
@@ -51,8 +51,8 @@ class Handle(Generic[T]):
                 self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
-        if _lacks_item_results(self.ended):
-            self.ended["result"] = await self.client.here().run(item_results(self.ended))
+        if _lacks_items(self.ended):
+            await self.client.here().run(_add_items(self.ended))
         return self._value(self.ended)
 
     def __await__(self) -> Generator[Any, None, T]:
@@ -90,6 +90,8 @@ class Handle(Generic[T]):
                 )
             return value
         told = f"{task.title or task.task_type} ({task.id}): {task.message or task.reason}"
+        if item := task.get("failed_item"):
+            told += f"; {item.id}: {item.message}"
         raise (TaskFailedError if task.state == "failed" else TaskCanceledError)(told, task)
 
 
@@ -99,8 +101,20 @@ def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Han
     return Handle(task_id, client_at(urls), codec)
 
 
-def _lacks_item_results(task: Task) -> bool:
-    return bool(task.item_counts) and task.state == "completed" and task.result is None
+def _lacks_items(task: Task) -> bool:
+    if not task.item_counts:
+        return False
+    return task.result is None if task.state == "completed" else task.state == "failed" and "failed_item" not in task
+
+
+def _add_items(array: Task) -> Steps[None]:
+    """The node gives an array no result and no error: both come from its items."""
+    if array.state == "completed":
+        array["result"] = yield from item_results(array)
+        return
+    item = array["failed_item"] = yield from first_failed_item(array)
+    if item is not None:
+        array["error"] = item.error
 
 
 def handles_of(specs: Sequence[Spec], client: Client, codec: Optional[Codec] = None) -> Steps[List[Handle[Any]]]:

@@ -10,7 +10,7 @@ from .errors import InvalidArgumentError
 from .exchange import milliseconds, text_of
 from .plan_document import Document, plan_document
 from .plan_results import PlanCreated
-from .step_refs import ArrayRef, StepRef, StepResult, expression_of, steps_in, with_markers
+from .step_refs import ArrayRef, StepRef, StepResult, arrays_in, expression_of, steps_in, with_markers, without_templates
 from .tasks import TaskFunction
 
 __all__ = ["PlanBuilder", "StepRef"]
@@ -73,6 +73,11 @@ class PlanBuilder:
         needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
         payload, options = function.parts_of(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
+        if options.get("items") is not None:
+            self._check_arrays(with_markers(options["items"]), "items")
+            if not options.get("has_templates") and function.signature.item_parameter(args, kwargs):
+                options["items"] = _as_data(options["items"])  # they are arguments, like the payload
+        self._check_arrays(payload, "payload")
         needs = [*steps_in(payload), *needs, *_names_of(options.pop("needs", ()))]
         count = self._names.get(function.task_type, 0) + 1
         name = function.task_type if count == 1 else f"{function.task_type}-{count}"
@@ -81,6 +86,16 @@ class PlanBuilder:
         if function.signature.result_codec is not None:
             self._codecs[name] = function.signature.result_codec
         return step
+
+    def _check_arrays(self, value: Any, field: str) -> None:
+        """The node hands on the results of items as text, which would change or lose bytes."""
+        for name in arrays_in(value):
+            if name in self._codecs and self._codecs[name].is_binary:
+                raise InvalidArgumentError(
+                    f"the items of the step {name!r} return bytes, which an array cannot pass to another step",
+                    field=field,
+                    next_step="return the bytes inside a dataclass or a list",
+                )
 
     def document(self) -> Document:
         """The plan as the node takes it."""
@@ -96,6 +111,13 @@ class PlanBuilder:
 def _names_of(needs: Any) -> List[str]:
     steps = [needs] if isinstance(needs, (str, StepResult)) else needs
     return [step.name if isinstance(step, (StepRef, StepResult)) else step for step in steps]
+
+
+def _as_data(items: Any) -> Any:
+    """Items whose strings stay as they are. A string in place of a whole list is still an expression."""
+    if isinstance(items, Mapping):
+        return {name: _as_data(values) for name, values in items.items()}
+    return without_templates(items) if isinstance(items, (list, tuple)) else items
 
 
 def _with_expressions(items: Any, needs: List[str]) -> Any:

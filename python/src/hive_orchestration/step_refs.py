@@ -119,6 +119,19 @@ def expression_of(reference: Union[StepRef, StepResult]) -> str:
     return f"${{{{ {value} }}}}"
 
 
+def without_templates(value: Any) -> Any:
+    """A JSON value with ``${{`` escaped, so that the node leaves its strings as they are."""
+    if isinstance(value, (StepRef, StepResult)):
+        return value
+    if isinstance(value, str):
+        return value.replace("${{", "$${{")
+    if isinstance(value, Mapping):
+        return {name: without_templates(one) for name, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [without_templates(one) for one in value]
+    return value
+
+
 def with_markers(value: Any) -> Any:
     """A payload with markers in place of the steps in it."""
     if isinstance(value, (StepRef, StepResult)):
@@ -133,6 +146,11 @@ def with_markers(value: Any) -> Any:
 def steps_in(payload: Any) -> Iterator[str]:
     """The names of the steps whose results a payload uses."""
     return (marker[kind] for kind, marker in _markers(payload) if kind != ITEM)
+
+
+def arrays_in(payload: Any) -> Iterator[str]:
+    """The names of the arrays whose values a payload uses."""
+    return (marker[kind] for kind, marker in _markers(payload) if kind == VALUES_OF)
 
 
 def has_markers(payload: Any) -> bool:

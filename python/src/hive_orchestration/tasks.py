@@ -10,11 +10,13 @@ from typing import (
     Any,
     Awaitable,
     Callable,
+    Collection,
     Coroutine,
     Dict,
     Generic,
     Iterable,
     List,
+    Mapping,
     Optional,
     Sequence,
     Tuple,
@@ -138,7 +140,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         name = "" if items is None else self.signature.item_parameter(args, kwargs)
         if name:
             kwargs = {**kwargs, name: ITEM_MARKER}
-            if isinstance(items, (list, tuple)):
+            if isinstance(items, Collection) and not isinstance(items, (str, range, Mapping)):
                 options = {**options, "items": [self.signature.encode(name, item) for item in items]}
         return self.signature.payload_of(args, kwargs, is_step=is_step), options
 

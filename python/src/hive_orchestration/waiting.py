@@ -120,6 +120,12 @@ def item_results(array: Task) -> Steps[List[Any]]:
             return results
 
 
+def first_failed_item(array: Task) -> Steps[Optional[Task]]:
+    """An item that failed, with its error; None if there is none."""
+    page = yield from once(get("/tasks", {"array_id": array.id, "state": "failed", "limit": 1}))
+    return (yield from end_of(page["tasks"][0]["id"])) if page["tasks"] else None
+
+
 class Waiter:
     """For the many coroutines of an event loop that each wait for a task: they share a few long polls."""
 

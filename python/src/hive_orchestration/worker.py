@@ -7,7 +7,7 @@ import inspect
 import logging
 import secrets
 import time
-from contextlib import contextmanager
+from contextlib import asynccontextmanager, contextmanager
 from types import TracebackType
 from typing import (
     TYPE_CHECKING,
@@ -166,14 +166,17 @@ class Worker:
 
     def around_task(self, hook: AroundHook) -> AroundHook:
         """Decorator: run each task inside a generator that takes the :class:`Context` and yields once, or inside the
-        context manager that a function returns. The task's exception is raised at the ``yield``."""
-        inner = inspect.unwrap(hook)
-        if inspect.isasyncgenfunction(inner) or inspect.iscoroutinefunction(inner):
-            raise InvalidArgumentError(
-                "cannot be async", field="hook", next_step="a plain generator also wraps async task functions"
-            )
+        context manager that a function returns. The task's exception is raised at the ``yield``.
+
+        Either can be async, and then runs on the worker's event loop, also around a plain function."""
+        if inspect.iscoroutinefunction(hook):
+            raise InvalidArgumentError("must yield once", field="hook", next_step="the task runs at the yield")
         function: Callable[[Context], Any] = hook
-        self._hooks.around.append(contextmanager(function) if inspect.isgeneratorfunction(hook) else function)
+        if inspect.isasyncgenfunction(hook):
+            function = asynccontextmanager(function)
+        elif inspect.isgeneratorfunction(hook):
+            function = contextmanager(function)
+        self._hooks.around.append(function)
         return hook
 
     def run(self) -> None:

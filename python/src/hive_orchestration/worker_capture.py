@@ -45,6 +45,7 @@ class _TaskOutput:
 
 
 _output: ContextVar[Optional[_TaskOutput]] = ContextVar("hive_output", default=None)
+_output_of_process: Optional[_TaskOutput] = None  # for threads, which do not inherit context variables
 
 
 class _Tee:
@@ -55,7 +56,7 @@ class _Tee:
         self._stream = stream
 
     def write(self, text: str) -> int:
-        output = _output.get()
+        output = _output.get() or _output_of_process
         if output is not None:
             output.write(text, self._stream)
         return self.original.write(text)
@@ -71,7 +72,7 @@ class _Tee:
 class _TaskLogHandler(logging.Handler):
     def handle(self, record: logging.LogRecord) -> bool:
         """Takes no lock: a task that waits for its log to drain must not block the logging of other threads."""
-        output = _output.get()
+        output = _output.get() or _output_of_process
         if output is not None:
             try:
                 output.write(self.format(record) + "\n", "stderr")
@@ -125,5 +126,24 @@ def capturing(context: Context) -> Iterator[None]:
         output.close()
 
 
+@contextmanager
+def capturing_all_threads(context: Context) -> Iterator[None]:
+    """The same for a process that runs one task at a time."""
+    global _output_of_process
+    with capturing(context):
+        _output_of_process = _output.get()
+        try:
+            yield
+        finally:
+            _output_of_process = None
+
+
+def _forget_task() -> None:
+    """A function's own child cannot reach the node."""
+    global _output_of_process
+    _output_of_process = None
+    _output.set(None)
+
+
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=lambda: _output.set(None))  # a function's own child cannot reach the node
+    os.register_at_fork(after_in_child=_forget_task)

@@ -57,6 +57,7 @@ class Child:
         self._parent, self._stops = connections
         self._functions = functions
         self._hooks = hooks
+        self._around = hooks.around_on(self._loop)
         self._options = options
         self._loop_thread: Optional[LoopThread] = None
         self._sending = threading.Lock()
@@ -109,7 +110,7 @@ class Child:
 
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
         function = self._functions[assignment["spec"]["type"]]
-        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._hooks.around)
+        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
         run.child = self
         current.set(run)
         with self._stopping:

@@ -12,13 +12,13 @@ from .errors import HiveError, InternalError, InvalidArgumentError
 from .forks import renew_in_children
 from .tasks import TaskFunction
 from .tracing import continuing_trace, has_opentelemetry
-from .worker_capture import capturing, start_capture, stop_capture
+from .worker_capture import capturing, capturing_all_threads, start_capture, stop_capture
 from .worker_hooks import Around, Hooks
 from .worker_options import WorkerOptions
 from .worker_outbox import Outbox, Report
 from .worker_processes import Processes
 from .worker_run import CANCELED, SHUT_DOWN, TIMED_OUT, Run, name_of
-from .worker_session import Registration, Session
+from .worker_session import Registration
 from .worker_slots import Slots
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -32,6 +32,7 @@ _START_SECONDS = 0.005  # of a task that ends sooner only the end is told
 _LOOK_SECONDS = 0.05
 _OVERTIME_SECONDS = 1.0  # the node ends a task whose time is over; so does the worker, if it cannot hear the node
 _STOP_SECONDS = 5.0
+_OMIT_DETAILS_SECONDS = 60.0  # the rules level can rise at any time, without a new session
 _NOT_OURS = ("failed_precondition", "not_found")  # another worker has the task, or it has ended
 _RESULT_REFUSED = ("invalid_argument", "resource_exhausted")
 
@@ -59,11 +60,11 @@ class Engine:
         self._options = options
         around: List[Around] = [continuing_trace] if has_opentelemetry() else []
         if options.capture_output:
-            around.append(capturing)
+            around.append(capturing_all_threads if options.processes else capturing)
         self._hooks = Hooks(list(hooks.start), list(hooks.stop), around + hooks.around)
         self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
         self._outbox = Outbox()
-        self._older_session: Optional[Session] = None  # its node refuses the details of failures
+        self._omits_details_until = 0.0  # of failures, which a cluster below rules level 20 refuses
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._registration = Registration(settings, spec, lambda: list(self._held))
         self._stops_at: Optional[float] = None  # once it ends: when what still runs is canceled
@@ -71,6 +72,7 @@ class Engine:
         self._looks_at = 0.0  # for tasks that run too long
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
         self._slots = self._open_slots()
+        self._around = self._hooks.around_on(self._slots.loop)
         renew_in_children(self)
 
     def _open_slots(self) -> Slots:
@@ -196,7 +198,7 @@ class Engine:
         arrived_at = time.monotonic()
         ready: List[Run] = []
         news = 0
-        tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._hooks.around
+        tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._around
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
             run = Run(assignment, function, arrived_at, tell, read_inputs, around)
@@ -296,7 +298,7 @@ class Engine:
         if session is None:
             self._outbox.put_back(batch)
             return
-        if session is self._older_session:
+        if time.monotonic() < self._omits_details_until:
             batch = [report._replace(text=report.run.without_details(report.text)) for report in batch]
         prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
         try:
@@ -311,13 +313,24 @@ class Engine:
             self._registration.note_failure(session, failure)
             return
         for report, answer in zip(batch, answers):
-            self._heed_answer(session, report, answer.get("status"))
+            self._heed_answer(report, answer.get("status"))
 
-    def _heed_answer(self, session: Session, report: Report, refusal: Optional[Mapping[str, Any]]) -> None:
+    def _omit_details(self, refusal: Mapping[str, Any]) -> None:
+        now = time.monotonic()
+        if now >= self._omits_details_until:
+            _log.warning(
+                "the node refuses tracebacks and retry_after, which need rules level 20, so failures are reported"
+                " without them name=%s: %s",
+                self._name,
+                refusal.get("message"),
+            )
+            self._omits_details_until = now + _OMIT_DETAILS_SECONDS
+
+    def _heed_answer(self, report: Report, refusal: Optional[Mapping[str, Any]]) -> None:
         run = report.run
         if report.kind == "end" and refusal and refusal.get("code") in _RESULT_REFUSED:
             if run.without_details(report.text) != report.text:
-                self._older_session = session
+                self._omit_details(refusal)
                 self._outbox.put(run, "end", run.without_details(report.text))
                 return
             message = f"the node rejected the result: {refusal.get('message')}"

@@ -105,6 +105,7 @@ class Processes:
             Child((Connection(files[0]), Connection(files[1])), functions, hooks, options).serve()
 
         self._fail = fail
+        _warn_of_threads()
         self._forker = Forker(child_main)
         self._idle: Deque[_Process] = deque()
         self._lock = threading.Lock()  # guards _busy and _killed
@@ -231,6 +232,18 @@ class Processes:
             self._fail(InternalError(str(failure)))
         time.sleep(_BROKEN_PAUSE_SECONDS)
         return run.report("returned", {"why": "the worker could not start a process", "is_workers_cause": True})
+
+
+def _warn_of_threads() -> None:
+    """The package's own threads and locks are renewed in a child. The program's are not."""
+    others = [one.name for one in threading.enumerate() if one is not threading.current_thread()]
+    names = [name for name in others if not name.startswith("hive")]
+    if names:
+        _log.warning(
+            "the worker forks a program that has threads; children lack them, and hang on a lock that one of them"
+            " holds now; start them in an on_start hook threads=%s",
+            ",".join(names),
+        )
 
 
 def _connected_pair() -> Tuple[Connection, Connection]:

@@ -10,14 +10,14 @@ import os
 import threading
 import time
 from collections.abc import Coroutine
-from contextlib import ExitStack, suppress
+from contextlib import AsyncExitStack, ExitStack, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
 
 from .codec import plain
 from .context import Context, TaskError, TaskStoppedError
 from .errors import InvalidArgumentError
 from .worker_failures import DETAILS, failure_report, sendable, traceback_of
-from .worker_hooks import Around
+from .worker_hooks import Around, OnLoop
 
 if TYPE_CHECKING:
     from .tasks import TaskFunction
@@ -103,7 +103,8 @@ class Run(Context):
             if self._around:
                 value = None  # a hook may swallow the exception
                 with ExitStack() as hooks:
-                    self._enter(hooks)
+                    for hook in self._around:
+                        hooks.enter_context(hook(self))
                     value = self._begin()
             else:
                 value = self._begin()
@@ -122,8 +123,8 @@ class Run(Context):
                 await asyncio.to_thread(self.complete_assignment)
             if self._around:
                 value = None
-                with ExitStack() as hooks:
-                    self._enter(hooks)
+                async with AsyncExitStack() as hooks:
+                    await self._enter_async(hooks)
                     value = await self._begin()
             else:
                 value = await self._begin()
@@ -153,9 +154,13 @@ class Run(Context):
     def _has_seen_stop(self) -> bool:
         return self._was_stop_seen or (self._canceled is not None and self._canceled.was_seen)
 
-    def _enter(self, hooks: ExitStack) -> None:
+    async def _enter_async(self, hooks: AsyncExitStack) -> None:
         for hook in self._around:
-            hooks.enter_context(hook(self))
+            manager = hook(self)
+            if isinstance(manager, OnLoop):
+                await hooks.enter_async_context(manager.manager)
+            else:
+                hooks.enter_context(manager)
 
     def _begin(self) -> Any:
         self.raise_if_canceled()
