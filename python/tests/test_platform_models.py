@@ -43,6 +43,8 @@ def test_the_models_are_importable_beside_the_records():
     assert (models.Plan, models.PlanCreated, models.WorkerInfo) == (top.Plan, top.PlanCreated, top.WorkerInfo)
     record = models.Task.of({"id": "task-0000000000001"})
     assert (type(record), isinstance(record, models.Task), isinstance({}, models.Task)) == (top.Task, True, False)
+    for built in (models.Task({"status": "running"}), models.Task(id=record.id, status="running")):
+        assert (type(built), built["status"]) == (top.Task, "running")
 
 
 def test_without_pydantic_only_the_models_are_missing():

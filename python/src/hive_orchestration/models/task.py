@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Any, Optional
 
 from .. import answers
+from ..records import is_task_id
 from ..statuses import TaskStatus
 from .base import Field, TrackedEntity
 
@@ -14,7 +15,12 @@ __all__ = ["Task", "TaskStatus"]
 
 
 class _AlsoRecords(type(TrackedEntity)):  # type: ignore[misc]
-    """Keeps ``isinstance(get_task(...), models.Task)`` true for programs that import the record from ``models``."""
+    """Keeps programs working that import the record from ``models``, to build one or for ``isinstance``."""
+
+    def __call__(cls, *args: Any, **fields: Any) -> Any:
+        if cls is Task and (args or is_task_id(fields.get("id"))):  # the model accepts neither
+            return answers.Task(*args, **fields)
+        return super().__call__(*args, **fields)
 
     def __instancecheck__(cls, instance: object) -> bool:
         return (cls is Task and isinstance(instance, answers.Task)) or bool(super().__instancecheck__(instance))
