@@ -113,6 +113,17 @@ def test_a_crash_fails_only_its_task(hive_server):
         assert get_task(own_pid.submit().task_id, wait=SECONDS).attempt == 1
 
 
+def test_a_child_that_dies_before_it_reads_a_task_costs_no_attempt(hive_server):
+    with Worker(tasks=[own_pid], processes=1):
+        idle = own_pid.submit().result(SECONDS)
+        os.kill(idle, signal.SIGSTOP)
+        task_id = own_pid.submit().task_id
+        eventually(lambda: get_task(task_id).state == "running", "the task is on its way to the child")
+        os.kill(idle, signal.SIGKILL)
+        ended = get_task(task_id, wait=SECONDS)
+    assert (ended.state, ended.attempt) == ("completed", 1)
+
+
 def test_a_child_is_replaced_after_so_many_tasks(hive_server):
     with Worker(tasks=[own_pid], processes=1, tasks_per_process_max=2):
         pids = [own_pid.submit().result(SECONDS) for _ in range(5)]

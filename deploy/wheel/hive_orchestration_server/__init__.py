@@ -22,7 +22,7 @@ def _run(name: str) -> NoReturn:
     # Python ignores these signals, and a program would inherit that.
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     signal.signal(signal.SIGXFSZ, signal.SIG_DFL)
-    path = program(name)
+    path = str(program(name))
     os.execv(path, [path, *sys.argv[1:]])
 
 

@@ -95,8 +95,9 @@ class OnLoop:
 
 
 def _make_manager(hook: Callable[[Context], Any], loop: LoopSource, context: Context) -> ContextManager[Any]:
-    manager = hook(context)
-    return OnLoop(manager, loop) if hasattr(manager, "__aenter__") else manager
+    made = hook(context)
+    manager: ContextManager[Any] = OnLoop(made, loop) if hasattr(made, "__aenter__") else made
+    return manager
 
 
 def _call(hook: Callable[[], Any], loop: LoopSource, timeout: Optional[float] = None) -> None:

@@ -122,7 +122,7 @@ class Processes:
             self._forker.close()
             raise
 
-    def call(self, run: Run) -> bytes:
+    def call(self, run: Run, *, may_resend: bool = True) -> bytes:
         """Run a task in a child, and return the report of its end. One call per slot at a time."""
         try:
             message = marshal.dumps(dict(run.complete_assignment()))
@@ -136,9 +136,11 @@ class Processes:
             return run.stopped()
         try:
             report = self._follow(run, process)
-        except (OSError, EOFError):
+        except (OSError, EOFError) as failure:
             was_killed = self._release(run)
             code = process.end(0.0)
+            if isinstance(failure, ConnectionResetError) and may_resend:  # the child died before it read the task
+                return self.call(run, may_resend=False)
             return run.stopped() if was_killed else run.crashed(_describe_exit(code))
         self._release(run)
         self._idle.append(process)
