@@ -122,8 +122,11 @@ class Processes:
             self._forker.close()
             raise
 
-    def call(self, run: Run, *, may_resend: bool = True) -> bytes:
+    def call(self, run: Run) -> bytes:
         """Run a task in a child, and return the report of its end. One call per slot at a time."""
+        return self._call(run, may_resend=True)
+
+    def _call(self, run: Run, *, may_resend: bool) -> bytes:
         try:
             message = marshal.dumps(dict(run.complete_assignment()))
         except BaseException as failure:
@@ -140,7 +143,7 @@ class Processes:
             was_killed = self._release(run)
             code = process.end(0.0)
             if isinstance(failure, ConnectionResetError) and may_resend:  # the child died before it read the task
-                return self.call(run, may_resend=False)
+                return self._call(run, may_resend=False)
             return run.stopped() if was_killed else run.crashed(_describe_exit(code))
         self._release(run)
         self._idle.append(process)
