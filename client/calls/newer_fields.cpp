@@ -1,49 +1,62 @@
 #include "client/calls/newer_fields.hpp"
 
 #include <algorithm>
+#include <vector>
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/message.h>
 
 #include "base/level_20_fields.hpp"
-#include "hive/v1/bulk.pb.h"
 #include "hive/v1/limit.pb.h"
-#include "hive/v1/schedule.pb.h"
-#include "hive/v1/webhook.pb.h"
+#include "hive/v1/plan.pb.h"
 #include "wire/messages/any_message.hpp"
 
 namespace hive {
 namespace {
 
-template <class List>
-bool any_uses_level_20(const List& items) {
-  return std::any_of(items.begin(), items.end(), [](const auto& item) { return uses_level_20(item); });
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+
+/// Whether the message is of this type and uses a field of rules level 20.
+template <class Type>
+bool is_newer(const Message& message) {
+  const auto* const one = dynamic_cast<const Type*>(&message);
+  return one != nullptr && uses_level_20(*one);
+}
+
+bool has_own_newer_field(const Message& message) {
+  if (const auto* one = dynamic_cast<const v1::Limit*>(&message)) return one->reserve_after_ms() != 0;
+  if (const auto* one = dynamic_cast<const v1::Queue*>(&message)) return one->retention_ms() != 0;
+  if (const auto* one = dynamic_cast<const v1::PlanDocument*>(&message)) return !one->number_spellings().empty();
+  if (const auto* one = dynamic_cast<const v1::PlanStepSpec*>(&message))
+    return one->trigger() == v1::STEP_TRIGGER_ALL_COMPLETED;
+  return is_newer<v1::TaskSpec>(message) || is_newer<v1::TaskStatusUpdate>(message) ||
+         is_newer<v1::ListTasksRequest>(message) || is_newer<v1::WorkerSpec>(message) ||
+         is_newer<v1::ListWorkersRequest>(message) || is_newer<v1::EventFilter>(message) ||
+         is_newer<v1::PublishItem>(message);
+}
+
+/// Searches all nested messages, so that no request that carries one of the types above is missed.
+bool has_newer_field(const Message& message) {
+  if (has_own_newer_field(message)) return true;
+  const auto& reflection = *message.GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  reflection.ListFields(message, &fields);
+  return std::any_of(fields.begin(), fields.end(), [&](const FieldDescriptor* field) {
+    if (field->cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE) return false;
+    if (!field->is_repeated()) return has_newer_field(reflection.GetMessage(message, field));
+    for (int i = 0; i < reflection.FieldSize(message, field); ++i) {
+      if (has_newer_field(reflection.GetRepeatedMessage(message, field, i))) return true;
+    }
+    return false;
+  });
 }
 
 }  // namespace
 
 bool uses_newer_fields(const caf::message& request) {
   const auto unpacked = unpack_message(request);
-  const google::protobuf::Message* const any = unpacked.get();
-  if (const auto* one = dynamic_cast<const v1::CreateTasksRequest*>(any)) return any_uses_level_20(one->specs());
-  if (const auto* one = dynamic_cast<const v1::UpdateTaskStatusesRequest*>(any))
-    return any_uses_level_20(one->updates());
-  if (const auto* one = dynamic_cast<const v1::ListTasksRequest*>(any)) return uses_level_20(*one);
-  if (const auto* one = dynamic_cast<const v1::StartBulkChangeRequest*>(any))
-    return uses_level_20(one->change().filter());
-  if (const auto* one = dynamic_cast<const v1::RegisterWorkerRequest*>(any)) return uses_level_20(one->spec());
-  if (const auto* one = dynamic_cast<const v1::ListWorkersRequest*>(any)) return uses_level_20(*one);
-  if (const auto* one = dynamic_cast<const v1::PublishEventsRequest*>(any)) return any_uses_level_20(one->items());
-  if (const auto* one = dynamic_cast<const v1::ReadEventsRequest*>(any)) return uses_level_20(one->filter());
-  if (const auto* one = dynamic_cast<const v1::SetWebhookRequest*>(any)) return uses_level_20(one->webhook().filter());
-  if (const auto* one = dynamic_cast<const v1::SetLimitRequest*>(any)) return one->limit().reserve_after_ms() != 0;
-  if (const auto* one = dynamic_cast<const v1::SetQueueRequest*>(any)) return one->queue().retention_ms() != 0;
-  if (const auto* one = dynamic_cast<const v1::CreatePlanRequest*>(any)) {
-    return uses_level_20(one->parent_spec()) || uses_level_20(one->document().steps()) ||
-           !one->document().number_spellings().empty();
-  }
-  if (const auto* one = dynamic_cast<const v1::SetScheduleRequest*>(any)) {
-    return uses_level_20(one->spec().task()) || uses_level_20(one->spec().plan().steps()) ||
-           !one->spec().plan().number_spellings().empty();
-  }
-  return false;
+  return unpacked.get() != nullptr && has_newer_field(*unpacked.get());
 }
 
 error node_is_too_old() {

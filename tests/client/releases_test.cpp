@@ -175,6 +175,15 @@ TEST_CASE("a request with a field that release 1.0.0 would ignore is not sent to
   change.mutable_filter()->set_stage("review");
   CHECK(client->start_bulk_change(change).failure().message.ends_with("upgrade all nodes first"));
 
+  hive::v1::PlanDocument plan;
+  plan.add_steps()->set_trigger(hive::v1::STEP_TRIGGER_ALL_COMPLETED);
+  CHECK(client->submit_plan(plan).failure().message.ends_with("upgrade all nodes first"));
+  // A plan of this size is uploaded in parts.
+  plan.mutable_steps(0)->clear_trigger();
+  plan.mutable_steps(0)->mutable_task()->set_description("d");
+  for (int i = 0; i < 2; ++i) plan.add_steps()->mutable_task()->set_payload(std::string(600'000, 'x'));
+  CHECK(client->submit_plan(plan).failure().message.ends_with("upgrade all nodes first"));
+
   auto described = hive::make_task("t");
   described.set_description("d");
   const auto made = client->create_tasks({hive::make_task("t"), described, hive::make_task("t")});
