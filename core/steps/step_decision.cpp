@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <string>
 
 #include "base/wording.hpp"
@@ -43,6 +44,17 @@ v1::Reason skip_reason_of(const v1::TaskStatus& status) {
   if (!was_not_taken) return v1::REASON_UNSPECIFIED;
   // Passing the reason on holds back the steps further behind the approval, too.
   return status.has_unapproved_need() ? v1::REASON_NOT_APPROVED : v1::REASON_BRANCH_NOT_TAKEN;
+}
+
+/// Level 19 did not note in a step that an approval before it had timed out, so a plan that spans the upgrade must
+/// look.
+void find_unapproved_need(const context& on, const plan_record& plan, v1::TaskStatus& status) {
+  const bool may_have_one = status.has_passed_over_need() && !status.has_unapproved_need();
+  if (!may_have_one || !on.has_level_20() || plan.spec.expression_edition() != 0) return;
+  const v1::PlanStep step = require_plan_step(on, plan.id, status.step_index());
+  status.set_has_unapproved_need(std::any_of(step.needs().begin(), step.needs().end(), [&](std::uint32_t need) {
+    return ended_from(require_step(on, step_task(plan, need))).is_unapproved;
+  }));
 }
 
 /// Ends a step that no worker has had, and lets its dependents know.
@@ -184,6 +196,7 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
   if (is_reopened(on, status)) return begin_step(on, plan, index, status, ended);  // it was decided before
   v1::PlanStep step;
   if (status.has_rules()) step = require_plan_step(on, plan.id, index);
+  find_unapproved_need(on, plan, status);
   const v1::Reason why = step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);
   if (why != v1::REASON_UNSPECIFIED) {
     const stored_text text = why == v1::REASON_NOT_APPROVED

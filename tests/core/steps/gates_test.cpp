@@ -40,6 +40,20 @@ TEST_CASE("an unanswered approval holds back every step behind it, whatever else
   CHECK(on.status("tell").reason() == v1::REASON_NOT_APPROVED);
 }
 
+TEST_CASE("an approval that timed out before the upgrade holds back a step that still waits") {
+  current_plan_fixture on{level_19};
+  on.create(gated_plan());
+  on.tick_all();
+  on.now += 1'000;
+  on.tick_all();
+  REQUIRE(on.status("ask").reason() == v1::REASON_NOT_APPROVED);
+  v1::Command raise;
+  raise.mutable_raise_rules()->set_level(level_20);
+  on.applied(raise);
+  CHECK(on.run_all() == step_names{"build"});
+  CHECK(on.status("ship").reason() == v1::REASON_NOT_APPROVED);
+}
+
 TEST_CASE("a step with a 'when' of its own runs past an unanswered approval") {
   current_plan_fixture on;
   v1::PlanDocument document = gated_plan();
