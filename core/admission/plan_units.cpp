@@ -10,6 +10,10 @@ namespace {
 
 bool is_template_key(const v1::LimitUse& use) { return use.key().find("${{") != std::string::npos; }
 
+std::ptrdiff_t count_keys(const limit_uses& held, const std::string& name) {
+  return std::count_if(held.begin(), held.end(), [&](const v1::LimitUse& use) { return use.name() == name; });
+}
+
 /// The most units of a limit that runs of a plan can hold together, up to `total`.
 std::uint64_t most_held(const limit_table& limits, const limit_uses& held, const std::string& name,
                         std::uint32_t total) {
@@ -24,13 +28,26 @@ std::uint64_t most_held(const limit_table& limits, const limit_uses& held, const
 
 /// The units of a limit that a step needs beyond those of its plan.
 std::uint64_t units_beyond_plan(const limit_uses& held, const v1::TaskSpec& step, const std::string& name) {
-  const auto keys_held = std::count_if(held.begin(), held.end(), [&](const auto& use) { return use.name() == name; });
+  const auto keys_held = count_keys(held, name);
   std::uint64_t units = 0;
   for (const v1::LimitUse& use : step.limits()) {
     if (use.name() != name || is_template_key(use)) continue;
     const std::uint32_t lent = units_held(held, use);
     // cover_step() raises the plan's units, which can exceed the total only if it holds several keys.
     if (lent == 0 || keys_held > 1) units += units_beyond_loan(use.units(), lent, 0);
+  }
+  return units;
+}
+
+/// The most units that the step may ask of the key of `use`, which its plan holds. An expression counts if that is the
+/// plan's only key of the limit, and if so many units fit.
+std::uint32_t most_asked(const context& on, const limit_uses& held, const v1::LimitUse& use, const v1::TaskSpec& step) {
+  std::uint32_t units = units_held(step.limits(), use);
+  if (count_keys(held, use.name()) != 1) return units;
+  const std::uint32_t max = on.state.signatures.limits().bounds_of_row(key_row(use.name(), use.key())).max_running;
+  for (const v1::LimitUse& asked : step.limits()) {
+    const bool may_be_same = asked.name() == use.name() && is_template_key(asked);
+    if (may_be_same && (max == 0 || asked.units() <= max)) units = std::max(units, asked.units());
   }
   return units;
 }
@@ -49,7 +66,7 @@ void leave_out_held(const context& on, const limit_uses& held, limit_uses& asked
 bool cover_step(const context& on, limit_uses& held, const v1::TaskSpec& step) {
   bool is_raised = false;
   for (v1::LimitUse& use : held) {
-    const std::uint32_t asked = units_held(step.limits(), use);
+    const std::uint32_t asked = most_asked(on, held, use, step);
     if (!on.has_level_20() || asked <= use.units() || is_template_key(use)) continue;
     use.set_units(asked);
     is_raised = true;

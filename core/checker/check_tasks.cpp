@@ -6,6 +6,7 @@
 #include "core/checker/check_run.hpp"
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/records/step_limits.hpp"
 #include "core/validation/annotation_rules.hpp"
 
 namespace hive::core::views {
@@ -111,7 +112,8 @@ void check_spec(const task_subject& on) {
   on.expect(!is_final_state(on.status.state()) || signature->worker_signature_id() == 0,
             "has ended, but its signature still has limits");
   const bool asks_now = on.status.state() == v1::TASK_STATE_QUEUED || is_held_state(on.status.state());
-  on.expect(!asks_now || !on.status.has_limits() || is_same_uses(signature->limits(), on.spec.limits()),
+  on.expect(!asks_now || !on.status.has_limits() ||
+                is_same_uses(signature->limits(), limits_within_plan(on.spec.limits(), signature->plan_limits())),
             "its signature does not have the limits of its spec");
   if (on.run.staged_plans.count(on.status.plan_id()) != 0) return;
   ++on.run.counted["t" + std::string(1, static_cast<char>(on.status.state())) + signature->type()];

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/records/step_limits.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::core {
@@ -136,6 +137,7 @@ std::uint32_t signature_table::intern_limited(std::uint32_t id, const v1::TaskSp
   if (plan != nullptr) {
     record.set_plan_id(spec.plan_id());
     *record.mutable_plan_limits() = plan->limits();
+    *record.mutable_limits() = limits_within_plan(spec.limits(), plan->limits());
   }
   std::string bytes = canonical_of(record);
   add_limits(bytes, record);
