@@ -18,8 +18,43 @@ constexpr std::int64_t review_interval_ms = 1'000;
 /// The first so many waiters of each size are candidates for a reservation, and so many of these are examined.
 constexpr std::size_t candidates_max = 32;
 
-/// Steps that borrow from their plan are left out: they can always run on its units.
-bool is_large(const entry& signature, const ask& one) { return one.units > 1 && signature.loans.empty(); }
+/// Whether the signature is listed among the waiters of this key. Steps that borrow from their plan are left out: they
+/// can always run on its units.
+bool is_listed(const entry& signature, const ask& one) {
+  return signature.loans.empty() && (is_limit_row(one.key->row) || one.key->row.front() == total_mark);
+}
+
+/// A place that can be compared with those of other queues. The priorities of plans do not age.
+ready_place present_place(const context& on, const entry& signature, const ready_place& place, bool is_plan) {
+  const std::int64_t aging_ms = is_plan ? 0 : signature.queue().bounds.aging_ms;
+  return {present_priority(place.inverted_priority, aging_ms, on.now), place.task};
+}
+
+ready_place present_place(const context& on, const limited_key& key, const ready_head& waiter) {
+  return present_place(on, on.state.signatures.at(waiter.signature), waiter.place, key.plans.contains(waiter.place));
+}
+
+bool needs_all_limits_of(const entry& rival, const entry& signature) {
+  const auto& uses = signature.record.limits();
+  return std::all_of(uses.begin(), uses.end(),
+                     [&](const v1::LimitUse& use) { return units_held(rival.record.limits(), use) != 0; });
+}
+
+/// Whether the key's next free unit would go to a request behind `place` that can do without the other limits of
+/// `signature`. Without such a rival, the unit stays free until the other limits have room.
+bool has_rival_behind(const context& on, const limited_key& key, const entry& signature, const ready_place& place) {
+  bool is_found = false;
+  for (const auto& [units, waiters] : key.large) {
+    std::size_t count = 0;
+    for (auto one = waiters.begin(); one != waiters.end() && count < candidates_max; ++one, ++count) {
+      if (needs_all_limits_of(on.state.signatures.at(one->signature), signature)) continue;
+      if (present_place(on, key, *one) < place) return false;
+      is_found = true;
+      break;
+    }
+  }
+  return is_found;
+}
 
 bool has_worker(const machine_state& state, std::uint32_t worker_signature) {
   return std::any_of(state.workers.begin(), state.workers.end(), [&](const auto& registered) {
@@ -31,9 +66,13 @@ bool has_worker(const machine_state& state, std::uint32_t worker_signature) {
 
 /// Whether reservations are all that a task needs to start. Otherwise one would keep units idle for nothing.
 bool lacks_only_units(const context& on, task_id id, const v1::TaskStatus& status, const entry& signature) {
+  const std::int32_t priority = status.is_plan_parent() ? status.priority() : line_priority(status);
+  const ready_place place =
+      present_place(on, signature, {read_u32(key{}.inverted_priority(priority), 0), id.value}, status.is_plan_parent());
   const bool can_be_reserved = std::all_of(signature.asks.begin() + 1, signature.asks.end(), [&](const ask& one) {
-    return one.key->has_room(one.units, /*is_exempt=*/true) ||
-           (is_large(signature, one) && one.key->has_room(0) && one.units <= one.key->bounds.max_running);
+    if (one.key->has_room(one.units, /*is_exempt=*/true)) return true;
+    if (!is_listed(signature, one) || !one.key->has_room(0) || one.units > one.key->bounds.max_running) return false;
+    return one.units > 1 || has_rival_behind(on, *one.key, signature, place);
   });
   if (!can_be_reserved || status.is_plan_parent()) return can_be_reserved;
   const std::uint32_t worker_signature = signature.record.worker_signature_id();
@@ -41,28 +80,30 @@ bool lacks_only_units(const context& on, task_id id, const v1::TaskStatus& statu
          has_worker(on.state, worker_signature);
 }
 
-/// A place that can be compared with those of other queues. The priorities of plans do not age.
-ready_place present_place(const context& on, const entry& signature, const ready_place& place, bool is_plan) {
-  const std::int64_t aging_ms = is_plan ? 0 : signature.queue().bounds.aging_ms;
-  return {present_priority(place.inverted_priority, aging_ms, on.now), place.task};
-}
-
 struct overtaken_waiter {
   ready_head head;
   std::uint32_t units = 0;
 };
 
-/// The larger requests that are ahead of `place` and do not fit, in order.
+/// Whether a request that needs several limits lacks room in one, or has got that room only by a reservation.
+bool is_gathering(const entry& signature) {
+  return signature.record.limits_size() > 1 && (signature.is_exempt() || !signature.find_room());
+}
+
+/// The requests that are ahead of `place` and that `taken` would leave no room for, in order: larger ones that do not
+/// fit, and those that need other limits too.
 std::vector<overtaken_waiter> find_overtaken(const context& on, const ask& taken, const ready_place& place) {
   const limited_key& key = *taken.key;
   std::vector<overtaken_waiter> found;
-  for (auto size = key.large.upper_bound(taken.units); size != key.large.end(); ++size) {
-    if (key.has_room(size->first) || size->first > key.bounds.max_running) continue;
+  for (const auto& [units, waiters] : key.large) {
+    if (key.has_room(units + taken.units) || units > key.bounds.max_running) continue;
+    const bool is_too_large = !key.has_room(units);
     std::size_t count = 0;
-    for (auto one = size->second.begin(); one != size->second.end() && count < candidates_max; ++one, ++count) {
-      const bool is_plan = key.plans.contains(one->place);
-      const ready_place present = present_place(on, on.state.signatures.at(one->signature), one->place, is_plan);
-      if (present < place) found.push_back({{present, one->signature}, size->first});
+    for (auto one = waiters.begin(); one != waiters.end() && count < candidates_max; ++one, ++count) {
+      const ready_place present = present_place(on, key, *one);
+      if (present >= place && !is_too_large) break;
+      if (present < place && (is_too_large || is_gathering(on.state.signatures.at(one->signature))))
+        found.push_back({{present, one->signature}, units});
     }
   }
   std::sort(found.begin(), found.end(), [](const auto& left, const auto& right) { return left.head < right.head; });
@@ -104,13 +145,13 @@ std::int64_t end_of_pause(const context& on, const limited_key& key) {
 
 void add_waiter(const entry& signature, const ready_place& place) {
   for (const ask& one : signature.asks) {
-    if (is_large(signature, one)) one.key->large[one.units].insert({place, signature.record.id()});
+    if (is_listed(signature, one)) one.key->large[one.units].insert({place, signature.record.id()});
   }
 }
 
 void remove_waiter(const entry& signature, const ready_place& place) {
   for (const ask& one : signature.asks) {
-    if (!is_large(signature, one)) continue;
+    if (!is_listed(signature, one)) continue;
     const auto size = one.key->large.find(one.units);
     size->second.erase({place, signature.record.id()});
     if (size->second.empty()) one.key->large.erase(size);

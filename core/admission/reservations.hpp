@@ -11,6 +11,10 @@
 /// them. A key has at most one reservation, in its row of table::limit_key. It ends when a request of its signature
 /// starts, when its task stops waiting, or when a review finds that something other than units keeps the task back.
 ///
+/// A request for several limits is overtaken in the same way when they are never free at once. It gets a reservation
+/// only while later requests wait for the limits that it lacks, so one that merely waits for its own key keeps nothing
+/// idle.
+///
 /// Reservations cannot deadlock: whoever has one may use all reserved units, and so may the steps of plans that hold
 /// limits, which free nothing until those steps have run.
 ///

@@ -160,6 +160,48 @@ TEST_CASE("two large requests that need the same two limits do not reserve each 
   hive.check_tables();
 }
 
+TEST_CASE("a task that needs one unit each of two limits is not starved by tasks that need one of them") {
+  const std::uint32_t max_running = GENERATE(1U, 3U);
+  const bool has_own_worker = GENERATE(false, true);
+  CAPTURE(max_running, has_own_worker);
+  busy_fixture hive;
+  hive.add_pool(16);
+  hive.add_pool(1, "rare");
+  for (const std::string name : {"a", "b"}) {
+    REQUIRE(is_ok(hive.set_limit(name, max_running, 0, 2'000).status()));
+    for (int i = 0; i < 60; ++i) hive.created(hive.limited(hive.job("one", 700 + i * 13), name));
+    hive.run(331);  // so that the limits are not free at the same time
+  }
+  auto wanted = hive.limited(hive.limited(hive.job("both"), "a"), "b");
+  wanted.set_priority(1);
+  if (has_own_worker) wanted.set_type("rare");
+  const auto both = hive.created(wanted);
+  CHECK(hive.run(1'900)["both"] == 0);
+  bool is_explained = false;
+  for (int step = 0; step < 300 && hive.status(both).attempt() == 0; ++step) {
+    is_explained = is_explained || hive.explain(both).find("are reserved for task") != std::string::npos;
+    hive.run(10);
+  }
+  CHECK(hive.status(both).attempt() == 1);
+  CHECK(is_explained);
+  hive.check_tables();
+}
+
+TEST_CASE("a task that waits for its own key keeps no unit of a shared limit idle") {
+  busy_fixture hive;
+  hive.add_pool(16);
+  REQUIRE(is_ok(hive.set_limit("db", 2, 0, 1'000).status()));
+  REQUIRE(is_ok(hive.set_limit("user", 1, 0, 1'000).status()));
+  const auto of_user = [&](const std::string& user, std::int64_t run_ms) {
+    return hive.limited(hive.limited(hive.job(user, run_ms), "db"), "user", 1, user);
+  };
+  hive.create_many(of_user("slow", 60'000), 2);
+  hive.created(hive.keyed(of_user("slow", 60'000)));
+  hive.create_many(of_user("quick", 100), 60);
+  CHECK(hive.run(5'000) == busy_fixture::starts{{"slow", 1}, {"quick", 50}});
+  hive.check_tables();
+}
+
 TEST_CASE("the wait before a reservation is checked, and needs rules level 20") {
   busy_fixture hive;
   REQUIRE(is_ok(hive.set_limit("gpu", 4, 0, 1'000).status()));
