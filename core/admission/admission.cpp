@@ -15,6 +15,7 @@
 #include "core/admission/queue_shares.hpp"
 #include "core/admission/reservations.hpp"
 #include "core/plans/plan_line.hpp"
+#include "core/records/lingering_rows.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
@@ -357,16 +358,19 @@ void raise_admission(context& on) {
 
 void load_admission(machine_state& state, const table_reader& tables) {
   signature_table& signatures = state.signatures;
-  tables.scan(table::lease, {}, [&](std::string_view at, std::string_view) {
-    v1::TaskStatus status;
-    if (!read_message(tables, table::task_status, at.substr(8), status)) return true;
+  const auto count_held = [&](task_id, const v1::TaskStatus& status) {
     const entry& one = signatures.at(status.signature_id());
     for (const auto& [asked, units] : units_of(one, status)) count_used(state, *asked, units);
-    if (status.is_array() || status.is_plan_parent()) return true;
+    if (status.is_array() || status.is_plan_parent()) return;
     change_borrowed(state, one, 1);
     fair_key_of(one).advance += advance_of(one);
+  };
+  tables.scan(table::lease, {}, [&](std::string_view at, std::string_view) {
+    v1::TaskStatus status;
+    if (read_message(tables, table::task_status, at.substr(8), status)) count_held(task_id{read_u64(at, 8)}, status);
     return true;
   });
+  for_each_lingering(tables, count_held);
   for_each_offering_array(tables, [&](const v1::Array& array, std::uint32_t items) {
     signatures.at(array.signature_id()).queue().surplus_items += surplus_of(items);
   });

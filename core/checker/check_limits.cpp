@@ -2,6 +2,7 @@
 
 #include "core/checker/check_run.hpp"
 #include "core/records/limit_table.hpp"
+#include "core/records/lingering_rows.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/views/limit_usage.hpp"
@@ -104,6 +105,14 @@ void check_reservation(check_run& run, std::string_view row, const v1::LimitKey&
   run.expect(state.looked_at_unix_ms() <= state.review_unix_ms(), subject, "has a reservation that is never reviewed");
 }
 
+void check_lingering(check_run& run) {
+  for_each_lingering(run.tables, [&](task_id id, const v1::TaskStatus& row) {
+    const std::string subject = to_string(id) + ", lingering attempt " + std::to_string(row.attempt());
+    run.expect(run.has_timer(row.due_unix_ms(), timer_kind::cancel_grace, id.value), subject, "has no timer");
+    ++run.counted[std::string{key{}.bytes("s").u32(row.signature_id()).view()}];
+  });
+}
+
 void count_offered_items(check_run& run) {
   if (!has_level_20(run.tables)) return;
   run.for_each<v1::Array>(table::array, [&](std::string_view, const v1::Array& array) {
@@ -118,6 +127,7 @@ void check_limits(check_run& run) {
   check_signatures(run);
   check_loans(run);
   check_shares(run);
+  check_lingering(run);
   count_offered_items(run);
   check_unique_keys(run);
   run.for_each<v1::LimitKey>(table::limit_key, [&](std::string_view row, const v1::LimitKey& state) {

@@ -5,6 +5,7 @@
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
 #include "core/admission/key_state.hpp"
+#include "core/admission/lingering.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/machine/machine_state.hpp"
 #include "core/plans/plan_line.hpp"
@@ -112,13 +113,14 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (!is_allowed(from, to)) {
     throw std::logic_error(to_string(id) + ": " + forbidden_transition(from, to).message);
   }
+  const worker_id worker{status.worker_id()};
   const bool keeps_lease = is_held(from) && is_held(to);  // leased -> running: its row stays as it is
   if (from != v1::TASK_STATE_UNSPECIFIED) {
     if (!keeps_lease) erase_index(on, id, status);
     count_task(on, status, -1);
   }
   if (is_held(from) && !is_held(to) && status.worker_id() != 0) {
-    on.out.freed_slots.push_back({worker_id{status.worker_id()}, id, attempt{status.attempt()}});
+    on.out.freed_slots.push_back({worker, id, attempt{status.attempt()}});
   }
   if (is_held(from) && !is_held(to) && !is_final(to)) keep_attempt(on, status, on.now, reason, text);
   if (!is_held(to) && !is_final(to)) status.set_worker_id(0);
@@ -137,7 +139,10 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   status.set_due_unix_ms(0);
   if (!keeps_lease) put_index(on, id, status);
   count_task(on, status, 1);
-  if (is_held(from) && !is_held(to)) free_units(on, status);
+  if (is_held(from) && !is_held(to)) {
+    const bool lingers = reason == v1::REASON_UPDATED_BY_CLIENT && linger(on, id, status, worker);
+    if (!lingers) free_units(on, status);
+  }
   if (status.schedule_id() != 0) note_run(on, id, status, from);
 }
 

@@ -4,6 +4,7 @@
 #include "core/admission/aging.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
+#include "core/admission/lingering.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/bulk/bulk_changes.hpp"
 #include "core/machine/row_budget.hpp"
@@ -107,6 +108,7 @@ void on_retention(context& on, task_id id, v1::TaskStatus& status) {
 }
 
 void on_task_timer(context& on, timer_kind kind, task_id id) {
+  if (kind == timer_kind::cancel_grace) end_overdue_lingering(on, id);
   auto status = load_status(on, id);
   if (!status) return;  // purged meanwhile
   switch (kind) {

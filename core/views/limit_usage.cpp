@@ -5,6 +5,7 @@
 
 #include "base/duration.hpp"
 #include "base/time_text.hpp"
+#include "core/records/lingering_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/views/usage_summary.hpp"
@@ -16,7 +17,7 @@ constexpr std::size_t holders_max = 100;
 constexpr std::size_t holders_named_max = 5;
 
 /// Calls `visit` with each task that a worker, or a client by hand, has, and with the parents of plans that hold
-/// limits.
+/// limits. Attempts that linger count, too.
 template <class Visitor>
 void for_each_held(const table_reader& tables, const Visitor& visit) {
   tables.scan(table::lease, {}, [&](std::string_view at, std::string_view) {
@@ -25,6 +26,7 @@ void for_each_held(const table_reader& tables, const Visitor& visit) {
     if (status && !status->is_array() && (!status->is_plan_parent() || status->has_limits())) visit(id, *status);
     return true;
   });
+  for_each_lingering(tables, [&](task_id id, const v1::TaskStatus& row) { visit(id.value, row); });
 }
 
 std::string at_time(std::int64_t unix_ms, std::int64_t now_unix_ms) {
@@ -191,7 +193,7 @@ obstacle limit_usage::describe_full(const ask& one, bool is_exempt) const {
     full.summary += " Freed units are reserved for " + reserved_for +
                     (is_exempt ? "." : ", which needs " + std::to_string(reservation.units()) + ".");
     full.details.push_back("Reserved since " + format_time(reservation.since_unix_ms()) +
-                           ", because smaller requests kept overtaking " + reserved_for + ".");
+                           ", because other requests kept overtaking " + reserved_for + ".");
   }
   if (one.units > bounds.max_running) {
     full.details.push_back(
@@ -248,6 +250,12 @@ std::vector<obstacle> limit_usage::full_limits(const v1::Signature& signature, b
   for (const ask& one : asks) {
     if (one.row.front() != hold_mark && !has_room(one, is_exempt))
       found.push_back(describe(one, is_exempt, now_unix_ms));
+  }
+  for (const ask& one : asks) {
+    const v1::Reservation reservation = state_of(one.row).reservation();
+    if (found.empty() || reservation.signature_id() != signature.id() || !has_room(one, is_exempt)) continue;
+    found.front().details.push_back("Meanwhile, units of " + describe_key(one.row) + " are reserved for task " +
+                                    to_string(task_id{reservation.task_id()}) + ".");
   }
   return found;
 }

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "core/admission/key_state.hpp"
+#include "core/admission/lingering.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/log_row.hpp"
@@ -232,9 +233,13 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
     return refuse(out_of_range("failed.retry_after_ms", retry_after_ms, 0, retry_after_ms_max));
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
   auto found = load_visible_status(on, id);
+  const bool is_holder = found && found->worker_id() == worker.value && found->attempt() == report.attempt();
+  const bool is_last = report.has_completed() || report.has_failed() || report.has_canceled() || report.has_returned();
+  // A client has ended the attempt already, so the report only says that the worker has stopped it.
+  if (is_last && !(is_holder && is_held(found->state())) && end_lingering(on, worker, id, report.attempt()))
+    return accept(id, found.value_or(v1::TaskStatus{}));
   if (!found) return refuse(no_such_task(id));
   v1::TaskStatus& status = *found;
-  const bool is_holder = status.worker_id() == worker.value && status.attempt() == report.attempt();
   if (is_holder && is_repeated(report, status)) {
     v1::Outcome outcome = accept(id, status);
     outcome.set_is_replay(true);

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/wording.hpp"
+#include "core/admission/lingering.hpp"
 #include "core/machine/rules.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
@@ -240,6 +241,7 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
       outcome.set_count(outcome.count() + 1);
     }
   }
+  end_lingering(on, id, is_same_process ? command.running() : google::protobuf::RepeatedPtrField<v1::TaskAttempt>{});
   emit_worker(on, "worker.registered", record, outcome.count());
   outcome.set_id(id.value);
   *outcome.mutable_worker() = std::move(record);
@@ -297,6 +299,7 @@ v1::Outcome apply_end_worker(context& on, const v1::EndWorker& command) {
   for (const task_id task : leases) {
     if (take_away(on, id, task, command.is_lost(), leases.size() == 1)) outcome.set_count(outcome.count() + 1);
   }
+  end_lingering(on, id, {});
   emit_worker(on, command.is_lost() ? "worker.lost" : "worker.deregistered", *record, outcome.count());
   *outcome.mutable_worker() = std::move(*record);
   return outcome;
@@ -319,6 +322,7 @@ v1::Outcome apply_reclaim_leases(context& on, const v1::ReclaimLeases& command) 
   v1::Outcome outcome;
   outcome.set_id(id.value);
   for (const auto& task : command.tasks()) {
+    end_lingering(on, id, task_id{task.task_id()}, task.attempt());
     const auto status = load_status(on, task_id{task.task_id()});
     if (!status || status->attempt() != task.attempt()) continue;
     if (take_away(on, id, task_id{task.task_id()}, /*is_lost=*/false)) outcome.set_count(outcome.count() + 1);

@@ -275,3 +275,48 @@ TEST_CASE("explain names a hung attempt to its task, and to tasks that wait for 
   CHECK(details_of(hive.created()).starts_with("Worker 'w' has hung handlers in 1 of its 1000 slots"));
   CHECK(details_of(hive.created(elsewhere)).empty());
 }
+
+TEST_CASE("an attempt that a client ends keeps its limit unit until its worker has stopped it") {
+  const std::string update = GENERATE("complete", "force a cancel", "force a requeue", "fail and purge");
+  const std::string end = GENERATE("report", "heartbeat", "grace", "lost", "restart");
+  CAPTURE(update, end);
+  limit_fixture hive;
+  hive.set("db", 1);
+  const auto slow = running(hive, limit_fixture::asking({"db"}));
+  const auto next = hive.created(limit_fixture::asking({"db"}, 1));
+  const auto other = hive.registered("other");
+  v1::Command command;
+  v1::UpdateTaskStatus& change = *command.mutable_update_task_status();
+  change.set_task_id(slow);
+  change.set_force(update.starts_with("force"));
+  change.set_attempt(change.force() ? 0 : 1);
+  change.set_state(update == "complete"          ? v1::TASK_STATE_COMPLETED
+                   : update == "force a cancel"  ? v1::TASK_STATE_CANCELED
+                   : update == "force a requeue" ? v1::TASK_STATE_QUEUED
+                                                 : v1::TASK_STATE_FAILED);
+  REQUIRE(is_ok(hive.apply(command).status()));
+  CHECK(hive.status(slow).state() == change.state());
+  CHECK(hive.out.revocations.size() == 1);
+  if (update == "fail and purge") REQUIRE(is_ok(hive.purge(slow).status()));
+  hive.check_tables();
+  if (end == "grace") REQUIRE(hive.rules.load(hive.tables));
+  pass(hive, default_grace_ms - 1);
+  CHECK_FALSE(is_ok(hive.confirm_cancel(other, slow).status()));
+  CHECK(hive.leased(other).empty());
+  CHECK(list_limits(hive.tables, {})->limits(0).used() == 1);
+
+  if (end == "report") CHECK(is_ok(hive.confirm_cancel(hive.worker, slow).status()));
+  if (end == "grace") pass(hive, 1);
+  if (end == "lost") hive.end_worker(hive.worker, true);
+  if (end == "restart") hive.register_worker(hive.worker.spec());
+  if (end == "heartbeat") {
+    v1::ReclaimLeases& reclaim = *command.mutable_reclaim_leases();
+    reclaim.set_worker_id(hive.worker.id());
+    reclaim.set_session(hive.worker.session());
+    reclaim.add_tasks()->set_task_id(slow);
+    reclaim.mutable_tasks(0)->set_attempt(1);
+    REQUIRE(is_ok(hive.apply(command).status()));
+  }
+  CHECK(hive.leased(other) == id_list{next});
+  hive.check_tables();
+}

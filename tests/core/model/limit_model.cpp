@@ -209,7 +209,26 @@ std::map<limit_name, std::uint64_t> task_model::used() const {
     if (!is_held || task.is_parent) continue;
     for (const auto& [name, units] : limit_model::asks_of(task.spec)) used[name] += units;
   }
+  for (const model_lingering& one : lingering_) {
+    for (const auto& [name, units] : limit_model::asks_of(one.spec)) used[name] += units;
+  }
   return used;
+}
+
+void task_model::linger(std::uint64_t id) {
+  const model_task& task = tasks_.at(id);
+  bool is_bounded = false;
+  for (const auto& asked : limit_model::asks_of(task.spec))
+    is_bounded = is_bounded || limits_and_queues_.settings_of(asked.first).max_running != 0;
+  if (!has_level_20() || !is_bounded) return;
+  lingering_.push_back({task.spec, id, task.worker, task.attempt, now_ + limits_.cancel_grace_ms});
+  arm(lingering_.back().due, core::timer_kind::cancel_grace, id);
+}
+
+bool task_model::end_lingering(std::uint64_t worker, std::uint64_t id, std::uint32_t attempt) {
+  return std::erase_if(lingering_, [&](const model_lingering& one) {
+           return one.worker == worker && one.task == id && one.attempt == attempt;
+         }) != 0;
 }
 
 expectation task_model::limit_command(const v1::Command& command) {

@@ -191,6 +191,7 @@ expectation task_model::update_task(const v1::UpdateTaskStatus& update) {
     task->returns = 0;
     requeue(id, v1::REASON_UPDATED_BY_CLIENT);
   } else {
+    if (is_with_worker) linger(id);
     finish(id, to, v1::REASON_UPDATED_BY_CLIENT);
   }
   return accept(id);

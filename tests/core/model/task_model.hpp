@@ -66,6 +66,15 @@ struct model_plan {
   std::int64_t drop_at = 0;
 };
 
+/// An attempt that a client has ended while a worker ran it. It still holds its units.
+struct model_lingering {
+  v1::TaskSpec spec;
+  std::uint64_t task = 0;
+  std::uint64_t worker = 0;
+  std::uint32_t attempt = 0;
+  std::int64_t due = 0;
+};
+
 struct model_key {
   std::uint64_t id = 0;
   std::uint64_t content_hash = 0;
@@ -117,6 +126,8 @@ class task_model {
   expectation limit_command(const v1::Command& command);
   /// What tasks hold of limits and queues.
   [[nodiscard]] std::map<limit_name, std::uint64_t> used() const;
+  void linger(std::uint64_t id);
+  bool end_lingering(std::uint64_t worker, std::uint64_t id, std::uint32_t attempt);
 
   /// The answer to a command whose key is known.
   static std::optional<expectation> known_key(const std::map<std::string, model_key>& keys, const std::string& name,
@@ -171,6 +182,7 @@ class task_model {
   std::map<std::uint64_t, model_task> tasks_;
   std::map<std::uint64_t, model_worker> workers_;
   std::map<std::uint64_t, model_plan> plans_;
+  std::vector<model_lingering> lingering_;
   // Never disarmed: what fires for nothing does nothing.
   std::set<std::tuple<std::int64_t, core::timer_kind, std::uint64_t>> timers_;
   std::map<std::string, model_key> task_keys_;

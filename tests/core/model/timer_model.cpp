@@ -39,6 +39,8 @@ void task_model::end_timed_out(std::uint64_t id, v1::Reason timeout) {
 
 void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
   using core::timer_kind;
+  if (kind == timer_kind::cancel_grace)
+    std::erase_if(lingering_, [&](const model_lingering& one) { return one.task == id && one.due <= now_; });
   const auto found = tasks_.find(id);
   if (found == tasks_.end()) return;
   auto& task = found->second;

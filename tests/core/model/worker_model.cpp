@@ -35,6 +35,8 @@ expectation task_model::report(std::uint64_t worker, const v1::TaskReport& repor
   if (report.has_progress() && report.progress().ppm() > 1'000'000) return refuse(errc::invalid_argument);
   if (report.has_log() && report.log().data().empty()) return refuse(errc::invalid_argument);
   const auto id = report.task_id();
+  const bool is_last = report.has_completed() || report.has_failed() || report.has_canceled() || report.has_returned();
+  if (is_last && end_lingering(worker, id, report.attempt())) return accept(id);
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
   if (task->worker != worker || task->attempt != report.attempt()) return refuse(errc::failed_precondition);
@@ -117,6 +119,12 @@ expectation task_model::register_worker(const v1::RegisterWorker& command) {
     }
     if (!is_same_process || !is_claimed) take_away(task_id, !is_same_process, was_alone);
   }
+  std::erase_if(lingering_, [&](const model_lingering& one) {
+    const bool is_claimed = std::any_of(command.running().begin(), command.running().end(), [&](const auto& claim) {
+      return claim.task_id() == one.task && claim.attempt() == one.attempt && !claim.has_ended();
+    });
+    return one.worker == id && !(is_same_process && is_claimed);
+  });
   return accept(id);
 }
 
@@ -147,6 +155,7 @@ expectation task_model::end_worker(const v1::EndWorker& command) {
   for (auto& [id, task] : tasks_) {
     if (is_held(task.state) && task.worker == command.worker_id()) take_away(id, command.is_lost(), was_alone);
   }
+  std::erase_if(lingering_, [&](const model_lingering& one) { return one.worker == command.worker_id(); });
   return accept(command.worker_id());
 }
 
@@ -155,6 +164,7 @@ expectation task_model::reclaim_leases(const v1::ReclaimLeases& command) {
   if (found == workers_.end()) return refuse(errc::not_found);
   if (command.session() != found->second.session) return refuse(errc::failed_precondition);
   for (const auto& lease : command.tasks()) {
+    end_lingering(command.worker_id(), lease.task_id(), lease.attempt());
     const auto task = tasks_.find(lease.task_id());
     if (task == tasks_.end() || !is_held(task->second.state)) continue;
     if (task->second.worker != command.worker_id() || task->second.attempt != lease.attempt()) continue;

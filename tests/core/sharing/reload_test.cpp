@@ -145,6 +145,8 @@ class reloaded_life {
   void end_one() {
     if (held_.empty()) return;
     const auto one = held_.extract(std::next(held_.begin(), below(static_cast<std::uint32_t>(held_.size()))));
+    if (one.key() % 4 == 0) hive_.update(one.key(), v1::TASK_STATE_FAILED, one.mapped().second);
+    if (one.key() % 8 == 0) return;  // its worker never confirms
     hive_.complete(workers_[one.mapped().first], one.key(), one.mapped().second);
   }
 
