@@ -32,6 +32,51 @@ bool hides_text(const node& what, bool trusts_quote) {
          (harmless.contains(what.called->name) || (trusts_quote && what.called->name == "quote"));
 }
 
+bool is_call(const node& what, std::string_view name) {
+  return what.kind == node_kind::call && what.called->name == name;
+}
+
+bool has_call(const node& from, std::string_view name) {
+  return is_call(from, name) || std::any_of(from.operands.begin(), from.operands.end(),
+                                            [&](const node& operand) { return has_call(operand, name); });
+}
+
+/// Whether shell code that follows `text` may be inside quotes, a comment or a here-document.
+bool opens_shell_context(std::string_view text) {
+  char quote = 0;
+  for (const char letter : text) {
+    if (letter == '\\' || letter == '`' || (quote == 0 && letter == '#')) return true;
+    if (quote == 0 ? letter == '\'' || letter == '"' : letter == quote) quote = quote == 0 ? letter : '\0';
+  }
+  return quote != 0 || text.ends_with('$') || text.find("<<") != std::string_view::npos ||
+         text.find("((") != std::string_view::npos;
+}
+
+/// Whether each result of quote() in `from` arrives whole, and outside of other quotes. A list is printed as JSON, with
+/// quotes of its own, unless it `is_joined`.
+bool keeps_quoting(const node& from, bool is_joined) {
+  const auto all_keep = [&](std::size_t first, bool are_joined) {
+    return std::all_of(from.operands.begin() + static_cast<std::ptrdiff_t>(first), from.operands.end(),
+                       [&](const node& operand) { return keeps_quoting(operand, are_joined); });
+  };
+  switch (from.kind) {
+    case node_kind::literal:
+      return !from.constant.is_string() || !opens_shell_context(from.constant.as_string());
+    case node_kind::conditional:
+      return all_keep(1, is_joined);
+    case node_kind::binary:
+      return all_keep(0, is_joined);
+    case node_kind::new_list:
+      return is_joined && all_keep(0, false);
+    case node_kind::macro:
+      return is_joined && from.macro == macro_kind::convert && keeps_quoting(from.operands.back(), false);
+    default:
+      break;
+  }
+  if (hides_text(from, true)) return true;
+  return is_call(from, "join") ? all_keep(0, true) : !has_call(from, "quote");
+}
+
 void collect_text(const node& from, bool trusts_quote, reference_list& paths) {
   if (from.kind == node_kind::has || hides_text(from, trusts_quote)) return;
   if (from.kind == node_kind::name) paths.add(from.path);
@@ -48,15 +93,6 @@ std::vector<std::vector<std::string>> text_paths(const node& root, bool trusts_q
   reference_list paths;
   collect_text(root, trusts_quote, paths);
   return std::move(paths).take();
-}
-
-bool is_call(const node& what, std::string_view name) {
-  return what.kind == node_kind::call && what.called->name == name;
-}
-
-bool has_call(const node& from, std::string_view name) {
-  return is_call(from, name) || std::any_of(from.operands.begin(), from.operands.end(),
-                                            [&](const node& operand) { return has_call(operand, name); });
 }
 
 }  // namespace
@@ -87,7 +123,9 @@ result<value> expression::check_types(const type_lookup& types) const { return f
 
 std::vector<std::vector<std::string>> expression::text_references() const { return text_paths(tree_->root, false); }
 
-std::vector<std::vector<std::string>> expression::unquoted_references() const { return text_paths(tree_->root, true); }
+std::vector<std::vector<std::string>> expression::unquoted_references() const {
+  return text_paths(tree_->root, keeps_quoting(tree_->root, false));
+}
 
 bool expression::calls(std::string_view function) const { return has_call(tree_->root, function); }
 

@@ -198,7 +198,7 @@ result<void> add_risks(const text_template& source, const code_field& field, std
     return {};
   }
   const text_source sample = [](const expression& embedded) -> result<std::string> {
-    return std::string{embedded.calls("quote") ? "'x'" : "x"};
+    return std::string{embedded.calls("quote") ? "'x y'" : "x"};
   };
   budget cost;
   const auto code = make_shell_code(source, sample, cost);

@@ -13,10 +13,6 @@ using word_span = std::span<const std::string>;
 
 constexpr std::size_t searched_words_max = 256;
 
-bool is_among(std::string_view word, std::initializer_list<std::string_view> known) {
-  return std::find(known.begin(), known.end(), word) != known.end();
-}
-
 std::string_view program_of(std::string_view word) { return word.substr(word.rfind('/') + 1); }
 
 bool is_shell_name(std::string_view name) {
@@ -99,6 +95,13 @@ code_source code_of_program(word_span words, std::size_t at) {
   if (is_interpreter_name(name)) return code_of_interpreter(words, at);
   if (is_among(name, {"eval", "trap", "let", "alias", "watch", "parallel", "ssh"}))
     return {code_place::remaining, at + 1, false, name};
+  if (at == 0 && is_among(name, {".", "source"}))
+    return {names_standard_input(words, 1) ? code_place::standard_input : code_place::file, 1, true, name};
+  if (at == 0 && is_among(name, {"at", "batch", "crontab", "qsub", "sbatch"})) {
+    const std::size_t code = after_option(words, 1, {"--wrap"});
+    const bool is_wrapped = code < words.size();
+    return {is_wrapped ? code_place::word : code_place::standard_input, code, is_wrapped, name};
+  }
   if (is_among(name, {"awk", "gawk", "mawk"})) {
     std::size_t code = at + 1;
     while (code < words.size() && is_option(words[code]) && words[code] != "-f")
@@ -112,7 +115,8 @@ code_source code_of_program(word_span words, std::size_t at) {
       (name == "flock" && std::none_of(words.begin(), words.end(),
                                        [](const std::string& word) { return is_shell_name(program_of(word)); }));
   const std::size_t code = has_command_option ? after_option(words, at + 1, {"-c", "-lc", "--command"}) : words.size();
-  return code < words.size() ? code_source{code_place::word, code, true, name} : code_source{};
+  if (code < words.size()) return {code_place::word, code, true, name};
+  return name == "su" ? code_source{code_place::standard_input, code, true, name} : code_source{};
 }
 
 }  // namespace

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -9,6 +11,10 @@
 
 // Finds where a command line takes code. The rules depend on the answers, so changing them needs a new edition.
 namespace hive::expr {
+
+inline bool is_among(std::string_view word, std::initializer_list<std::string_view> known) {
+  return std::find(known.begin(), known.end(), word) != known.end();
+}
 
 /// Where a command takes its code from.
 struct code_source {

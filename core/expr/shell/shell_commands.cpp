@@ -67,6 +67,11 @@ std::string marker_suffix(std::string_view body) {
 
 }  // namespace
 
+shell_scanner::operand shell_scanner::command_list::position() const {
+  if (is_in(opened::pattern_start) || is_in(opened::pattern)) return operand::case_pattern;
+  return is_in(opened::array) ? operand::array_element : test;
+}
+
 void shell_scanner::commands(bool is_substitution) {
   if (!enter()) {
     if (!is_substitution) fill_.failure = error{errc::invalid_argument, "the shell code is nested too deeply", {}};
@@ -94,6 +99,7 @@ void shell_scanner::commands(bool is_substitution) {
     } else if (letter == '<' || letter == '>') {
       redirection(list);
     } else {
+      list.current.position = list.position();
       word(list.current);
       const std::string& text = list.current.word;
       if (is_one_of(peek(), "<>") && std::all_of(text.begin(), text.end(), is_digit)) list.current.is_in_word = false;
@@ -106,6 +112,7 @@ void shell_scanner::commands(bool is_substitution) {
 }
 
 void shell_scanner::separator(command_list& list) {
+  if (list.test == operand::regex && (sees("||") || sees("&&"))) list.test = operand::test;
   const bool ends_branch = take(";;&") || take(";;") || take(";&");
   if (ends_branch && list.is_in(opened::case_body)) list.open.back() = opened::pattern_start;
   const char letter = ends_branch || take("||") || take("&&") ? ';' : take();
@@ -123,8 +130,8 @@ void shell_scanner::open_parenthesis(command_list& list) {
   } else if ((words.empty() || words.front() == "for") && take("((")) {
     arithmetic('(', ')', shell_context::restricted);
   } else {
+    list.open.push_back(out_.ends_with('=') && list.test == operand::none ? opened::array : opened::parenthesis);
     take();
-    list.open.push_back(opened::parenthesis);
   }
   end_command(list, false);
 }
@@ -136,7 +143,7 @@ bool shell_scanner::close_parenthesis(command_list& list) {
   if (list.open.empty()) return list.is_substitution;
   if (list.is_in(opened::pattern)) {
     list.open.back() = opened::case_body;
-  } else if (list.is_in(opened::parenthesis)) {
+  } else if (list.is_in(opened::parenthesis) || list.is_in(opened::array)) {
     list.open.pop_back();
   } else {
     fill_.is_uncertain = true;
@@ -146,7 +153,7 @@ bool shell_scanner::close_parenthesis(command_list& list) {
 
 void shell_scanner::redirection(command_list& list) {
   command& in = list.current;
-  if (take("<(") || take(">(")) return commands(true);
+  if (take("<(") || take(">(")) return process_substitution(in);
   in.has_prefix = true;
   if (take("<<<")) {
     in.redirected = target::here_string;
@@ -159,6 +166,12 @@ void shell_scanner::redirection(command_list& list) {
     in.redirected = target::file;
   }
   if (sees("\\\n") && is_one_of(peek(2), "<>&(")) fill_.is_uncertain = true;
+}
+
+void shell_scanner::process_substitution(const command& in) {
+  const std::size_t first_value = fill_.next_value;
+  commands(true);
+  note_evaluator(in, first_value, true);
 }
 
 void shell_scanner::word(command& in) {
@@ -186,6 +199,8 @@ void shell_scanner::word(command& in) {
     in.is_literal = in.is_literal && !is_one_of(letter, "'\"\\$`");
     in.is_in_word = true;
     word_part(in, context);
+    // bash keeps the blanks of a[i - 1] in the word.
+    if (in.subscripts > 0 && peek() == ' ' && take(peek_simple(0, " +-*/%") + ']')) --in.subscripts;
   }
   if (in.subscripts > 0) fill_.is_uncertain = true;  // bash reads on to the closing bracket
   restrictions_ = outer;
@@ -196,10 +211,24 @@ void shell_scanner::end_word(command_list& list) {
   std::string text = std::exchange(in.word, {});
   const bool is_literal = std::exchange(in.is_literal, true);
   const bool is_assignment = std::exchange(in.is_assignment, false);
+  const std::string defaults = std::exchange(in.defaults, {});
   in.subscripts = 0;
   if (!std::exchange(in.is_in_word, false)) return;
   if (std::exchange(in.redirected, target::none) != target::none) return;
-  if (follow_keyword(list, is_literal ? std::string_view{text} : std::string_view{})) return;
+  const std::string_view keyword = is_literal ? std::string_view{text} : std::string_view{};
+  const bool is_in_array = list.is_in(opened::array);
+  if (!is_in_array && follow_keyword(list, keyword)) return;
+  const evaluated_words::place place{list.test != operand::none, is_in_array,
+                                     rest_.empty() && after_end_ == shell_hole};
+  if (in.evaluation.runs_code(text + defaults, place) && in.suspect != nullptr) {
+    fill_.failure = error{
+        errc::invalid_argument,
+        "${{ " + in.suspect->source + " }}: the value contains shell code, which bash would run here even in quotes",
+        {}};
+  }
+  if (keyword == "[[" && in.words.empty() && !is_in_array) list.test = operand::test;
+  if (keyword == "=~" && list.test == operand::test) list.test = operand::regex;
+  if (keyword == "]]") list.test = operand::none;
   if (is_assignment && in.words.empty()) {
     in.has_prefix = true;
   } else if (in.words.size() < kept_words_max) {
@@ -226,7 +255,7 @@ bool shell_scanner::follow_keyword(command_list& list, std::string_view keyword)
     list.open.push_back(opened::case_subject);
   } else if (words.size() == 2 &&
              ((words[0] == "function" && keyword == "{") || (words[0] == "for" && keyword == "do"))) {
-    words.clear();
+    list.current = {};
   } else {
     return is_first && std::find(before_command.begin(), before_command.end(), keyword) != before_command.end();
   }

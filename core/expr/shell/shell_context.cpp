@@ -1,5 +1,7 @@
 #include "core/expr/shell/shell_context.hpp"
 
+#include <algorithm>
+
 #include "core/expr/notation/characters.hpp"
 
 namespace hive::expr {
@@ -9,6 +11,16 @@ bool has_any(std::string_view text, std::string_view letters) {
   return text.find_first_of(letters) != std::string_view::npos;
 }
 
+/// The length of a default or a pattern without quotes, such as `:-$HOME/tmp` or `##*/`, at the start of `text`.
+std::size_t simple_modifier_length(std::string_view text) {
+  std::size_t end = text.starts_with(':') ? 1 : 0;
+  if (end == text.size() || !is_one_of(text[end], end == 0 ? "-+#%" : "-+")) return 0;
+  while (end < text.size() && (is_name_part(text[end]) || is_one_of(text[end], " #%*+,-./:=?@~") ||
+                               (text[end] == '$' && end + 1 < text.size() && is_name_start(text[end + 1]))))
+    ++end;
+  return end;
+}
+
 /// The length of the harmless expansion, or lone `$`, at the start of `text`; 0 if it could be anything else.
 std::size_t harmless_dollar_length(std::string_view text, char next, bool is_quoted) {
   const char second = text.size() > 1 ? text[1] : next;
@@ -16,7 +28,9 @@ std::size_t harmless_dollar_length(std::string_view text, char next, bool is_quo
   if (second != '{') return 1;
   std::size_t end = 2;
   while (end < text.size() && is_name_part(text[end])) ++end;
-  return end > 2 && end < text.size() && text[end] == '}' ? end + 1 : 0;
+  if (end == 2) return 0;
+  end += simple_modifier_length(text.substr(end));
+  return end < text.size() && text[end] == '}' ? end + 1 : 0;
 }
 
 /// The length of the character, escape or expansion at the start of `text`; 0 if it is not harmless.
@@ -79,6 +93,11 @@ std::string replaced_letters(std::string_view text, char letter, std::string_vie
 }
 
 }  // namespace
+
+bool is_simple_word(std::string_view text) {
+  return !text.empty() &&
+         std::all_of(text.begin(), text.end(), [](char one) { return is_name_part(one) || is_one_of(one, ".-/"); });
+}
 
 bool is_harmless(std::string_view value, shell_context context, char next) {
   // Line ends just before the script's own line end start nothing.

@@ -28,9 +28,13 @@ enum class shell_context : std::uint8_t {
 /// Stands for a value that is not known yet.
 constexpr char shell_hole = '\0';
 
-/// Whether pasting `value` starts no command, substitution or redirection, and leaves the context as it was. `$NAME`
-/// and `${NAME}` are allowed. `next` is the character that follows the value, or shell_hole.
+/// Whether pasting `value` starts no command, substitution or redirection, and leaves the context as it was. `$NAME`,
+/// `${NAME}` and simple forms such as `${NAME:-/tmp}` are allowed. `next` is the character that follows the value, or
+/// shell_hole.
 bool is_harmless(std::string_view value, shell_context context, char next);
+
+/// Whether `text` means the same with and without quotes, in every context.
+bool is_simple_word(std::string_view text);
 
 /// False for the contexts in which as_shell_text() must not be used.
 constexpr bool has_quoting(shell_context context) {

@@ -9,6 +9,7 @@ namespace hive::expr {
 namespace {
 
 constexpr std::size_t shell_depth_max = 64;
+constexpr std::size_t simple_text_bytes_max = 64;
 
 bool is_quoted_context(shell_context context) {
   return context == shell_context::double_quotes || context == shell_context::quoted_braces ||
@@ -94,15 +95,21 @@ void shell_scanner::expanded_text(command& in, shell_context context) {
 /// False if the next character stands for itself.
 bool shell_scanner::expansion(command& in, shell_context context) {
   const char letter = peek();
+  const std::size_t first_value = fill_.next_value;
   if (letter == shell_hole) {
     place_value(in, context);
+  } else if (take_shell_variable()) {
+    in.word += "sh";
   } else if (letter == '\\') {
     if (!separate_from_value()) backslash(in, context);
   } else if (letter == '$') {
-    if (!separate_from_value()) dollar(in, context);
+    if (separate_from_value()) return true;
+    dollar(in, context);
+    note_evaluator(in, first_value, false);
   } else if (letter == '`') {
     backticks(context);
     in.word += 'x';
+    note_evaluator(in, first_value, false);
   } else {
     return false;
   }
@@ -125,7 +132,7 @@ bool shell_scanner::separate_from_value() {
   if (peek(1) != shell_hole) return false;
   const std::string& text = fill_.values[fill_.next_value].text;
   const char sign = drop();
-  if (std::all_of(text.begin(), text.end(), [](char one) { return is_name_part(one) || is_one_of(one, ".-/"); })) {
+  if (is_simple_word(text)) {
     drop();
     put_back(sign + text);
     ++fill_.next_value;
@@ -151,12 +158,21 @@ void shell_scanner::dollar(command& in, shell_context context) {
   } else if (take("[")) {
     arithmetic('[', ']', shell_context::restricted);
   } else {
-    braces(context);
+    braces(in, context);
   }
   --fill_.depth;
 }
 
-void shell_scanner::braces(shell_context outside) {
+bool shell_scanner::take_shell_variable() {
+  if (peek() != '$') return false;
+  for (const std::string_view name : {"$SHELL", "$BASH"}) {
+    const char after = peek(name.size());
+    if (!is_name_part(after) && after != shell_hole && take(name)) return true;
+  }
+  return take("${SHELL}") || take("${BASH}");
+}
+
+void shell_scanner::braces(command& in, shell_context outside) {
   take();
   if (is_one_of(peek(), " \t\n|")) fill_.is_uncertain = true;  // a command substitution in some shells
   bool has_name = false;
@@ -179,6 +195,10 @@ void shell_scanner::braces(shell_context outside) {
     }
   }
   restrictions_ -= is_restricted ? 1 : 0;
+  if (inside.suspect != nullptr) {
+    in.suspect = inside.suspect;
+    in.defaults += inside.word + inside.defaults;
+  }
   if (!take("}")) fill_.is_uncertain = true;
 }
 
@@ -188,12 +208,28 @@ void shell_scanner::apostrophe_in_quoted_braces() {
   if (!take("'")) fill_.is_uncertain = true;
 }
 
+/// The letters, digits and `others` that begin `ahead` characters from here.
+std::string shell_scanner::peek_simple(std::size_t ahead, std::string_view others) const {
+  std::string text;
+  for (; text.size() < simple_text_bytes_max && (is_name_part(peek(ahead)) || is_one_of(peek(ahead), others)); ++ahead)
+    text += peek(ahead);
+  return text;
+}
+
+/// "$NAME" ends at the same place for every shell, whether or not it takes the quotes for quotes.
+bool shell_scanner::take_quoted_operand() {
+  if (peek() != '"') return false;
+  const std::string inside = peek_simple(1, "${}");
+  return is_harmless(inside, shell_context::double_quotes, '"') && take('"' + inside + '"');
+}
+
 /// Scans to the end of `$((`, `((` or `$[`, which has been taken.
 void shell_scanner::arithmetic(char opening, char closing, shell_context context) {
   command inside;
   std::size_t depth = 0;
   ++restrictions_;
   while (!is_done() && (peek() != closing || depth > 0)) {
+    if (take_quoted_operand()) continue;
     // Shells disagree on quotes here, and dash reads `((` and `$[` as commands.
     if (is_one_of(peek(), "'\"") || (context == shell_context::restricted && (sees("<<") || sees(" #"))))
       fill_.is_uncertain = true;

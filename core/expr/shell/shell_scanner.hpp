@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/expr/shell/command_words.hpp"
+#include "core/expr/shell/evaluated_words.hpp"
 #include "core/expr/shell/shell_context.hpp"
 #include "core/expr/shell/shell_script.hpp"
 
@@ -41,6 +42,9 @@ class shell_scanner {
  private:
   enum class target : std::uint8_t { none, file, descriptor, here_string };
 
+  /// Places where a word is not part of a command, so that some operators start nothing.
+  enum class operand : std::uint8_t { none, case_pattern, array_element, test, regex };
+
   /// The simple command that is being read.
   struct command {
     std::vector<std::string> words;  // without assignments and redirections
@@ -52,6 +56,10 @@ class shell_scanner {
     std::size_t subscripts = 0;  // open brackets of NAME[
     target redirected = target::none;
     std::optional<code_source> reader;  // of a here-document: known beforehand
+    operand position = operand::none;   // of the current word
+    std::string defaults;               // of ${NAME:-...} in the current word, after quote removal
+    evaluated_words evaluation;
+    const shell_value* suspect = nullptr;  // the last value that could be part of a subscript with code
   };
 
   struct here_document {
@@ -62,7 +70,7 @@ class shell_scanner {
     std::optional<code_source> reader;  // set at the end of its command
   };
 
-  enum class opened : std::uint8_t { parenthesis, case_subject, case_in, pattern_start, pattern, case_body };
+  enum class opened : std::uint8_t { parenthesis, array, case_subject, case_in, pattern_start, pattern, case_body };
 
   /// A list of commands: the script, or the inside of $( ).
   struct command_list {
@@ -73,8 +81,10 @@ class shell_scanner {
     std::size_t first_piped_value = 0;     // of the current pipeline
     std::size_t first_own_value = 0;       // of the current command
     std::size_t first_piped_document = 0;
+    operand test = operand::none;  // test or regex between [[ and ]]
 
     [[nodiscard]] bool is_in(opened what) const { return !open.empty() && open.back() == what; }
+    [[nodiscard]] operand position() const;
   };
 
   // shell_scanner.cpp: characters, quotes and expansions.
@@ -93,9 +103,12 @@ class shell_scanner {
   void backslash(command& in, shell_context context);
   bool separate_from_value();
   void dollar(command& in, shell_context context);
-  void braces(shell_context outside);
+  bool take_shell_variable();
+  void braces(command& in, shell_context outside);
   void apostrophe_in_quoted_braces();
   void arithmetic(char opening, char closing, shell_context context);
+  [[nodiscard]] std::string peek_simple(std::size_t ahead, std::string_view others) const;
+  bool take_quoted_operand();
   void backticks(shell_context outside);
 
   // shell_commands.cpp: commands, redirections and here-documents.
@@ -104,8 +117,9 @@ class shell_scanner {
   void open_parenthesis(command_list& list);
   bool close_parenthesis(command_list& list);
   void redirection(command_list& list);
+  void process_substitution(const command& in);
   void word(command& in);
-  static void end_word(command_list& list);
+  void end_word(command_list& list);
   static bool follow_keyword(command_list& list, std::string_view keyword);
   void end_command(command_list& list, bool is_piped);
   void open_document(command_list& list);
@@ -115,7 +129,11 @@ class shell_scanner {
 
   // shell_script.cpp: values.
   void place_value(command& in, shell_context context);
+  [[nodiscard]] static std::optional<std::string> equivalent_form(const command& in, const shell_value& value,
+                                                                  shell_context context, char next);
   [[nodiscard]] static code_source reader_of(const command& in);
+  bool pay_for_words(const command& in);
+  void note_evaluator(const command& in, std::size_t first_value, bool is_file);
   std::optional<std::string> nested_form(const std::string& code, shell_value& value);
   void refuse_value(const shell_value& value, shell_context context);
 

@@ -1,5 +1,6 @@
 #include "core/expr/shell/shell_script.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/expr/shell/shell_scanner.hpp"
@@ -11,12 +12,23 @@ bool is_unquoted_context(shell_context context) {
   return context <= shell_context::single_word || context == shell_context::braces;
 }
 
+/// For the result of quote().
+std::string_view without_quotes(const shell_value& value) {
+  return std::string_view{value.text}.substr(1, value.text.size() - 2);
+}
+
+/// The shell splits the variables in `env NAME=VALUE`, and a second word would be the command.
+bool is_split_setting(const shell_value& value, shell_context context, const std::vector<std::string>& words_before) {
+  return context == shell_context::single_word && !words_before.empty() && !value.has_quote &&
+         value.text.find('$') != std::string::npos;
+}
+
 /// The form of a value that only this shell reads.
 std::string form_of(const shell_value& value, shell_context context, char next, bool keeps_quotes) {
   if (value.has_quote && value.is_trusted && is_unquoted_context(context)) return value.text;
   // The script's own quotes take the place of those that quote() has added.
   if (value.is_quote && context == shell_context::single_quotes && !keeps_quotes)
-    return value.text.substr(1, value.text.size() - 2);
+    return std::string{without_quotes(value)};
   const bool may_expand = !value.has_quote || is_unquoted_context(context);
   return may_expand && is_harmless(value.text, context, next) ? value.text : as_shell_text(value.text, context);
 }
@@ -39,6 +51,46 @@ code_source shell_scanner::reader_of(const command& in) {
   return is_code ? found : code_source{};
 }
 
+/// The values from `first_value` on are inside an expansion. Notes if a program runs the result as code.
+void shell_scanner::note_evaluator(const command& in, std::size_t first_value, bool is_file) {
+  if (first_value == fill_.next_value || !pay_for_words(in)) return;
+  code_source reader = is_file ? find_code(in.words) : reader_of(in);
+  if (is_file && reader.from != code_source::place::standard_input) return;
+  for (shell_value& value : fill_.values.subspan(first_value, fill_.next_value - first_value)) {
+    if (value.evaluator.empty()) value.evaluator = reader.program;
+  }
+}
+
+/// Finding the reader of a word copies all words before it.
+bool shell_scanner::pay_for_words(const command& in) {
+  std::size_t bytes = 0;
+  for (const std::string& one : in.words) bytes += one.size();
+  if (!fill_.cost.spend_bytes(bytes)) fill_.failure = out_of_work(fill_.cost);
+  return !fill_.failure;
+}
+
+/// A safe form with the usual meaning of a bare value, in the places that have rules of their own.
+std::optional<std::string> shell_scanner::equivalent_form(const command& in, const shell_value& value,
+                                                          shell_context context, char next) {
+  if (value.has_quote || context > shell_context::single_word || in.redirected != target::none) return std::nullopt;
+  const std::string& text = value.text;
+  const bool has_quotes = text.find_first_of("'\"\\") != std::string::npos;
+  const auto is_harmless_without = [&](char letter) {
+    std::string rest = text;
+    std::replace(rest.begin(), rest.end(), letter, ' ');
+    return !has_quotes && is_harmless(rest, context, next) ? std::optional{rest} : std::nullopt;
+  };
+  if (in.position == operand::array_element) return is_harmless_without('\n');
+  if (in.position == operand::case_pattern && text.find("esac") == std::string::npos)
+    return is_harmless_without('|') ? std::optional{text} : std::nullopt;
+  // bash reads the result of a substitution as a regular expression, and a quoted one as fixed text.
+  if (in.position == operand::regex && context != shell_context::single_word && !is_harmless(text, context, next))
+    return "$(printf %s " + as_shell_text(text, context) + ")";
+  if (is_split_setting(value, context, in.words) && !has_quotes && is_harmless(text, context, next))
+    return '"' + text + '"';
+  return std::nullopt;
+}
+
 /// The form that a nested shell needs for a value that follows `code`.
 std::optional<std::string> shell_scanner::nested_form(const std::string& code, shell_value& value) {
   if (!fill_.cost.spend_bytes(4 * code.size())) fill_.failure = out_of_work(fill_.cost);
@@ -54,31 +106,40 @@ void shell_scanner::place_value(command& in, shell_context context) {
   drop();
   shell_value& value = fill_.values[fill_.next_value++];
   const char next = rest_.empty() ? after_end_ : peek();
+  if (value.text.find_first_of("[$`<>") != std::string::npos) in.suspect = &value;
+  // A simple word needs none of the quotes that quote() has added, and they would end the script's own.
+  if (value.is_quote && context == shell_context::single_quotes && is_simple_word(without_quotes(value))) {
+    value.text = std::string{without_quotes(value)};
+    value.has_quote = value.is_quote = false;
+  }
   if (fill_.is_uncertain || (restrictions_ > 0 && context != shell_context::arithmetic))
     context = shell_context::restricted;
   if (!has_quoting(context)) {
     if (!is_harmless(value.text, context, next)) return refuse_value(value, context);
     return put_back(value.text);
   }
-  std::size_t word_bytes = 0;
-  for (const std::string& one : in.words) word_bytes += one.size();
-  if (!fill_.cost.spend_bytes(word_bytes)) fill_.failure = out_of_work(fill_.cost);
+  if (!pay_for_words(in)) return;
   const code_source reader = reader_of(in);
-  value.is_command = context <= shell_context::word && in.words.empty() && in.redirected == target::none;
+  value.is_command = context <= shell_context::word && in.words.empty() && in.redirected == target::none &&
+                     in.position == operand::none;
   std::string form;
   // A value that is the start of a nested shell's code is meant as code. $'...' has escapes that are not followed here.
   if (reader.is_shell && (in.reader || !in.word.empty()) && context != shell_context::dollar_quotes) {
     const auto inner = nested_form(in.word, value);
     if (!inner) return;
-    // This shell must hand the text on unchanged; it may only expand the variables in a harmless value.
+    // This shell must hand the text on unchanged. If it expanded a variable, such as IFS, that would become code.
     const bool is_pasted =
         *inner == value.text && !value.has_quote &&
-        inner->find_first_of(is_unquoted_context(context) ? "\\'\"{}*?[ \t\n" : "\\") == std::string::npos &&
+        inner->find_first_of(is_unquoted_context(context) ? "\\$'\"{}*?[ \t\n" : "\\$") == std::string::npos &&
         is_harmless(*inner, context, next);
     form = is_pasted ? *inner : as_shell_text(*inner, context);
+  } else if (const auto same = reader.program.empty() ? equivalent_form(in, value, context, next) : std::nullopt) {
+    if (!fill_.cost.spend_bytes(same->size())) fill_.failure = out_of_work(fill_.cost);
+    return put_back(*same);
   } else {
     value.evaluator = reader.program;
-    form = form_of(value, context, next, !reader.program.empty());
+    form = is_split_setting(value, context, in.words) ? as_shell_text(value.text, context)
+                                                      : form_of(value, context, next, !reader.program.empty());
   }
   value.was_escaped = value.was_escaped || (form != value.text && !value.is_trusted);
   if (!fill_.cost.spend_bytes(form.size())) fill_.failure = out_of_work(fill_.cost);
@@ -90,8 +151,9 @@ void shell_scanner::refuse_value(const shell_value& value, shell_context context
       context == shell_context::arithmetic ? "in shell arithmetic" : "at this place in the script";
   const std::string problem = value.has_quote ? "quote() cannot protect a value " + place
                                               : "the value contains shell syntax, and cannot be quoted " + place;
-  fill_.failure =
-      error{errc::invalid_argument, "${{ " + value.source + " }}: " + problem + "; pass it through env", {}};
+  // bash also evaluates the text of a variable in arithmetic.
+  const std::string advice = context == shell_context::arithmetic ? "; convert it with int()" : "; pass it through env";
+  fill_.failure = error{errc::invalid_argument, "${{ " + value.source + " }}: " + problem + advice, {}};
 }
 
 result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost) {

@@ -27,7 +27,8 @@ struct shell_value {
 /// harmless where it stands (shell_context.hpp), and is escaped otherwise. A here-document whose values contain its end
 /// marker gets another marker. Code for a nested shell (`sh -c "..."`, `sh <<END`) is escaped for both shells.
 ///
-/// invalid_argument: a value has shell syntax where no quoting works. resource_exhausted: `cost` is used up.
+/// invalid_argument: a value has shell syntax where no quoting works, or code that bash would run from quotes.
+/// resource_exhausted: `cost` is used up.
 result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost);
 
 }  // namespace hive::expr

@@ -1,11 +1,5 @@
-// Runs random scripts with random values in dash and bash. The values contain only harmless commands. Each shell runs
-// in an empty temporary folder, with a PATH that holds nothing but itself.
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <array>
+// Runs random scripts with random values in dash and bash. The values contain only harmless commands.
 #include <cstdlib>
-#include <filesystem>
 #include <random>
 #include <vector>
 
@@ -13,11 +7,10 @@
 
 #include "core/expr/shell/shell_context.hpp"
 #include "tests/core/expr/shell/filled_shell.hpp"
+#include "tests/core/expr/shell/shell_sandbox.hpp"
 
 namespace hive::test {
 namespace {
-
-namespace fs = std::filesystem;
 
 /// A command that prints `[`, the value, and `]`.
 struct printer {
@@ -137,58 +130,6 @@ class script_maker {
 
  private:
   std::mt19937_64 random_;
-};
-
-class shell_sandbox {
- public:
-  explicit shell_sandbox(const std::string& shell) {
-    std::string pattern = (fs::temp_directory_path() / "hive-shell-XXXXXX").string();
-    REQUIRE(::mkdtemp(pattern.data()) != nullptr);
-    root_ = pattern;
-    fs::create_directory(root_ / "bin");
-    fs::create_directory(root_ / "work");
-    REQUIRE(fs::exists("/bin/" + shell));
-    fs::create_symlink("/bin/" + shell, root_ / "bin/sh");
-    program_ = "/bin/" + shell;
-  }
-  shell_sandbox(const shell_sandbox&) = delete;
-  shell_sandbox& operator=(const shell_sandbox&) = delete;
-  ~shell_sandbox() {
-    std::error_code ignored;
-    fs::remove_all(root_, ignored);
-  }
-
-  /// Standard output and standard error together.
-  [[nodiscard]] std::string run(const std::string& script) const {
-    const std::string path = "PATH=" + (root_ / "bin").string();
-    const std::string folder = (root_ / "work").string();
-    const std::array<const char*, 2> environment{path.c_str(), nullptr};
-    std::array<int, 2> ends{};
-    REQUIRE(::pipe(ends.data()) == 0);
-    const pid_t child = ::fork();
-    if (child == 0) {
-      ::dup2(ends[1], STDOUT_FILENO);
-      ::dup2(ends[1], STDERR_FILENO);
-      ::close(STDIN_FILENO);
-      if (::chdir(folder.c_str()) == 0)
-        ::execle(program_.c_str(), program_.c_str(), "-c", script.c_str(), nullptr, environment.data());
-      ::_exit(1);
-    }
-    ::close(ends[1]);
-    std::string output;
-    std::array<char, 4096> buffer{};
-    for (ssize_t count = 0; (count = ::read(ends[0], buffer.data(), buffer.size())) > 0;)
-      output.append(buffer.data(), static_cast<std::size_t>(count));
-    ::close(ends[0]);
-    ::waitpid(child, nullptr, 0);
-    return output;
-  }
-
-  [[nodiscard]] bool is_untouched() const { return fs::is_empty(root_ / "work"); }
-
- private:
-  fs::path root_;
-  std::string program_;
 };
 
 std::uint64_t number_from(const char* variable, std::uint64_t fallback) {
