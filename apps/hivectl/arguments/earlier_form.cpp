@@ -1,6 +1,9 @@
 #include "apps/hivectl/arguments/earlier_form.hpp"
 
+#include <filesystem>
+#include <fstream>
 #include <string>
+#include <system_error>
 
 #include <nlohmann/json.hpp>
 
@@ -22,12 +25,26 @@ void dump_items_again(v1::FanOut& items) {
   for (v1::FanOut::Axis& axis : *items.mutable_axes()) dump_again<Json>(*axis.mutable_values());
 }
 
+/// A pipe cannot be read again, so its items stay as they are.
+void read_lines_again(const std::string& path, v1::FanOut& items) {
+  std::error_code ignored;
+  if (path == "-" || !std::filesystem::is_regular_file(path, ignored)) return;
+  nlohmann::json lines = nlohmann::json::array();
+  std::ifstream file{path, std::ios::binary};
+  for (std::string line; std::getline(file, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    lines.push_back(line);
+  }
+  items.set_items(lines.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+}
+
 }  // namespace
 
-bool to_earlier_form(v1::TaskSpec& spec) {
+bool to_earlier_form(v1::TaskSpec& spec, const std::string& lines_path) {
   if (!spec.has_fan_out()) return false;
   const std::string before = spec.fan_out().SerializeAsString();
   dump_items_again<nlohmann::json>(*spec.mutable_fan_out());
+  read_lines_again(lines_path, *spec.mutable_fan_out());
   return spec.fan_out().SerializeAsString() != before;
 }
 

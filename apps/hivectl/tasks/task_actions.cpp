@@ -299,7 +299,7 @@ int create_task(session& context, const create_task_options& options) {
   if (!connection) return context.failed_status;
   auto created = connection->create_task(*spec);
   if (!created && created.failure().code == errc::already_exists && !spec->idempotency_key().empty() &&
-      to_earlier_form(*spec)) {
+      to_earlier_form(*spec, options.items.lines)) {
     if (auto replayed = connection->create_task(*spec)) created = std::move(replayed);
   }
   if (!created) return fail(context, created.failure());

@@ -128,6 +128,10 @@ TEST_CASE("a request can be rewritten as hivectl 1.0.0 sent it") {
   CHECK(to_earlier_form(spec));
   CHECK(spec.fan_out().items() == R"([{"a":1,"b":1.1}])");
   CHECK_FALSE(to_earlier_form(spec));
+  const saved_file lines{"a\r\n\nb\n"};
+  spec.mutable_fan_out()->set_items(R"(["a","b"])");
+  CHECK(to_earlier_form(spec, lines.path()));
+  CHECK(spec.fan_out().items() == R"(["a","","b"])");
   const packed_plan plan = in_earlier_form(*plan_files::read_plan(
       "params: {v: 1.10}\nsteps: [{name: a, type: t, foreach: [+1], payload: {b: 1e3, a: 1}}]", "p.yaml"));
   CHECK(plan.head().parameters(0).default_value() == "1.1");
