@@ -8,6 +8,7 @@
 #include "base/ids.hpp"
 #include "base/json_scanner.hpp"
 #include "base/nearest_name.hpp"
+#include "base/normal_word.hpp"
 #include "base/time_text.hpp"
 #include "base/utf8.hpp"
 #include "wire/schema/json_fields.hpp"
@@ -75,20 +76,20 @@ std::optional<std::string_view> find_base64(std::string_view value) {
   return scanner.next() == json_token::end_object ? std::optional(token) : std::nullopt;
 }
 
-/// The number of an enum's word. "cancelled" is read as well.
+/// The number of an enum's word. Any case is read, and "cancelled" as well.
 result<int> read_word(const json& value, const EnumDescriptor& words) {
+  const std::string given = value.is_string() ? normal_word(shown_key(value.get_ref<const std::string&>())) : "";
   std::vector<std::string> names;
   for (int i = 0; i < words.value_count(); ++i) {
     const auto& one = *words.value(i);
     std::string word = enum_word(one);
     if (word == "unspecified") continue;
-    if (value == word || (word == "canceled" && value == "cancelled")) return one.number();
+    if (given == word) return one.number();
     names.push_back(std::move(word));
   }
   std::string list;
   for (const auto& name : names) list += (list.empty() ? "" : ", ") + name;
-  const std::string hint =
-      value.is_string() ? did_you_mean(shown_key(value.get_ref<const std::string&>()), names) : std::string{};
+  const std::string hint = value.is_string() ? did_you_mean(given, names) : std::string{};
   return refusal("must be one of " + list + ", " + found(value) + hint);
 }
 

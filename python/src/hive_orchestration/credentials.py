@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import os
 import ssl
 import time
@@ -84,7 +85,7 @@ class CredentialSource:
 
     def _read_token(self) -> str:
         try:
-            token = (Path(self._token_file).read_text("latin-1") if self._token_file else self._token).strip()
+            token = (_read_text(self._token_file) if self._token_file else self._token).strip()
         except OSError as failure:
             raise InvalidArgumentError(f"cannot be read: {failure}", field="HIVE_CLIENT_TOKEN_FILE") from None
         if not token.isascii() or not token.isprintable():
@@ -112,6 +113,13 @@ def _path_in(variable: str) -> str:
     """The absolute path, because the program may change its directory before the file is read again."""
     path = os.environ.get(variable, "")
     return path and str(Path(path).absolute())
+
+
+def _read_text(path: str) -> str:
+    """Reads UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it."""
+    data = Path(path).read_bytes()
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return data.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
 
 
 def _stamp(path: str) -> Tuple[int, ...]:

@@ -72,6 +72,8 @@ TEST_CASE("the words of people are read") {
   const auto update = read<v1::TaskStatusUpdate>(R"({"task_id": "task-00000000000g4", "state": "cancelled"})");
   CHECK(update.task_id() == 516);
   CHECK(update.state() == v1::TASK_STATE_CANCELED);
+  CHECK(read<v1::TaskStatusUpdate>(R"({"state": "Failed"})").state() == v1::TASK_STATE_FAILED);
+  CHECK(read<v1::TaskStatusUpdate>(R"({"state": "CANCELLED"})").state() == v1::TASK_STATE_CANCELED);
   CHECK(read<v1::CancelTasksRequest>(R"({"task_ids": [516, "task-00000000000g4"]})").task_ids_size() == 2);
   CHECK(read<v1::ControlPlanRequest>(R"({"action": "pause"})").action() == 1);
   CHECK(read<v1::TaskSpec>(R"({"title": null, "type": "t"})").type() == "t");
