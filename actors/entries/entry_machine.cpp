@@ -127,7 +127,8 @@ state_summary entry_machine::summarize(const core::table_reader& tables) const {
 void entry_machine::tell(const state_summary& state) {
   context_->time->observe(state.applied_unix_ms, read_clocks(*context_));
   context_->has_queue_defaults = state.has_queue_defaults;
-  context_->rules_level = state.rules_level;
+  // A node without a cluster raises the level at the start of its next entry, ahead of any request.
+  context_->rules_level = context_->config.cluster.is_on() ? state.rules_level : core::rules_level_max;
   if (std::exchange(told_rules_, state.rules_level) != state.rules_level)
     config::logger("ledger")->info("the rules have level {} from here on", state.rules_level);
 }

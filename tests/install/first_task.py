@@ -10,6 +10,6 @@ def greet(name):
 
 
 with Server() as server:
-    set_client(server.client())
+    set_client(server.client)
     with Worker(tasks=[greet]):
         print(greet.submit("Ada").result(timeout=30))
