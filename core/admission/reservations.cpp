@@ -44,7 +44,7 @@ bool needs_all_limits_of(const entry& rival, const entry& signature) {
 /// `signature`. Without such a rival, the unit stays free until the other limits have room.
 bool has_rival_behind(const context& on, const limited_key& key, const entry& signature, const ready_place& place) {
   bool is_found = false;
-  for (const auto& [units, waiters] : key.large) {
+  for (const auto& [units, waiters] : key.waiters) {
     std::size_t count = 0;
     for (auto one = waiters.begin(); one != waiters.end() && count < candidates_max; ++one, ++count) {
       if (needs_all_limits_of(on.state.signatures.at(one->signature), signature)) continue;
@@ -95,7 +95,7 @@ bool is_gathering(const entry& signature) {
 std::vector<overtaken_waiter> find_overtaken(const context& on, const ask& taken, const ready_place& place) {
   const limited_key& key = *taken.key;
   std::vector<overtaken_waiter> found;
-  for (const auto& [units, waiters] : key.large) {
+  for (const auto& [units, waiters] : key.waiters) {
     if (key.has_room(units + taken.units) || units > key.bounds.max_running) continue;
     const bool is_too_large = !key.has_room(units);
     std::size_t count = 0;
@@ -145,16 +145,16 @@ std::int64_t end_of_pause(const context& on, const limited_key& key) {
 
 void add_waiter(const entry& signature, const ready_place& place) {
   for (const ask& one : signature.asks) {
-    if (is_listed(signature, one)) one.key->large[one.units].insert({place, signature.record.id()});
+    if (is_listed(signature, one)) one.key->waiters[one.units].insert({place, signature.record.id()});
   }
 }
 
 void remove_waiter(const entry& signature, const ready_place& place) {
   for (const ask& one : signature.asks) {
     if (!is_listed(signature, one)) continue;
-    const auto size = one.key->large.find(one.units);
+    const auto size = one.key->waiters.find(one.units);
     size->second.erase({place, signature.record.id()});
-    if (size->second.empty()) one.key->large.erase(size);
+    if (size->second.empty()) one.key->waiters.erase(size);
   }
 }
 

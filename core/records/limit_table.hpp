@@ -80,8 +80,8 @@ struct limited_key {
   std::uint32_t references = 0;  // signatures that ask for it
 
   // Reservations (core/admission/reservations.hpp):
-  std::map<std::uint32_t, std::set<ready_head>> large;  // signatures and plans that wait for several units, by units
-  std::uint32_t reserved = 0;                           // units
+  std::map<std::uint32_t, std::set<ready_head>> waiters;  // signatures and plans that wait for it, by units
+  std::uint32_t reserved = 0;                             // units
   std::uint32_t reserved_signature = 0;
   std::uint64_t reserved_task = 0;
   std::int64_t review_unix_ms = 0;

@@ -77,12 +77,15 @@ json parameters_of(const schema::operation& what, const std::string& path, bool 
   for (int i = 0; i < subject.field_count() && !has_body; ++i) {
     const auto& field = *subject.field(i);
     if (std::find(named.begin(), named.end(), field.name()) != named.end() || schema::is_hidden(field)) continue;
-    if (is_named_by_path(field)) continue;
     if (schema::is_labels(field))
       list.push_back(describe_parameter(shown_name(field.name(), field), "query", {{"type", "string"}},
                                         "KEY=VALUE, may be repeated"));
     else
       list.push_back(describe_parameter(schema::json_name(field), "query", types.field(field)));
+    if (is_named_by_path(field)) {
+      list.back()["deprecated"] = true;
+      list.back()["description"] = "Has no effect. Put the name in the path instead.";
+    }
   }
   add_common_parameters(what, has_body, list);
   return list;

@@ -309,5 +309,7 @@ def test_every_documented_parameter_has_an_effect():
         try_waits(trial)
         try_timeouts(trial, api)
         operations = api.description.operations()
-        documented = {(one.name, each["name"]) for one in operations for each in one.parameters if each["in"] != "path"}
-        assert documented - trial.proven == set()
+        parameters = [(one.name, each) for one in operations for each in one.parameters if each["in"] != "path"]
+        documented = {(operation, each["name"]) for operation, each in parameters}
+        deprecated = {(operation, each["name"]) for operation, each in parameters if each.get("deprecated")}
+        assert documented - trial.proven == deprecated == {("GetWorker", "name")}

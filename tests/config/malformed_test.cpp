@@ -138,7 +138,7 @@ TEST_CASE("a file that is no TOML is refused with its line") {
       {"[node]\nlisten = \"x", 2},
       {"[node]\n[node]\n", 2},
       {"[node]\ndata_dir='a'\ndata_dir='b'", 3},
-      {"\xff\xfe", 1},
+      {"[node]\n= 1", 2},
       {"[node]\nscheduler_threads = 99999999999999999999", 2},
   };
   const test::temporary_folder folder;
@@ -216,4 +216,10 @@ TEST_CASE("each malformed override is refused as the command line's") {
     CHECK(loaded.failure().message == "command line: " + message);
     CHECK(loaded.failure().field == given.name);
   }
+}
+
+TEST_CASE("a file that is not text is refused with the cause") {
+  const test::temporary_folder folder;
+  const std::string path = folder.write("hive.toml", "a = '\xff'");
+  CHECK_THAT(message_of(load_node_config(path, {}), path), Catch::Contains("UTF-8"));
 }

@@ -12,5 +12,5 @@ set_tests_properties(install_package PROPERTIES LABELS slow TIMEOUT 900)
 if(NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)
   add_test(NAME install_wheels
            COMMAND /usr/bin/python3 -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/wheels_test.py)
-  set_tests_properties(install_wheels PROPERTIES LABELS slow TIMEOUT 900 COST 400 ENVIRONMENT HIVE_BUILD=${PROJECT_BINARY_DIR})
+  set_tests_properties(install_wheels PROPERTIES LABELS slow TIMEOUT 900 ENVIRONMENT HIVE_BUILD=${PROJECT_BINARY_DIR})
 endif()

@@ -11,6 +11,11 @@ import programs
 
 RELEASES = pathlib.Path(__file__).resolve().parents[1]
 ROOT = RELEASES.parents[1]
+# Items that a release described wrongly, and their corrections. These two fields have always been doubles.
+CORRECTED = {
+    "schema PlanParameter.maximum integer": "schema PlanParameter.maximum number",
+    "schema PlanParameter.minimum integer": "schema PlanParameter.minimum number",
+}
 
 
 def read_surface(folder: pathlib.Path, source: pathlib.Path) -> set[str]:
@@ -36,7 +41,7 @@ def find_missing(recorded: set[str], current: set[str]) -> list[str]:
         function, found, names = item.partition(sources.REQUIRES)
         return bool(found) and function in required and required[function] <= set(names.split())
 
-    return sorted(item for item in recorded - current if not is_kept(item))
+    return sorted(item for item in recorded - current if not is_kept(item) and CORRECTED.get(item) not in current)
 
 
 def find_breaks(folder: pathlib.Path, current: set[str], release: pathlib.Path) -> list[str]:

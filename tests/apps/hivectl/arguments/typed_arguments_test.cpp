@@ -61,7 +61,7 @@ std::string items_in(const std::string& bytes, std::string item_options::*option
 
 }  // namespace
 
-TEST_CASE("--each-line takes any line end and encoding, and skips blank lines") {
+TEST_CASE("the option --each-line takes any line end and encoding, and skips blank lines") {
   const std::string text = GENERATE("a.txt\nb c\n", "\r\na.txt\r\n \t\r\nb c\r\n\r\n", "a.txt\rb c");
   for (const std::string& bytes : encodings_of(text))
     CHECK(items_in(bytes, &item_options::lines) == R"(["a.txt","b c"])");
@@ -69,14 +69,14 @@ TEST_CASE("--each-line takes any line end and encoding, and skips blank lines") 
   CHECK_THAT(items_in("\n\n", &item_options::lines), Catch::StartsWith("has no items"));
 }
 
-TEST_CASE("--from-json takes a list or JSON Lines, and changes no value") {
+TEST_CASE("the option --from-json takes a list or JSON Lines, and changes no value") {
   const std::string text = GENERATE("[12345678901234567890123,\n {\"b\": 1.10, \"a\": 1, \"a\": 2}]\n",
                                     "12345678901234567890123\r\n\r\n{\"b\": 1.10, \"a\": 1, \"a\": 2}\r\n");
   for (const std::string& bytes : encodings_of(text))
     CHECK(items_in(bytes, &item_options::json_list) == R"([12345678901234567890123,{"b":1.10,"a":1,"a":2}])");
 }
 
-TEST_CASE("--from-json names the line of a mistake") {
+TEST_CASE("the option --from-json names the line of a mistake") {
   CHECK(items_in("[1]\n[2]\n", &item_options::json_list) == "[[1],[2]]");
   CHECK_THAT(items_in("1\n2\n{oops}\n", &item_options::json_list), Catch::Contains("line 3"));
   CHECK_THAT(items_in("1\n2, 3\n", &item_options::json_list), Catch::Contains("line 2"));
