@@ -33,7 +33,9 @@ std::optional<weak_gate> weak_gate_of(const v1::PlanStepSpec& step) {
 }
 
 bool runs_past(const v1::PlanStepSpec& step, const std::string& name, const weak_gate& gate) {
-  if (step.condition().find(name) != std::string::npos) return false;  // it looks at the gate itself
+  const bool reads_gate = step.condition().find(name) != std::string::npos ||
+                          step.task().fan_out().items().find("steps." + name) != std::string::npos;
+  if (reads_gate) return false;
   if (step.trigger() == v1::STEP_TRIGGER_ALL_COMPLETED) return gate.succeeds;
   return step.trigger() == v1::STEP_TRIGGER_UNSPECIFIED && (gate.succeeds || step.needs_size() > 1);
 }

@@ -221,5 +221,5 @@ TEST_CASE("each malformed override is refused as the command line's") {
 TEST_CASE("a file that is not text is refused with the cause") {
   const test::temporary_folder folder;
   const std::string path = folder.write("hive.toml", "a = '\xff'");
-  CHECK_THAT(message_of(load_node_config(path, {}), path), Catch::Contains("UTF-8"));
+  CHECK_THAT(message_of(load_node_config(path, {}), path), Catch::Contains("invalid utf-8"));
 }

@@ -9,6 +9,8 @@
 #include <system_error>
 #include <utility>
 
+#include <nlohmann/json.hpp>
+
 #include "base/json_scanner.hpp"
 #include "base/text_file.hpp"
 
@@ -54,7 +56,8 @@ result<std::string> read_payload(const std::string& argument) {
 result<void> check_payload(const std::string& payload, const std::string& content_type) {
   if (payload.empty() || !is_json_type(content_type)) return {};
   const auto checked = check_json(payload);
-  if (checked) return {};
+  // The node stores a payload as bytes, so it may be nested deeper than the scanner allows.
+  if (checked || nlohmann::json::accept(payload)) return {};
   return error{errc::invalid_argument, checked.failure().message + "; for plain text, add --content-type text/plain",
                field};
 }

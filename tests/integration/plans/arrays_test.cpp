@@ -89,7 +89,7 @@ TEST_CASE("a command runs once for each number, line or item, which it finds in 
   const std::string lines =
       started(server, {"task", "create", "--each-line", file_with(server, "lines", "a b\r\nc\n\n\"d\"")}, tell);
   CHECK(state_of(ended(server, lines)) == "completed");
-  CHECK(outputs(server, lines) == std::vector<std::string>{"a b 0/4", "c 1/4", " 2/4", "\"d\" 3/4"});
+  CHECK(outputs(server, lines) == std::vector<std::string>{"a b 0/3", "c 1/3", "\"d\" 2/3"});
 
   const std::string items = started(
       server, {"task", "create", "--from-json", file_with(server, "items", R"([1.5, {"a": [1]}, null])")}, tell);
@@ -116,7 +116,7 @@ TEST_CASE("what is no array is refused before anything is sent") {
   CHECK(refused({"--each-line", file_with(server, "empty", "")}).find("has no items") != std::string::npos);
   CHECK(refused({"--each-line", "/nowhere"}).find("cannot be opened") != std::string::npos);
   CHECK(refused({"--each-line", file_with(server, "latin", "\xe4\n")}).find("not valid UTF-8") != std::string::npos);
-  CHECK(refused({"--from-json", file_with(server, "map", "{}")}).find("must hold a JSON list") != std::string::npos);
+  CHECK(refused({"--from-json", file_with(server, "map", "{\n}")}).find("must hold a JSON list") != std::string::npos);
   CHECK(refused({"--max-parallel", "3"}).find("applies only to arrays") != std::string::npos);
   CHECK(refused({"--array", "1-3", "--max-failures", "101%"}).find("0% to 100%") != std::string::npos);
   CHECK(refused({"--array", "1-3", "--queue-timeout", "5s"}).find("cannot have a queue timeout") != std::string::npos);

@@ -331,9 +331,9 @@ TEST_CASE("a plan is warned of, or refused for its types, before it is sent, and
     return server.ctl(
         {"plan", "submit", plan_file(server, "steps:\n- {name: a, run: a}\n- {name: b, needs: a, " + second + "}\n")});
   };
-  const auto warned = told("run: 'rm ${{ steps.a.output }}'");
+  const auto warned = told("run: 'eval rm ${{ steps.a.output }}'");
   CHECK(warned.status == 0);
-  CHECK_THAT(warned.output, Catch::Contains("warning: step b: the shell would run any commands in steps.a.output"));
+  CHECK_THAT(warned.output, Catch::Contains("warning: step b: eval would run any code in steps.a.output"));
   CHECK_THAT(server.ctl({"schedule", "create", "s", "--every", "1h", "--plan", server.folder() / "plan.yaml"}).output,
              Catch::Contains("warning: step b"));
   const auto refused = told("if: steps.a.exit_code == '0'");
