@@ -267,3 +267,10 @@ TEST_CASE("a benchmark that is told to end leaves no process and no folder behin
   for (const auto& left : std::filesystem::directory_iterator{folder.path()}) CHECK(left.path().filename() == "output");
   for (const pid_t pid : pids) CHECK(eventually([pid] { return ::kill(pid, 0) != 0; }));
 }
+
+TEST_CASE("the short growth run leaves out the pairs with workers") {
+  const auto done =
+      run({program("hive-bench"), "growth", "--short", "--only", "queues_and_workers"}, {}, std::chrono::seconds{100});
+  CHECK(done.status != 0);
+  CHECK_THAT(done.output, Catch::Contains("there is no case named queues_and_workers"));
+}

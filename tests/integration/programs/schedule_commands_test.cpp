@@ -354,3 +354,40 @@ TEST_CASE("schedule explain says when it fires next, or why it does not") {
   CHECK(eventually([&] { return has(explained("patient"), "is waiting for the end of task-"); }));
   ctl(server, {"schedule", "explain", "unknown"}, 12);
 }
+
+TEST_CASE("a schedule takes its times and its plan from a CronWorkflow") {
+  const node server;
+  const auto file = file_of(server, "cron.yaml", R"(
+kind: CronWorkflow
+spec:
+  schedules: ['0 1/6 * * *']
+  timezone: Asia/Tokyo
+  workflowSpec:
+    entrypoint: a
+    templates: [{name: a, container: {command: [a]}, outputs: {artifacts: [{name: b, path: /b}]}}]
+)");
+  const auto spec = [&] { return ask(server, {"schedule", "show", "s"}).at("schedule").at("spec"); };
+  const int refused = exit_status(errc::invalid_argument);
+  CHECK(has(ctl(server, {"schedule", "create", "s", "--from", "argo", "--plan", file}, refused).output, "artifacts"));
+  ctl(server, {"schedule", "create", "s", "--from", "argo", "--partial", "--plan", file});
+  CHECK(spec().at("cron") == json::array({"0 1/6 * * *"}));
+  CHECK(spec().at("time_zone") == "Asia/Tokyo");
+  ctl(server, {"schedule", "update", "s", "--from", "argo", "--plan", file}, refused);
+  ctl(server, {"schedule", "update", "s", "--from", "argo", "--partial", "--plan", file});
+  CHECK(spec().at("plan").at("steps").at(0).at("task").at("payload").at("argv") == json::array({"a"}));
+}
+
+TEST_CASE("a schedule scales the run times of a recorded workflow") {
+  const node server;
+  const auto file = file_of(server, "recorded.json", R"({"name": "w", "schemaVersion": "1.5", "workflow": {
+      "specification": {"tasks": [{"id": "a", "name": "a", "parents": [], "children": []}]},
+      "execution": {"tasks": [{"id": "a", "runtimeInSeconds": 1000}]}}})");
+  const auto payload = [&] {
+    const auto spec = ask(server, {"schedule", "show", "s"}).at("schedule").at("spec");
+    return spec.at("plan").at("steps").at(0).at("task").at("payload").dump();
+  };
+  ctl(server, {"schedule", "create", "s", "--every", "1d", "--from", "wfformat", "--time-scale", "3", "--plan", file});
+  CHECK_THAT(payload(), Catch::Contains("3000"));
+  ctl(server, {"schedule", "update", "s", "--from", "wfformat", "--time-scale", "7", "--plan", file});
+  CHECK_THAT(payload(), Catch::Contains("7000"));
+}
