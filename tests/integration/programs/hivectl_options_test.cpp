@@ -300,10 +300,10 @@ TEST_CASE("a node that stands alone refuses every change of members with what to
 
 TEST_CASE("a limit's reservation wait, a queue's retention and a webhook's subjects are stored") {
   const node server({"--set", "webhooks.allow_private_addresses=true"});
-  CHECK(ask(server, {"limit", "set", "l", "--reserve-after", "1m"}).at("reserve_after_ms") == 60'000);
-  CHECK(ask(server, {"queue", "create", "q", "--retention", "2h"}).at("retention_ms") == 7'200'000);
-  CHECK(ask(server, {"queue", "update", "q", "--retention", "1h30m"}).at("retention_ms") == 5'400'000);
+  CHECK(ask_json(server, {"limit", "set", "l", "--reserve-after", "1m"}).at("reserve_after_ms") == 60'000);
+  CHECK(ask_json(server, {"queue", "create", "q", "--retention", "2h"}).at("retention_ms") == 7'200'000);
+  CHECK(ask_json(server, {"queue", "update", "q", "--retention", "1h30m"}).at("retention_ms") == 5'400'000);
   const std::string url = "http://127.0.0.1:" + std::to_string(server.http_port()) + "/unused";
-  const auto webhook = ask(server, {"webhook", "create", "w", url, "--subject", "a", "--subject", "b"});
+  const auto webhook = ask_json(server, {"webhook", "create", "w", url, "--subject", "a", "--subject", "b"});
   CHECK(webhook.at("filter").at("subjects") == nlohmann::json::array({"a", "b"}));
 }

@@ -309,6 +309,8 @@ TEST_CASE("steps of plans and tasks of schedules have what their queue says, too
   const auto step = ask(server, {"task", "get", steps[0].at("id").get<std::string>()}).at("spec");
   CHECK(step.at("retry").at("max_attempts") == 7);
   CHECK(step.at("timeouts").at("run_ms") == 60'000);
-  const auto made = ask(server, {"schedule", "create", "s", "--every", "1h", "--type", "t", "--queue", "night"});
-  CHECK(made.at("schedule").at("spec").at("task").at("retry").at("max_attempts") == 7);
+  ask(server, {"schedule", "create", "s", "--every", "1h", "--type", "t", "--queue", "night"});
+  ask(server, {"schedule", "trigger", "s"});
+  const auto fired = ask(server, {"task", "list", "--type", "t"}).at("tasks").at(0);
+  CHECK(fired.at("spec").at("retry").at("max_attempts") == 7);
 }
