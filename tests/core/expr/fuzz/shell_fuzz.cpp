@@ -28,6 +28,9 @@ std::optional<std::string> probe_after(const std::string& script, const std::str
   if (!filled) return std::nullopt;
   const std::size_t mark = filled->rfind(probe_mark);
   if (filled->find(expr::shell_hole) != std::string::npos || mark == std::string::npos) std::abort();
+  // In `sh -c VALUE` the value is code, which submit warns of, so it may change the context.
+  const auto is_code = [](const expr::shell_value& value) { return !value.evaluator.empty(); };
+  if (std::any_of(values.begin(), values.end() - 1, is_code)) return std::nullopt;
   return filled->substr(mark);
 }
 
