@@ -102,12 +102,11 @@ test("a completed array counts and links its failed items, and retries just thos
 
 test("a completed plan retries its failed items", async () => {
   const task = { type: "process", payload: { script: `! mkdir ${system.folder}/item-$HIVE_ITEM` }, retry: { max_attempts: 1 }, fan_out: { items: [1], max_failures: 1 } };
-  const { plan_id } = await system.node.api<{ plan_id: string }>("POST", "/plans", { document: { steps: [{ name: "each", task }] } });
+  const { plan_id, first_step_task_id } = await system.node.api<Record<string, string>>("POST", "/plans", { document: { steps: [{ name: "each", task }] } });
   const { page } = await show(`/plans/${plan_id}`);
   await page.getByRole("button", { name: "Retry failed items" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Retry failed items" }).click();
-  const completed = () => system.node.api<{ tasks: { item?: number }[] }>("GET", `/tasks?plan_id=${plan_id}&state=completed`);
-  await until("the retried item", async () => (await completed()).tasks.some((one) => one.item === 1));
+  await until("the retried item", async () => (await read(first_step_task_id)).items?.completed === 1);
   await page.close();
 });
 

@@ -2,7 +2,7 @@ import { useRef, useState } from "preact/hooks";
 import { useLocation } from "wouter-preact";
 import { nodeTime } from "../api/live";
 import { useQuery, useRead } from "../api/query";
-import type { Plan, TaskList } from "../api/types";
+import type { ItemCounts, Plan, TaskList } from "../api/types";
 import { isFinal } from "../api/types";
 import { workerName } from "../api/workers";
 import { Action } from "../parts/actions";
@@ -43,10 +43,10 @@ function Failures({ id, countFailed }: { id: string; countFailed: number }) {
   );
 }
 
-/** A plan completes with failed items if its steps allow that many failures. */
+/** A plan completes with failed items if its steps allow that many failures. Looks at the first 1,000 steps. */
 function RetryItems({ id, onDone }: { id: string; onDone: () => void }) {
-  const ended = useQuery<TaskList>(`/tasks?plan_id=${id}&state=failed&state=canceled&limit=200`).data?.tasks ?? [];
-  if (!ended.some((one) => one.array_task_id)) return null;
+  const steps = useQuery<{ steps: { items?: ItemCounts }[] }>(`/plans/${id}?with_steps=true`, false).data?.steps ?? [];
+  if (!steps.some(({ items }) => items && items.failed + items.canceled > 0)) return null;
   return <Action isMain label="Retry failed items" operation="ControlPlan" path={`/plans/${id}/retry`} done="Retrying failed items" onDone={onDone} ask="The failed and canceled items will run again. Steps that have already run are not repeated." />;
 }
 
