@@ -56,7 +56,7 @@ bool has_newer_field(const Message& message) {
 
 bool uses_newer_fields(const caf::message& request) {
   const auto unpacked = unpack_message(request);
-  return unpacked.get() != nullptr && has_newer_field(*unpacked.get());
+  return unpacked != nullptr && has_newer_field(*unpacked);
 }
 
 error node_is_too_old() {

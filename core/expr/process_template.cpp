@@ -10,6 +10,7 @@
 #include "core/expr/shell/command_words.hpp"
 #include "core/expr/shell/shell_context.hpp"
 #include "core/expr/shell/shell_script.hpp"
+#include "core/expr/spelling.hpp"
 #include "core/expr/text_template.hpp"
 
 namespace hive::expr {

@@ -1,6 +1,7 @@
 // libFuzzer target (scripts/dev/fuzz shell) for the scanner of shell scripts. It runs no shell. The input is a value, a
 // byte 0xFF, and a script with a NUL wherever the value goes.
 #include <algorithm>
+#include <cctype>
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
@@ -45,9 +46,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string script{input.substr(split + 1)};
   if (!value.empty()) (void)probe_after(script, value, false);
   // Whatever a quoted value contains, it leaves the rest of the script in the same context. The added characters keep
-  // it from naming a shell or an option, which would rightly change how later words are read.
+  // it from naming a shell, and both forms have the same letters, because after `sh -` those are options.
+  std::string letters = value;
+  std::erase_if(letters, [](char one) { return std::isalpha(static_cast<unsigned char>(one)) == 0; });
   const auto hostile = probe_after(script, "%=" + value + "%", true);
-  const auto plain = probe_after(script, "%=%", true);
+  const auto plain = probe_after(script, "%=" + letters + "%", true);
   if (hostile && plain && *hostile != *plain) std::abort();
   return 0;
 }
