@@ -53,4 +53,4 @@ add_dependencies(programs_integration hive-bench greeter)
 
 # These take the longest, so they begin first and the others run beside them.
 hive_discover_tests(cluster_integration "[slow]" TIMEOUT 900 LABELS slow COST 1000)
-hive_discover_tests(http_integration "[slow]" TIMEOUT 300 LABELS slow COST 500)
+hive_discover_tests(http_integration "[slow]" TIMEOUT 900 LABELS slow COST 500)

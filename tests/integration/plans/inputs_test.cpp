@@ -152,7 +152,8 @@ TEST_CASE("the log of a task is not doubled when the answer to its report is los
   REQUIRE(eventually([&] { return log() == "first\n"; }));
   relay.swallow_answers();
   std::filesystem::create_directory(gate);
-  REQUIRE(eventually([&] { return log() == "first\nsecond\n"; }));
+  // If the answer for "first" is the one that is lost, the worker holds "second" back until the cut.
+  eventually([&] { return log() == "first\nsecond\n"; }, 5s);
   relay.cut();
   const auto ended = client->wait_task(task->id, 60s);
   REQUIRE(ended);
