@@ -40,6 +40,10 @@ struct error {
   std::string field;
 };
 
+/// The `field` of a refused registration that will be accepted once all members run a newer release. A new cluster
+/// also refuses for a moment, until it has agreed on its rules level, so workers keep trying.
+inline constexpr const char* rules_level_field = "rules_level";
+
 /// "invalid_argument: priority must be ... (field: spec.priority)".
 std::string to_string(const error& failure);
 

@@ -9,6 +9,7 @@
 namespace hive {
 
 inline bool uses_level_20(const v1::TaskSpec& spec) {
+  if (!spec.files().empty() || !spec.input_files().empty() || !spec.outputs().empty() || spec.has_cache()) return true;
   if (spec.fan_out().range_digits() != 0 || !spec.fan_out().number_spellings().empty()) return true;
   return !spec.description().empty() || !spec.stage().empty() || !spec.annotations().empty();
 }
@@ -20,7 +21,15 @@ bool uses_level_20(const Update& update) {
   return update.has_stage() || !update.annotations().empty() || !update.remove_annotations().empty() || update.force();
 }
 
+inline bool uses_level_20(const v1::CancelTasksRequest& request) { return request.is_immediate(); }
+
+/// Whether the report belongs to a durable function.
+inline bool uses_journal(const v1::TaskReport& report) {
+  return report.has_record() || report.has_suspended() || report.has_restarted() || report.has_journal();
+}
+
 inline bool uses_level_20(const v1::ListTasksRequest& request) {
+  if (request.waits_for_approval() || request.parent_task_id() != 0) return true;
   return !request.stage().empty() || !request.annotations().empty() || request.with_payload() || request.with_result();
 }
 

@@ -13,6 +13,7 @@
 #include "client/types.hpp"
 #include "config/config.hpp"
 #include "hive/v1/cluster.pb.h"
+#include "hive/v1/definition.pb.h"
 #include "hive/v1/limit.pb.h"
 #include "hive/v1/schedule.pb.h"
 #include "hive/v1/token.pb.h"
@@ -48,6 +49,11 @@ class async_client {
   future<v1::GetTaskLogsResponse> get_task_logs(task_id id, std::uint64_t offset = 0, std::uint32_t limit_bytes = 0);
   future<v1::ExplainTaskResponse> explain_task(task_id id);
   future<v1::Task> wait_task(task_id id, milliseconds timeout);
+  future<task_change> cancel_task_now(task_id id, std::string message = {}, std::string expected_revision = {});
+  future<v1::GetJournalResponse> journal(v1::GetJournalRequest request);
+  future<v1::SignalTaskResponse> signal(v1::SignalTaskRequest request);
+  future<v1::ApproveTaskResponse> approve(v1::ApproveTaskRequest request);
+  future<v1::RerunTaskResponse> rerun(v1::RerunTaskRequest request);
 
   future<v1::RegisterWorkerResponse> register_worker(v1::WorkerSpec spec);
   future<v1::HeartbeatResponse> update_worker_heartbeat(worker_id id);
@@ -79,6 +85,7 @@ class async_client {
   future<v1::PlanState> cancel_whole_plan(plan_id id, std::string message = {}, std::string expected_revision = {});
   future<v1::PlanState> retry_plan(plan_id id, std::string message = {}, std::string expected_revision = {});
   future<v1::AnswerStepResponse> answer_step(v1::AnswerStepRequest request);
+  future<v1::RerunPlanResponse> rerun_plan(v1::RerunPlanRequest request);
   future<v1::ExplainTaskResponse> explain_step(plan_id plan, std::string step);
   future<v1::Plan> wait_plan(plan_id id, milliseconds timeout);
 
@@ -126,6 +133,14 @@ class async_client {
   future<v1::PauseScheduleResponse> pause_schedule(std::string name, std::string message = {});
   future<v1::ResumeScheduleResponse> resume_schedule(std::string name);
   future<v1::TriggerScheduleResponse> trigger_schedule(v1::TriggerScheduleRequest request);
+
+  future<v1::SubmitPlanFileResponse> submit_plan_file(v1::SubmitPlanFileRequest request);
+  future<v1::DefinePlanResponse> define_plan(v1::DefinePlanRequest request);
+  future<v1::GetDefinitionResponse> get_definition(std::string name, std::uint32_t version = 0);
+  future<v1::ListDefinitionsResponse> list_definitions(v1::ListDefinitionsRequest request = {});
+  future<v1::DeleteDefinitionResponse> delete_definition(std::string name);
+  future<v1::RunDefinitionResponse> run_definition(v1::RunDefinitionRequest request);
+  future<v1::ListDefinitionRunsResponse> list_definition_runs(v1::ListDefinitionRunsRequest request);
 
  private:
   std::shared_ptr<channel> channel_;
@@ -197,6 +212,21 @@ class client {
   /// Blocks until the task is final and answers it with its result; deadline_exceeded after `timeout`.
   result<v1::Task> wait_task(task_id id, milliseconds timeout);
 
+  // ---- durable functions -----------------------------------------------------------------------
+
+  /// As cancel_task, but a durable function gets no time to undo its work.
+  result<task_change> cancel_task_now(task_id id, std::string message = {}, std::string expected_revision = {});
+  /// One page of a task's journal.
+  result<v1::GetJournalResponse> journal(v1::GetJournalRequest request);
+  /// Sends a signal once: an idempotency key is generated if the request has none. failed_precondition if the task has
+  /// ended; resource_exhausted if it has too many signals that it has not taken.
+  result<v1::SignalTaskResponse> signal(v1::SignalTaskRequest request);
+  /// Approves or rejects. failed_precondition: no such approval is open; permission_denied: others have to answer. Not
+  /// sent again after a lost connection.
+  result<v1::ApproveTaskResponse> approve(v1::ApproveTaskRequest request);
+  /// Creates a new task that starts with a part of a finished task's journal.
+  result<v1::RerunTaskResponse> rerun(v1::RerunTaskRequest request);
+
   // ---- workers ---------------------------------------------------------------------------------
 
   /// Registers a worker by hand: nothing is pushed to it, and only heartbeats keep it active. A process that
@@ -246,6 +276,9 @@ class client {
   /// Approves or rejects. not_found: no such step; failed_precondition: it is no approval, does not wait yet, or has
   /// been answered; permission_denied: others have to answer. Not sent again after a lost connection.
   result<v1::AnswerStepResponse> answer_step(v1::AnswerStepRequest request);
+  /// Starts a new plan that reuses the results of a finished one, or with `dry_run` only says what it would reuse.
+  /// failed_precondition: the plan has not ended.
+  result<v1::RerunPlanResponse> rerun_plan(v1::RerunPlanRequest request);
   /// explain_task by the name of a step; NAME[INDEX] is an item.
   result<v1::ExplainTaskResponse> explain_step(plan_id plan, std::string step);
   /// Blocks until the plan is final; deadline_exceeded after `timeout`.
@@ -348,6 +381,21 @@ class client {
   /// Fires now, or for its times in a range of the past, whatever else runs. Sent once, as delete_schedule.
   result<v1::TriggerScheduleResponse> trigger_schedule(v1::TriggerScheduleRequest request);
 
+  /// Has the node read a YAML or JSON plan file and submit it, or only check it. Errors name the line and the path.
+  result<v1::SubmitPlanFileResponse> submit_plan_file(v1::SubmitPlanFileRequest request);
+  /// Stores a plan as the next version of a definition, unless the newest version has the same content.
+  result<v1::DefinePlanResponse> define_plan(v1::DefinePlanRequest request);
+  /// Reads one version of a definition; 0 is the newest.
+  result<v1::GetDefinitionResponse> get_definition(std::string name, std::uint32_t version = 0);
+  /// Lists the newest version of each definition, by name.
+  result<v1::ListDefinitionsResponse> list_definitions(v1::ListDefinitionsRequest request = {});
+  /// Deletes all versions; the runs remain. failed_precondition while a schedule starts the definition. Sent once.
+  result<v1::DeleteDefinitionResponse> delete_definition(std::string name);
+  /// Starts a plan from a definition. Without an idempotency key it gets a random one, so that retries are safe.
+  result<v1::RunDefinitionResponse> run_definition(v1::RunDefinitionRequest request);
+  /// Lists a definition's runs, newest first.
+  result<v1::ListDefinitionRunsResponse> list_definition_runs(v1::ListDefinitionRunsRequest request);
+
   /// Writes a consistent copy of the node's whole state to `file`: everything that was acknowledged before the call is
   /// in it. The node serves meanwhile. The bytes go to FILE.part, which gets its name (and replaces what has it) once
   /// it is complete and on disk. Answers the size. Blocks, for the copying and the way, however long they take.
@@ -363,6 +411,8 @@ class client {
   [[nodiscard]] std::string endpoint() const;
 
  private:
+  friend class file_client;  // client/files.hpp
+
   std::shared_ptr<channel> channel_;
   std::shared_ptr<event_bus> event_bus_;
 };

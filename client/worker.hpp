@@ -8,13 +8,16 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "client/compatibility.hpp"
+#include "client/durable.hpp"
 #include "client/types.hpp"
 #include "config/config.hpp"
+#include "hive/v1/plan.pb.h"
 
 namespace hive {
 
@@ -25,6 +28,8 @@ struct running_task;
 struct task_output {
   std::string payload;
   std::string content_type = "application/json";
+  /// The task's outputs and the files that the payload names, uploaded with file_client (client/files.hpp).
+  std::vector<v1::NamedFile> files{};
 };
 
 /// Why it did not work. A retryable failure is tried again as the task's retry policy says.
@@ -38,6 +43,8 @@ struct task_failure {
   std::chrono::milliseconds hold_limits{0};
   /// The delay before the retry, at most 30 days; 0: the backoff of the task's retry policy.
   std::chrono::milliseconds retry_after{0};
+  /// The outputs to keep although the task failed.
+  std::vector<v1::NamedFile> files{};
 };
 
 /// The handler stopped because it was asked to. If nobody had asked it is a retryable failure. A handler that has seen
@@ -140,7 +147,54 @@ class task_context {
   /// deadline() on this machine's system clock.
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> system_deadline() const;
 
+  // Durable functions (docs/use/durable-functions.md). These calls keep a journal: when the handler runs again, each
+  // returns what it returned before. Values are JSON texts. Names have 1 to 128 bytes and no '#', and each name belongs
+  // to one thread. Any of them may throw durable::suspended or durable::canceled.
+
+  /// Runs `body` unless its result is recorded, and returns once the result is durable. An exception is retried as
+  /// `retry` says (default: the task's policy); after the last try this throws durable::step_failed.
+  std::string step(std::string_view name, const std::function<std::string()>& body, const v1::RetryPolicy& retry = {});
+  /// A step without a value.
+  template <class Body>
+  requires std::is_void_v<std::invoke_result_t<Body&>>
+  void step(std::string_view name, Body body, const v1::RetryPolicy& retry = {}) {
+    step(name, std::function<std::string()>{[&body] { return body(), std::string{}; }}, retry);
+  }
+  /// Inside a step: an idempotency key that is the same for all its tries. Empty elsewhere.
+  [[nodiscard]] std::string step_key() const;
+  /// Waits without holding a slot. The end is fixed when the sleep begins.
+  void sleep(std::string_view name, milliseconds duration);
+  /// Takes the next signal of this name. Returns nothing after the timeout.
+  std::optional<std::string> signal(std::string_view name, std::optional<milliseconds> timeout = {});
+  /// Waits for a person's answer.
+  durable::answer approval(std::string_view name, const durable::approval_options& options = {});
+  /// Runs a child task and returns its result, or throws durable::call_failed. An array returns its counts.
+  std::string call(std::string_view type, std::string payload = {});
+  std::string call(v1::TaskSpec child);
+  /// Runs a plan as a child.
+  std::string call(v1::PlanDocument plan);
+  /// Like call(), but returns a handle at once. Children are created together, at the next call that waits.
+  durable::handle start(std::string_view type, std::string payload = {}, durable::call_options options = {});
+  durable::handle start(v1::TaskSpec child, durable::call_options options = {});
+  durable::handle start(v1::PlanDocument plan, durable::call_options options = {});
+  /// Like sleep(), signal() and approval(), but return a handle for first() and all().
+  durable::handle start_sleep(std::string_view name, milliseconds duration);
+  durable::handle start_signal(std::string_view name, std::optional<milliseconds> timeout = {});
+  durable::handle start_approval(std::string_view name, const durable::approval_options& options = {});
+  /// Waits until all have ended, then returns their values or throws the first failure in the list.
+  std::vector<std::string> all(const std::vector<durable::handle>& handles);
+  /// Returns the index of the handle that ended first. The others go on, and a signal that loses is not taken.
+  std::size_t first(const std::vector<durable::handle>& handles);
+  /// False in runs that had passed this point before the call was added, and true in all others.
+  bool changed(std::string_view name);
+  /// From now on, fail the task instead of starting new work while recorded entries were not asked for.
+  void fail_on_change();
+  /// Begins again under the same id, with this payload and an empty journal.
+  [[noreturn]] void restart(std::string payload);
+
  private:
+  [[nodiscard]] durable::replayer& journal() const;
+
   worker_session& session_;
   std::shared_ptr<running_task> task_;
 };
@@ -166,7 +220,10 @@ struct worker_options {
   // How long the worker may be silent or disconnected before the node requeues its tasks. At most 1 h; 0: as the node's
   // setting workers.grace_ms says.
   milliseconds grace{0};
-  std::string metadata{};  // JSON for people and tools, at most 64 KiB
+  std::string metadata{};      // JSON for people and tools, at most 64 KiB
+  bool replay_always = false;  // for tests: durable functions are suspended and replayed after every entry
+  // The handlers fetch TaskSpec.files and input_files, and store TaskSpec.outputs. Other workers get no such tasks.
+  bool supports_files = false;
 };
 
 enum class worker_status { idle, connecting, active, draining, stopped };

@@ -2,12 +2,13 @@
 # names lead to the sources, for the examples, which are built here and against an installed hive.
 set(hive_public_headers
     base/errc.hpp base/ids.hpp base/packed_plan.hpp base/result.hpp config/config.hpp
-    client/client.hpp client/compatibility.hpp client/event_bus.hpp client/types.hpp client/worker.hpp
+    client/client.hpp client/compatibility.hpp client/durable.hpp client/event_bus.hpp client/files.hpp client/types.hpp
+    client/worker.hpp
     # The SDK does not need these, but release 0.1.0 installed them.
     base/nearest_name.hpp base/utf8.hpp config/json_text.hpp config/logging.hpp config/repeated_line.hpp
     config/settings_loader.hpp config/settings_table.hpp)
 # Of proto/hive/v1.
-set(hive_public_messages status task worker plan token event api plan_api cluster limit bulk schedule webhook)
+set(hive_public_messages status task files worker plan token event api plan_api cluster limit bulk schedule definition webhook)
 
 set(hive_public_include_folder ${PROJECT_BINARY_DIR}/public_include)
 foreach(header IN LISTS hive_public_headers)

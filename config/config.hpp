@@ -99,6 +99,16 @@ struct node_config {
     std::uint32_t readers_max = 512;
     std::uint32_t keep_percent_max = 85;  // of the room in the map and on the disk; 0: off
   } storage;
+  /// Where the bytes of files are kept.
+  struct {
+    std::string store;  // a folder, or s3://BUCKET/PREFIX; empty: DATA/files, and in a cluster none
+    std::string s3_endpoint;
+    std::string s3_region = "us-east-1";
+    std::string s3_keys_file;
+    std::string s3_ca_file;       // empty: the system's CA bundle
+    std::uint64_t bytes_max = 0;  // 0: half of the folder's disk; no limit for S3
+    std::int64_t hold_ms = 24LL * 3600 * 1000;
+  } files;
   struct {
     std::uint32_t batch_commands_max = 4096;
     std::uint64_t batch_bytes_max = 16 << 20;
@@ -143,6 +153,9 @@ struct node_config {
     std::string ca_file;   // empty: the system's CA bundle
     std::string proxy;     // empty: connect directly
   } tracing;
+  struct {
+    bool skip_time = false;
+  } testing;
 };
 
 /// What a client or worker program is told: section [client] of hive.toml (its log settings are

@@ -130,7 +130,7 @@ const std::vector<std::string>& log_components() {
       "metrics",         "config",      "client",          "worker",       "executor",
       "hivectl",         "gate",        "cluster",         "replicator",   "clock",
       "cluster_manager", "copy_server", "plan_intake",     "pulse",        "purger",
-      "scheduler",       "tracer",      "webhook_sender"};
+      "scheduler",       "tracer",      "webhook_sender",  "files"};
   return names;
 }
 

@@ -43,6 +43,7 @@ const std::string& section_title(const std::string& section) {
       {"node", "The node's data directory, addresses and connections."},
       {"http", "The HTTP API and the dashboard."},
       {"webhooks", "Outgoing webhooks."},
+      {"files", "The store for files between tasks."},
       {"tracing", "OpenTelemetry traces."},
       {"plain", "Authentication of local users, who need no certificate or token."},
       {"tls", "TLS is enabled when all three files are set. See docs/operate/security.md."},

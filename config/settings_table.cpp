@@ -199,6 +199,10 @@ std::vector<setting> outgoing_sections(node_config& config) {
        "PEM file with CA certificates to trust for the collector, besides the system's bundle or SSL_CERT_FILE.", 0, 0,
        nullptr, "a path or empty"},
       {"tracing", "proxy", &config.tracing.proxy, "HTTP proxy for the collector.", 0, 0, check_url, "a URL or empty"},
+      {"testing", "skip_time", &config.testing.skip_time,
+       "For tests only: whenever no task is queued or running, move the node's clock to the end of the next wait. "
+       "Never "
+       "use it with data that you need."},
   };
 }
 
@@ -334,6 +338,28 @@ std::vector<setting> session_sections(node_config& config) {
   };
 }
 
+std::vector<setting> files_section(node_config& config) {
+  auto& files = config.files;
+  return {
+      {"files", "store", &files.store,
+       "A folder, or s3://BUCKET/PREFIX. All members of a cluster must reach the same store. If empty, a single node "
+       "uses the folder files in node.data_dir, and a cluster refuses files.",
+       0, 0, nullptr, "a path, an s3:// URL or empty"},
+      {"files", "s3_endpoint", &files.s3_endpoint, "URL of the S3 server, without the bucket.", 0, 0, check_url,
+       "a URL or empty"},
+      {"files", "s3_region", &files.s3_region, "Region for signing S3 requests.", 0, 0, check_not_empty, "a name"},
+      {"files", "s3_keys_file", &files.s3_keys_file, "File with one line, ACCESS_KEY:SECRET_KEY.", 0, 0, nullptr,
+       "a path or empty"},
+      {"files", "s3_ca_file", &files.s3_ca_file, "PEM file with further CA certificates to trust for the S3 server.", 0,
+       0, nullptr, "a path or empty"},
+      or_zero({"files", "bytes_max", &files.bytes_max,
+               "Maximum size of all files. Above it, the oldest cache entries are dropped, and then uploads are "
+               "refused. 0 means half of the folder's disk, and no limit for S3.",
+               mib, 1'048'576 * gib}),
+      {"files", "hold_ms", &files.hold_ms, "How long to keep an upload that nothing uses.", second_ms, year_ms},
+  };
+}
+
 void add(std::vector<setting>& all, std::vector<setting> more) {
   all.insert(all.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
 }
@@ -349,6 +375,7 @@ std::vector<setting> settings_of(node_config& config) {
   add(all, cluster_section(config));
   add(all, log_settings(config.log, "log", ""));
   add(all, storage_sections(config));
+  add(all, files_section(config));
   add(all, work_sections(config));
   add(all, session_sections(config));
   return all;

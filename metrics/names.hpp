@@ -60,6 +60,10 @@ inline constexpr metric events_committed{"hive_events_committed_total", "Events 
 inline constexpr metric workers_lost{"hive_workers_lost_total", "Workers declared lost."};
 inline constexpr metric schedules_fired{"hive_schedule_fired_total", "Scheduled runs that created a task or plan."};
 inline constexpr metric schedules_skipped{"hive_schedule_skipped_total", "Scheduled runs that were skipped."};
+// Durable functions.
+inline constexpr metric journal_records{"hive_journal_records_total", "Journal entries that were opened or closed."};
+inline constexpr metric tasks_suspended{"hive_tasks_suspended_total", "Times that a durable function was suspended."};
+inline constexpr metric signals_sent{"hive_signals_total", "Signals that tasks received."};
 // Requests and actors.
 inline constexpr metric requests_refused{"hive_requests_refused_total", "Requests answered with an error."};
 inline constexpr metric mailbox_depth{"hive_mailbox_messages", "Messages waiting in an actor's mailbox."};

@@ -137,6 +137,9 @@ struct node_probe::state {
   Counter& workers_lost = counter(*registry, names::workers_lost);
   Counter& schedules_fired = counter(*registry, names::schedules_fired);
   Counter& schedules_skipped = counter(*registry, names::schedules_skipped);
+  Counter& journal_records = counter(*registry, names::journal_records);
+  Counter& tasks_suspended = counter(*registry, names::tasks_suspended);
+  Counter& signals_sent = counter(*registry, names::signals_sent);
   Counter& subscribers_dropped = counter(*registry, names::subscribers_dropped);
   Counter& scrape_failures = counter(*registry, names::scrape_failures);
   Gauge& subscribers = gauge(*registry, names::subscribers);
@@ -195,6 +198,11 @@ void node_probe::state::count(const v1::TaskEvent& event) {
 }
 
 void node_probe::event_committed(const v1::Event& event) {
+  if (const v1::TaskEvent& task = event.task(); !task.is_published()) {
+    if (task.name() == "task.recorded") state_->journal_records.Increment();
+    if (task.name() == "task.suspended") state_->tasks_suspended.Increment();
+    if (task.name() == "task.signaled") state_->signals_sent.Increment();
+  }
   state_->events.Increment();
   state_->recent.add(event);
   if (event.has_task()) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -23,6 +24,8 @@ struct store_options {
   /// A commit of large rows goes straight to the data file, which takes longer than the log but spares a second write.
   /// Not for a writer that others wait to hear from.
   bool writes_through = true;
+  /// How long rows wait for a checkpoint. Longer means fewer writes of the same page, and slower searches in memory.
+  std::chrono::milliseconds checkpoint_interval{200};
 };
 
 struct storage_figures {

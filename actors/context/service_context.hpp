@@ -26,6 +26,7 @@ namespace hive {
 
 class poster;
 class peer_network;
+class piece_store;
 
 /// A text that one thread writes and others read.
 class shared_text {
@@ -71,6 +72,10 @@ struct service_context {
   std::shared_ptr<cluster_view> cluster;  // null: the node stands alone
   std::shared_ptr<peer_network> peers;    // in a cluster
   std::shared_ptr<hive::poster> poster;   // null: nothing is sent to others
+  std::shared_ptr<piece_store> pieces;    // null: files are refused
+  /// Why the file store does not work; empty: it does. Kept by file_service, like its limit (0: none).
+  shared_text file_store_trouble;
+  std::atomic<std::uint64_t> file_bytes_max{0};
   /// Who is at the other end of which connection.
   std::shared_ptr<gate::peer_table> processes = std::make_shared<gate::peer_table>();
   mailbox_table mailboxes;

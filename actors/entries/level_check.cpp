@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "base/level_20_fields.hpp"
 #include "core/machine/commands.hpp"
 #include "core/machine/rules_level.hpp"
 
@@ -12,6 +13,7 @@ namespace {
 std::string_view find_newer_worker_field(const v1::Command& command) {
   if (command.register_worker().spec().grace_ms() != 0) return "spec.grace_ms";
   if (!command.register_worker().spec().metadata().empty()) return "spec.metadata";
+  if (uses_journal(command.report())) return "journal";
   if (command.report().failed().has_error()) return "failed.error";
   return command.report().failed().retry_after_ms() != 0 ? "failed.retry_after_ms" : "";
 }
@@ -23,6 +25,8 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
   if (level < core::level_20) {
     // To a worker, failed_precondition means that its lease or session is over. It can send the rest again.
     const std::string_view field = find_newer_worker_field(command);
+    if (!field.empty() && command.has_register_worker())
+      return error{errc::invalid_argument, std::string{field} + ": " + too_old, rules_level_field};
     if (!field.empty()) return error{errc::invalid_argument, too_old, std::string{field}};
     if (command.has_register_worker()) command.mutable_register_worker()->mutable_spec()->clear_type_modules();
   }

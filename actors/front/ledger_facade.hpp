@@ -99,6 +99,7 @@ class change_batch {
     item.set_state(outcome.state());
     item.set_is_replay(outcome.is_replay());
     item.set_attempt(outcome.attempt());
+    if (outcome.has_journal()) item.mutable_journal()->Swap(outcome.mutable_journal());
   }
   template <class Response>
   static Response to_response(std::vector<v1::TaskResultItem>&& items) {

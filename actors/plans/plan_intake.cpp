@@ -215,6 +215,7 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   document.set_max_parallel(request.document().max_parallel());
   document.set_finally_timeout_ms(request.document().finally_timeout_ms());
   document.set_description(request.document().description());
+  *document.mutable_no_cache() = request.document().no_cache();
   *document.mutable_labels() = request.document().labels();
   *document.mutable_limits() = held;
   begin.set_step_count(static_cast<std::uint32_t>(validated->steps.size()));

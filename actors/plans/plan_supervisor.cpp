@@ -5,7 +5,9 @@
 #include "actors/context/cluster_view.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "actors/plans/definition_requests.hpp"
 #include "actors/plans/plan_intake.hpp"
+#include "actors/plans/plan_rerun.hpp"
 #include "actors/plans/schedule_requests.hpp"
 #include "core/queries/queries.hpp"
 
@@ -199,6 +201,7 @@ plan_supervisor_service::behavior_type plan_supervisor(
       state.reads.handler(state, get_next_step),
       state.reads.handler(state, check_dependencies),
       guarded(self, [&state](const v1::AnswerStepRequest& request) { return state.on_answer(request); }),
+      guarded(self, [&state](v1::RerunPlanRequest& request) { return rerun_plan(state, request); }),
       guarded(self, [&state](v1::ControlPlanRequest& request) { return state.on_control(request); }),
       guarded(self, [&state](v1::SetScheduleRequest& request) { return set_schedule(state, request); }),
       guarded(self, [&state](const v1::GetScheduleRequest& request) { return get_schedule(state, request); }),
@@ -207,6 +210,13 @@ plan_supervisor_service::behavior_type plan_supervisor(
       guarded(self, [&state](const v1::PauseScheduleRequest& request) { return pause_schedule(state, request); }),
       guarded(self, [&state](const v1::ResumeScheduleRequest& request) { return resume_schedule(state, request); }),
       guarded(self, [&state](const v1::TriggerScheduleRequest& request) { return trigger_schedule(state, request); }),
+      guarded(self, [&state](v1::SubmitPlanFileRequest& request) { return submit_plan_file(state, request); }),
+      guarded(self, [&state](v1::DefinePlanRequest& request) { return define_plan(state, request); }),
+      guarded(self, [&state](v1::GetDefinitionRequest& request) { return get_definition(state, request); }),
+      guarded(self, [&state](v1::ListDefinitionsRequest& request) { return list_definitions(state, request); }),
+      guarded(self, [&state](v1::DeleteDefinitionRequest& request) { return delete_definition(state, request); }),
+      guarded(self, [&state](v1::RunDefinitionRequest& request) { return run_definition(state, request); }),
+      guarded(self, [&state](v1::ListDefinitionRunsRequest& request) { return list_definition_runs(state, request); }),
       guarded(self, [&state](caf::tick_atom) { state.on_tick(); }),
   };
 }

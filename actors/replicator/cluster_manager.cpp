@@ -130,6 +130,14 @@ caf::result<v1::RevokeTokenResponse> cluster_manager_state::on_revoke_token(cons
   return delegate_to<v1::RevokeTokenResponse>(self, writer, std::move(change));
 }
 
+template <class Request, class Response>
+static auto file_handler(cluster_manager_state& state) {
+  return guarded(state.self, [&state](Request& request) -> caf::result<Response> {
+    state.files->take(*state.self, request);
+    return caf::delegated<Response>{};
+  });
+}
+
 cluster_manager_service::behavior_type cluster_manager(
     cluster_manager_service::stateful_pointer<cluster_manager_state> self, service_context_ptr context,
     ledger_actor writer, replicator_actor member, copy_server_actor copies) {
@@ -139,6 +147,7 @@ cluster_manager_service::behavior_type cluster_manager(
   state.writer = std::move(writer);
   state.member = std::move(member);
   state.copies = std::move(copies);
+  state.files = std::make_unique<file_service>(self->system(), state.context, state.writer);
   return {
       guarded(self, [&state](const v1::ClusterStatusRequest&) { return state.on_status(); }),
       guarded(self, [&state](const v1::ChangeClusterRequest& request) { return state.on_change(request); }),
@@ -152,6 +161,17 @@ cluster_manager_service::behavior_type cluster_manager(
                 return core::list_tokens(*state.context->store->read());
               }),
       guarded(self, [&state](const v1::RevokeTokenRequest& request) { return state.on_revoke_token(request); }),
+      file_handler<v1::WantPiecesRequest, v1::WantPiecesResponse>(state),
+      file_handler<v1::PutPieceRequest, v1::PutPieceResponse>(state),
+      file_handler<v1::AddTreeRequest, v1::AddTreeResponse>(state),
+      file_handler<v1::GetTreeRequest, v1::GetTreeResponse>(state),
+      file_handler<v1::GetTaskTreeRequest, v1::GetTreeResponse>(state),
+      file_handler<v1::GetPieceRequest, v1::GetPieceResponse>(state),
+      file_handler<v1::GetTaskPieceRequest, v1::GetPieceResponse>(state),
+      file_handler<v1::CheckFilesRequest, v1::CheckFilesResponse>(state),
+      file_handler<v1::AdoptFileStoreRequest, v1::AdoptFileStoreResponse>(state),
+      file_handler<v1::ListCacheRequest, v1::ListCacheResponse>(state),
+      file_handler<v1::DropCacheRequest, v1::DropCacheResponse>(state),
       guarded(self, [&state](const v1::PeerHelloRequest& request) { return state.on_peer_hello(request); }),
   };
 }

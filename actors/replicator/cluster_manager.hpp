@@ -6,6 +6,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "actors/files/file_service.hpp"
 
 namespace hive {
 
@@ -31,6 +32,7 @@ struct cluster_manager_state {
   ledger_actor writer;
   replicator_actor member;  // null: the node stands alone
   copy_server_actor copies;
+  std::unique_ptr<file_service> files;
 };
 
 /// `member`: null for a node that stands alone.

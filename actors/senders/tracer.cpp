@@ -7,6 +7,7 @@
 #include "actors/senders/task_spans.hpp"
 #include "core/queries/history.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_rows.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive {
@@ -37,9 +38,9 @@ void tracer_state::catch_up(std::uint64_t end_seq) {
   if (next_seq >= end_seq || !context->poster || !leadership_of(*context).is_leader()) return;
   const auto tables = context->store->read();
   const std::uint64_t first = std::max(next_seq, end_seq - std::min(end_seq, caught_up_events_max));
-  tables->scan(core::table::event, core::key{}.u64(first), [&](std::string_view row, std::string_view value) {
-    if (core::read_u64(row, 0) >= end_seq) return false;
-    export_ended(*tables, *core::views::parse_record<v1::Event>(core::table::event, value));
+  core::scan_events(*tables, first, [&](const v1::Event& event) {
+    if (event.seq() >= end_seq) return false;
+    export_ended(*tables, event);
     return true;
   });
 }

@@ -3,6 +3,7 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "actors/tasks/journal_requests.hpp"
 #include "core/explain/hung_attempts.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/queries/queries.hpp"
@@ -160,6 +161,7 @@ caf::result<v1::CancelTasksResponse> task_manager_state::on_cancel(const v1::Can
     command.mutable_cancel_task()->set_task_id(id);
     command.mutable_cancel_task()->set_message(request.message());
     command.mutable_cancel_task()->set_grace_ms(request.grace_ms());
+    command.mutable_cancel_task()->set_is_immediate(request.is_immediate());
   });
 }
 
@@ -241,6 +243,11 @@ task_manager_actor::behavior_type task_manager(task_manager_actor::stateful_poin
       state.reads.handler(state, core::get_task_logs),
       state.reads.handler(state, core::get_step_inputs),
       guarded(self, [&state](const v1::ExplainTaskRequest& request) { return state.on_explain(request); }),
+      guarded(self, [&state](const v1::GetJournalRequest& request) { return on_get_journal(state, request); }),
+      guarded(self, [&state](v1::SignalTaskRequest& request) { return on_signal_task(state, request); }),
+      guarded(self, [&state](v1::SignalByKeyRequest& request) { return on_signal_by_key(state, request); }),
+      guarded(self, [&state](v1::ApproveTaskRequest& request) { return on_approve_task(state, request); }),
+      guarded(self, [&state](v1::RerunTaskRequest& request) { return on_rerun_task(state, request); }),
       guarded(self, [&state](v1::SetLimitRequest& request) { return state.on_set_limit(request); }),
       guarded(self, [&state](const v1::DeleteLimitRequest& request) { return state.on_delete_limit(request); }),
       guarded(self, [&state](const v1::HoldLimitRequest& request) { return state.on_hold_limit(request); }),

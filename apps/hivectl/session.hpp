@@ -87,6 +87,7 @@ void add_hold_commands(CLI::App& app, session& context);
 void add_bulk_commands(CLI::App& app, session& context);
 void add_schedule_commands(CLI::App& app, session& context);
 void add_webhook_commands(CLI::App& app, session& context);
+void add_file_commands(CLI::App& app, session& context);
 void add_view_commands(CLI::App& app, session& context);
 void add_cluster_commands(CLI::App& app, session& context);
 void add_completion_command(CLI::App& app, session& context);

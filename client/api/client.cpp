@@ -144,6 +144,9 @@ result<v1::PlanState> client::retry_plan(plan_id id, std::string message, std::s
 result<v1::AnswerStepResponse> client::answer_step(v1::AnswerStepRequest request) {
   return async().answer_step(std::move(request)).get();
 }
+result<v1::RerunPlanResponse> client::rerun_plan(v1::RerunPlanRequest request) {
+  return async().rerun_plan(std::move(request)).get();
+}
 result<v1::ExplainTaskResponse> client::explain_step(plan_id plan, std::string step) {
   return async().explain_step(plan, std::move(step)).get();
 }

@@ -125,6 +125,11 @@ async_client::future<v1::AnswerStepResponse> async_client::answer_step(v1::Answe
   return ask<v1::AnswerStepResponse>(*channel_, front::plan_supervisor, std::move(request), repeat::never);
 }
 
+async_client::future<v1::RerunPlanResponse> async_client::rerun_plan(v1::RerunPlanRequest request) {
+  if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
+  return ask<v1::RerunPlanResponse>(*channel_, front::plan_supervisor, std::move(request));
+}
+
 async_client::future<v1::ExplainTaskResponse> async_client::explain_step(plan_id plan, std::string step) {
   v1::ExplainTaskRequest request;
   request.set_task_id(plan.value);

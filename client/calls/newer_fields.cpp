@@ -24,12 +24,20 @@ bool is_newer(const Message& message) {
   return one != nullptr && uses_level_20(*one);
 }
 
+bool is_about_sub_plans(const Message& message) {
+  if (const auto* one = dynamic_cast<const v1::StepWait*>(&message)) return !one->signal().empty();
+  if (const auto* one = dynamic_cast<const v1::PlanDocument*>(&message)) return !one->outputs().empty();
+  return dynamic_cast<const v1::SubPlan*>(&message) != nullptr ||
+         dynamic_cast<const v1::RerunPlanRequest*>(&message) != nullptr;
+}
+
 bool has_own_newer_field(const Message& message) {
   if (const auto* one = dynamic_cast<const v1::Limit*>(&message)) return one->reserve_after_ms() != 0;
   if (const auto* one = dynamic_cast<const v1::Queue*>(&message)) return one->retention_ms() != 0;
   if (const auto* one = dynamic_cast<const v1::PlanDocument*>(&message)) return !one->number_spellings().empty();
   if (const auto* one = dynamic_cast<const v1::PlanStepSpec*>(&message))
     return one->trigger() == v1::STEP_TRIGGER_ALL_COMPLETED;
+  if (is_newer<v1::CancelTasksRequest>(message)) return true;
   return is_newer<v1::TaskSpec>(message) || is_newer<v1::TaskStatusUpdate>(message) ||
          is_newer<v1::ListTasksRequest>(message) || is_newer<v1::WorkerSpec>(message) ||
          is_newer<v1::ListWorkersRequest>(message) || is_newer<v1::EventFilter>(message) ||
@@ -38,7 +46,7 @@ bool has_own_newer_field(const Message& message) {
 
 /// Searches all nested messages, so that no request that carries one of the types above is missed.
 bool has_newer_field(const Message& message) {
-  if (has_own_newer_field(message)) return true;
+  if (has_own_newer_field(message) || is_about_sub_plans(message)) return true;
   const auto& reflection = *message.GetReflection();
   std::vector<const FieldDescriptor*> fields;
   reflection.ListFields(message, &fields);

@@ -54,6 +54,7 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
   if (output != nullptr && !(has_stopped && (output->payload.empty() || output->payload == "null"))) {
     body.mutable_completed()->set_result(std::move(output->payload));
     body.mutable_completed()->set_content_type(as_utf8(std::move(output->content_type)));
+    body.mutable_completed()->mutable_files()->Add(output->files.begin(), output->files.end());
     return body;
   }
   auto* returned = std::get_if<task_returned>(&value);
@@ -82,6 +83,7 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
     failed.set_is_retryable(failure->is_retryable);
     failed.set_result(std::move(failure->result));
     failed.set_content_type(as_utf8(std::move(failure->content_type)));
+    failed.mutable_files()->Add(failure->files.begin(), failure->files.end());
     constexpr std::int64_t hold_ms_max = 3'600'000;
     failed.set_hold_limits_ms(std::clamp<std::int64_t>(failure->hold_limits.count(), 0, hold_ms_max));
     constexpr std::int64_t retry_after_ms_max = 30LL * 24 * 3'600'000;

@@ -27,8 +27,7 @@ constexpr const char* component = "worker";
 /// The same registration will be refused again.
 bool is_refused_for_good(const error& failure) {
   if (failure.code == errc::resource_exhausted) return failure.field == "quota";
-  // Also for a moment after a cluster has started, until its leader has heard from all members.
-  if (failure.message.ends_with("upgrade all nodes first")) return false;
+  if (failure.field == rules_level_field) return false;
   return failure.code == errc::invalid_argument || failure.code == errc::permission_denied ||
          failure.code == errc::already_exists;
 }
@@ -86,6 +85,7 @@ v1::WorkerSpec worker_session::make_spec() const {
   spec.set_slots(options_.slots);
   spec.set_grace_ms(options_.grace.count());
   spec.set_metadata(options_.metadata);
+  spec.set_supports_files(options_.supports_files);
   spec.set_incarnation(incarnation_);
   return spec;
 }

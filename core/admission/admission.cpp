@@ -69,7 +69,7 @@ void change_used(machine_state& state, limited_key& key, std::int64_t delta) {
 /// no place in a queue, but the limits that they ask for as a whole.
 std::span<const signature_table::ask> units_of(const entry& one, const v1::TaskStatus& status) {
   const std::span<const signature_table::ask> asks{one.asks};
-  if (status.is_array()) return {};
+  if (status.is_array() || status.has_sub_plan()) return {};
   if (!status.is_plan_parent()) return asks;
   return status.has_limits() ? asks.subspan(1) : asks.first(0);
 }
@@ -211,7 +211,7 @@ void take_units(context& on, const v1::TaskStatus& status) {
     if (asked.key->bounds.interval_us != 0) spend_rate(on, *asked.key, one.full_units(index));
   }
   if (!asks.empty()) use_reservations(on, one);
-  if (status.is_array() || status.is_plan_parent()) return;
+  if (status.is_array() || status.is_plan_parent() || status.has_sub_plan()) return;
   change_borrowed(on.state, one, 1);
   begin_turn(on, one.queue());
   on.state.signatures.update_turn(one.queue());
@@ -220,7 +220,7 @@ void take_units(context& on, const v1::TaskStatus& status) {
 
 void free_units(context& on, const v1::TaskStatus& status) {
   const entry& one = on.state.signatures.at(status.signature_id());
-  const bool is_run = !status.is_array() && !status.is_plan_parent();
+  const bool is_run = !status.is_array() && !status.is_plan_parent() && !status.has_sub_plan();
   if (is_run) change_borrowed(on.state, one, -1);  // first: it frees what a start would take after that
   for (const auto& [asked, units] : units_of(one, status)) {
     change_used(on.state, *asked, -std::int64_t{units});
@@ -361,7 +361,7 @@ void load_admission(machine_state& state, const table_reader& tables) {
   const auto count_held = [&](task_id, const v1::TaskStatus& status) {
     const entry& one = signatures.at(status.signature_id());
     for (const auto& [asked, units] : units_of(one, status)) count_used(state, *asked, units);
-    if (status.is_array() || status.is_plan_parent()) return;
+    if (status.is_array() || status.is_plan_parent() || status.has_sub_plan()) return;
     change_borrowed(state, one, 1);
     fair_key_of(one).advance += advance_of(one);
   };

@@ -1,4 +1,5 @@
 #include "core/arrays/arrays.hpp"
+#include "core/journal/journal.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/steps/places.hpp"
 
@@ -42,6 +43,10 @@ bool admit_array(context& on, task_id id, const v1::TaskStatus& status) {
 
 bool admit_item(context& on, task_id id, v1::TaskStatus& status) {
   array_record array = require_array(on, status.array_id());
+  if (is_active_function(status)) {  // it counts as running
+    if (array.row.has_ending()) undo_item(on, id, status, array.row);
+    return true;
+  }
   if (array.row.has_ending()) {  // it will not have another attempt
     end_item_undone(on, id, status, array.row);
     return false;

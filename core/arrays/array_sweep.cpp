@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "core/arrays/arrays.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/row_budget.hpp"
 
 namespace hive::core {
@@ -23,6 +24,7 @@ void stop_item(context& on, const array_record& array, std::uint32_t index) {
   const task_id id{array.id + index};
   auto status = load_status(on, id);
   if (!status || is_final(status->state())) return;
+  if (undo_item(on, id, *status, array.row)) return;
   if (!is_held(status->state())) return end_item_undone(on, id, *status, array.row);
   if (array.row.sweep() != v1::Array::SWEEP_CANCEL) return;
   request_cancel(on, id, *status, array.row.ending().reason(), {}, array.row.cancel_grace_ms());

@@ -95,6 +95,8 @@ class item_source {
   std::optional<started_item> start_next();
   /// When the last one has been started.
   void store();
+  /// After store(), if other rules have changed the array since.
+  void reload();
   /// Empty of an array without a plan.
   [[nodiscard]] const v1::PlanStep& step() const { return step_; }
 

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "core/arrays/arrays.hpp"
+#include "core/cache/step_cache.hpp"
 #include "core/expr/json.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -164,6 +165,8 @@ std::optional<started_item> item_source::start_next() {
 
 void item_source::store() { store_array(on_, array_); }
 
+void item_source::reload() { array_ = require_array(on_, array_.id); }
+
 void queue_items(context& on, const array_record& array) {
   const v1::TaskStatus head = require_step(on, task_id{array.row.task_id()});
   if (startable_items(array.row) == 0 || !admit_array(on, task_id{array.row.task_id()}, head)) return;
@@ -177,6 +180,12 @@ void queue_items(context& on, const array_record& array) {
       on.work_done += wait_work;
       begin_wait(on, item->id, item->status, items.step());
       continue;
+    }
+    if (items.step().is_cached()) {
+      items.store();
+      const bool must_run = consult_cache_for_item(on, item->id, item->status, items.step());
+      items.reload();
+      if (!must_run) continue;
     }
     if (item->status.state() == v1::TASK_STATE_UNSPECIFIED) {
       enter_ready(on, item->id, item->status, v1::REASON_WAITS_FOR_WORKER, {}, &item->message.spec());

@@ -2,6 +2,8 @@
 
 #include "core/checker/check_run.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_rows.hpp"
+#include "core/records/retention_rows.hpp"
 
 namespace hive::core {
 namespace views {
@@ -23,17 +25,25 @@ void collect_timers(check_run& run) {
     const auto kind = static_cast<timer_kind>(at.size() == timer_key_bytes ? at[8] : 0);
     switch (kind) {
       case timer_kind::total_timeout:  // of a step: counts from the start of its plan
-      case timer_kind::retention:
       case timer_kind::plan_sweep:
+      case timer_kind::sub_plan:
+      case timer_kind::sub_plan_sweep:
+      case timer_kind::signal_wait:
       case timer_kind::plan_upload:
       case timer_kind::release:
       case timer_kind::event_retention:
       case timer_kind::worker_retention:
       case timer_kind::array_sweep:
+      case timer_kind::journal_purge:
+      case timer_kind::child_sweep:
+      case timer_kind::child_end:
       case timer_kind::schedule_start:
       case timer_kind::queue_timeout:  // armed anew while its task is held
       case timer_kind::bulk_change:
         run.timers[{kind, read_u64(at, 9)}] = value;
+        break;
+      case timer_kind::retention:
+        for (const std::uint64_t id : retained_tasks(at, value)) run.timers[{kind, id}] = {};
         break;
       case timer_kind::limit_key:
         run.key_timers.emplace(static_cast<std::int64_t>(read_u64(at, 0)), value);
@@ -42,9 +52,11 @@ void collect_timers(check_run& run) {
       case timer_kind::run_timeout:
       case timer_kind::cancel_grace:
       case timer_kind::plan_deadline:
+      case timer_kind::journal_due:
       case timer_kind::token_expiry:
       case timer_kind::hold_retention:
       case timer_kind::queue_sort:
+      case timer_kind::files:
       case timer_kind::plan_line:
         break;
       default:
@@ -116,11 +128,9 @@ void check_events_and_meta(check_run& run) {
     return value ? read_u64(*value, 0) : 0;
   };
   std::uint64_t expected = 0;
-  run.for_each<v1::Event>(table::event, [&](std::string_view at, const v1::Event& event) {
-    const auto seq = read_u64(at, 0);
+  scan_events(run.tables, 0, [&](const v1::Event& event) {
+    const auto seq = event.seq();
     run.response.set_events(run.response.events() + 1);
-    if (event.seq() != seq)
-      run.violate("event " + std::to_string(seq) + ": its record has a different sequence number");
     if (expected != 0 && seq != expected) {
       run.violate("events " + std::to_string(expected) + " to " + std::to_string(seq - 1) + " are missing");
     }
@@ -129,6 +139,7 @@ void check_events_and_meta(check_run& run) {
                   std::to_string(meta("first_event")));
     }
     expected = seq + 1;
+    return !run.is_full();
   });
   if (expected != 0 && meta("next_event") != expected) {
     run.violate("the last event is " + std::to_string(expected - 1) + ", but meta next_event says " +
@@ -180,14 +191,18 @@ v1::CheckResponse check(const table_reader& tables) {
   try {
     collect_timers(run);
     check_plans(run);
+    check_sub_plans(run);
     check_tasks(run);
     check_task_rows(run);
     check_arrays(run);
+    check_journals(run);
     check_limits(run);
     check_workers(run);
     check_tokens(run);
     check_webhooks(run);
+    check_files(run);
     check_schedules(run);
+    check_definitions(run);
     check_events_and_meta(run);
     if (!run.is_full()) check_counters(run);
     // One whose owner has ended since is missed by nobody, and must not keep a backup from being restored.

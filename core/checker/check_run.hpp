@@ -63,11 +63,15 @@ void collect_timers(check_run& run);
 void check_tasks(check_run& run);
 void check_task_rows(check_run& run);
 void check_plans(check_run& run);
+void check_sub_plans(check_run& run);
 void check_arrays(check_run& run);
+void check_journals(check_run& run);
 void check_limits(check_run& run);
 void check_workers(check_run& run);
 void check_tokens(check_run& run);
+void check_files(check_run& run);
 void check_schedules(check_run& run);
+void check_definitions(check_run& run);
 void check_events_and_meta(check_run& run);
 void check_counters(check_run& run);
 

@@ -42,6 +42,8 @@ bool is_same_uses(const google::protobuf::RepeatedPtrField<v1::LimitUse>& left,
 }
 
 bool is_reason_of(v1::TaskState state, v1::Reason reason) {
+  if (reason == v1::REASON_SUB_PLAN) return state == v1::TASK_STATE_RUNNING;
+  if (reason == v1::REASON_WAITS_FOR_SIGNAL) return state == v1::TASK_STATE_BLOCKED;
   switch (state) {
     case v1::TASK_STATE_SCHEDULED:
       return reason == v1::REASON_NOT_BEFORE || reason == v1::REASON_RETRY_BACKOFF ||
@@ -50,8 +52,8 @@ bool is_reason_of(v1::TaskState state, v1::Reason reason) {
     case v1::TASK_STATE_BLOCKED:
       return reason == v1::REASON_DEPENDENCIES || reason == v1::REASON_PLAN_PAUSED ||
              reason == v1::REASON_WAITS_FOR_APPROVAL || reason == v1::REASON_PLAN_PARALLEL ||
-             reason == v1::REASON_RESTARTING || reason == v1::REASON_PLAN_LIMITS ||
-             reason == v1::REASON_PLAN_CANCELED || reason == v1::REASON_BACKFILL ||
+             reason == v1::REASON_SAME_KEY_RUNNING || reason == v1::REASON_RESTARTING ||
+             reason == v1::REASON_PLAN_LIMITS || reason == v1::REASON_PLAN_CANCELED || reason == v1::REASON_BACKFILL ||
              reason == v1::REASON_RETRIED_BY_CLIENT;
     case v1::TASK_STATE_LEASED:
       return reason == v1::REASON_ASSIGNED || reason == v1::REASON_CANCEL_REQUESTED || reason == v1::REASON_TIMED_OUT;
@@ -115,7 +117,7 @@ void check_spec(const task_subject& on) {
   on.expect(!asks_now || !on.status.has_limits() ||
                 is_same_uses(signature->limits(), limits_within_plan(on.spec.limits(), signature->plan_limits())),
             "its signature does not have the limits of its spec");
-  if (on.run.staged_plans.count(on.status.plan_id()) != 0) return;
+  if (on.run.staged_plans.count(on.status.plan_id()) != 0 && !is_item(on.status)) return;
   ++on.run.counted["t" + std::string(1, static_cast<char>(on.status.state())) + signature->type()];
 }
 
@@ -157,7 +159,8 @@ void check_times(const task_subject& on) {
   const auto& timeouts = on.spec.timeouts();
   const bool is_stopping = status.cancel_requested() || status.reason() == v1::REASON_TIMED_OUT;
   const bool has_due = state == v1::TASK_STATE_SCHEDULED || is_stopping;
-  const bool may_have_due = has_due || status.reason() == v1::REASON_WAITS_FOR_APPROVAL;
+  const bool may_have_due =
+      has_due || status.reason() == v1::REASON_WAITS_FOR_APPROVAL || status.reason() == v1::REASON_WAITS_FOR_SIGNAL;
   on.expect(status.due_unix_ms() != 0 ? may_have_due : !has_due, "the due time and the state contradict each other");
   on.expect(status.due_unix_ms() == 0 || has_due || on.run.has_timer(status.due_unix_ms(), timer_kind::ready, on.id),
             "waits for an answer without the timer that ends it");
@@ -191,7 +194,7 @@ void check_times(const task_subject& on) {
     return;
   }
   on.expect(status.finished_unix_ms() >= status.created_unix_ms(), "ended before it was created");
-  if (status.plan_id() == 0 && !is_item(status)) {
+  if (status.plan_id() == 0 && !is_item(status) && !status.is_sub_plan()) {
     const auto plan = status.is_plan_parent() ? read_plan_status(on.run.tables, on.id) : std::nullopt;
     const bool is_purged_now = plan && plan->sweep() == v1::PlanStatus::SWEEP_PURGE;
     on.expect(is_purged_now || on.run.timers.count({timer_kind::retention, on.id}) != 0,

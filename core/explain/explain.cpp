@@ -2,6 +2,7 @@
 
 #include "base/time_text.hpp"
 #include "core/explain/explain_expressions.hpp"
+#include "core/explain/explain_files.hpp"
 #include "core/explain/worker_fit.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
@@ -416,6 +417,7 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
   }
   if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))
     explain_expressions(tables, id, *status, now_unix_ms, answer);
+  explain_files(tables, id, *status, answer);
   return answer;
 }
 

@@ -1,6 +1,7 @@
 // Every kind of command, in one table: the rule that applies it, the level that knows it, whether it needs room, and
 // what it is about.
 #include "core/machine/commands.hpp"
+#include "core/files/file_rules.hpp"
 
 #include <algorithm>
 #include <array>
@@ -9,6 +10,8 @@
 #include "base/level_20_fields.hpp"
 #include "core/arrays/item_retry.hpp"
 #include "core/bulk/bulk_changes.hpp"
+#include "core/definitions/definitions.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -16,6 +19,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/records/revision.hpp"
 #include "core/schedules/schedules.hpp"
+#include "core/sub_plans/sub_plans.hpp"
 #include "core/time/event_purge.hpp"
 #include "core/webhooks/webhooks.hpp"
 
@@ -49,6 +53,7 @@ constexpr subject about(table where) {
 }
 
 v1::Outcome apply_report_of_worker(context& on, const v1::Command& command) {
+  if (on.has_level_20() && uses_journal(command.report())) return apply_journal_report(on, command);
   return apply_report(on, worker_id{command.reporting_worker_id()}, command.report());
 }
 
@@ -85,12 +90,20 @@ bool needs_level_20(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& s
 }
 
 bool needs_level_20(const v1::Command& command) {
+  const bool names_definition = command.set_schedule().spec().has_definition() ||
+                                !command.begin_plan().definition().empty() ||
+                                !command.create_plan().begin().definition().empty();
+  if (names_definition) return true;
   const auto has_new_spec = [](const v1::CreatePlan& plan) {
     return uses_level_20(plan.begin().parent_spec()) || needs_level_20(plan.steps());
   };
   switch (command.body_case()) {
     case body::kCreateTask:
       return uses_level_20(command.create_task().spec());
+    case body::kReport:
+      return uses_journal(command.report());
+    case body::kCancelTask:
+      return command.cancel_task().is_immediate();
     case body::kUpdateTaskStatus:
       return uses_level_20(command.update_task_status());
     case body::kRegisterWorker:
@@ -139,6 +152,9 @@ constexpr std::array kinds{
                  about<&c::retry_task, &v1::RetryTask::task_id>(table::task_status)},
     command_kind{body::kPurgeTask, apply_part<&c::purge_task, apply_purge_task>, always, false,
                  about<&c::purge_task, &v1::PurgeTask::task_id>(table::task_status)},
+    command_kind{body::kSignalTask, apply_part<&c::signal_task, apply_signal_task>, since_20, is_new_work},
+    command_kind{body::kApproveTask, apply_part<&c::approve_task, apply_approve_task>, since_20},
+    command_kind{body::kRerunTask, apply_part<&c::rerun_task, apply_rerun_task>, since_20, is_new_work},
     command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>,
                  by_content<&c::register_worker>},
     command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, always, false,
@@ -157,6 +173,7 @@ constexpr std::array kinds{
     command_kind{body::kControlPlan, apply_part<&c::control_plan, apply_control_plan>, by_content<&c::control_plan>,
                  false, about<&c::control_plan, &v1::ControlPlan::plan_id>(table::plan_status)},
     command_kind{body::kDropPlan, apply_part<&c::drop_plan, apply_drop_plan>, always},
+    command_kind{body::kReuseSteps, apply_part<&c::reuse_steps, apply_reuse_steps>, since_20, is_new_work},
     command_kind{body::kPublishEvent, apply_part<&c::publish_event, apply_publish_event>, always, is_new_work},
     command_kind{body::kTick, apply_part<&c::tick, apply_tick>, always},
     command_kind{body::kSetLimits, apply_part<&c::set_limits, apply_set_limits>, always},
@@ -179,11 +196,14 @@ constexpr std::array kinds{
     command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since_19},
     command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>, since_19},
     command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>, since_19},
+    command_kind{body::kChangeFiles, apply_part<&c::change_files, apply_change_files>, since_20},
     command_kind{body::kPurgeEvents, apply_part<&c::purge_events, apply_purge_events>, since_20},
     command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, since_19, is_new_work},
     command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>, since_19},
     command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>, since_19},
     command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, since_19, is_new_work},
+    command_kind{body::kDefinePlan, apply_part<&c::define_plan, apply_define_plan>, since_20, is_new_work},
+    command_kind{body::kDeleteDefinition, apply_part<&c::delete_definition, apply_delete_definition>, since_20},
 };
 
 const command_kind* find_kind(const v1::Command& command) {
@@ -213,6 +233,7 @@ bool needs_room(const v1::Command& command) {
 
 std::uint32_t level_of(const v1::Command& command) {
   if (needs_level_20(command)) return level_20;
+  if (uses_sub_plans(command)) return level_20;
   const auto* kind = find_kind(command);
   return kind == nullptr ? rules_level_min : kind->level(command);
 }

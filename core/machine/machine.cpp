@@ -8,6 +8,7 @@
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/machine/rules.hpp"
+#include "core/tables/noted_transaction.hpp"
 
 namespace hive::core {
 namespace {
@@ -89,6 +90,7 @@ void note_failed_rule(context& on, const v1::Command& command, std::string_view 
 
 struct machine::state : machine_state {
   std::optional<std::string> failed_at;
+  bool skips_digest = false;
 };
 
 machine::machine(core_limits limits, std::uint16_t shard) : state_(std::make_unique<state>()) {
@@ -99,6 +101,8 @@ machine::machine(core_limits limits, std::uint16_t shard) : state_(std::make_uni
 machine::~machine() = default;
 machine::machine(machine&&) noexcept = default;
 machine& machine::operator=(machine&&) noexcept = default;
+
+void machine::skip_digest() { state_->skips_digest = true; }
 
 result<void> machine::load(const table_reader& tables) {
   try {

@@ -87,6 +87,10 @@ class machine {
   machine(machine&&) noexcept;
   machine& operator=(machine&&) noexcept;
 
+  /// For a node without a replicated log, where nobody compares digests: from level 20 on, digest() is 0. A machine
+  /// that was not told so starts a new digest at its next command on those tables.
+  void skip_digest();
+
   /// Forgets everything cached and reads it anew. data_loss if a table cannot be understood.
   result<void> load(const table_reader& tables);
 
@@ -99,7 +103,7 @@ class machine {
   /// Rows that the last apply() has written or erased.
   [[nodiscard]] std::uint64_t rows_written() const;
 
-  /// Writes the changed counters and ids. Call once before each commit.
+  /// Writes the changed counters and ids, and the newest events. Call once before each commit.
   void flush(table_transaction& tables);
 
   /// True if an offer of slots to this worker would lease at least one task.

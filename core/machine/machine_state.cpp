@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/utf8.hpp"
+#include "core/files/file_uses.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tasks/annotations.hpp"
 
@@ -44,6 +45,11 @@ void put_message(context& on, table where, std::string_view at, const google::pr
 void append_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message) {
   message.SerializeToString(&on.state.scratch);
   on.tables.append(where, at, on.state.scratch);
+}
+
+void insert_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message) {
+  message.SerializeToString(&on.state.scratch);
+  on.tables.insert(where, at, on.state.scratch);
 }
 
 void replace_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message) {
@@ -102,12 +108,14 @@ v1::TaskSpec require_spec_without_payload(const context& on, task_id id) {
 
 void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {
   if (has_first_annotations(on, spec)) return insert_spec(on, id, without_annotations(spec));
+  if (names_files(spec)) hold_spec_files(on, task_owner(id), spec);
   const key row = key{}.u64(id.value);
   if (serialize_spec(on, spec)) on.tables.insert(table::task_payload, row, spec.payload());
   on.tables.insert(table::task_spec, row, on.state.scratch);
 }
 
 void replace_spec(context& on, task_id id, const v1::TaskSpec& spec) {
+  if (names_files(spec)) hold_spec_files(on, task_owner(id), spec);
   const key row = key{}.u64(id.value);
   if (!serialize_spec(on, spec)) {
     on.tables.erase(table::task_payload, row);

@@ -32,6 +32,7 @@ struct worker_entry {
 };
 
 struct item_values;  // core/arrays/item_values.hpp
+struct row_caches;   // core/machine/row_caches.hpp
 
 /// A leap of the log's time: it is `ms` long and ends at `end_unix_ms`.
 struct time_gap {
@@ -74,6 +75,7 @@ struct machine_state {
   std::string scratch;                        // for serializing, to keep its capacity
   undo_log undo;                              // of the command under way
   std::string timer_at_work;                  // its row, while a tick fires it
+  row_caches* rows = nullptr;                 // owned by the machine
 };
 
 /// One command under way. `now` never goes back from one command to the next. `by`: who asked for it, kept with what it
@@ -114,6 +116,8 @@ std::optional<v1::TaskResult> load_result(const context& on, task_id id);
 /// Any message, serialized through the scratch buffer.
 void put_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);
 void append_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);
+/// For a row that is certainly not there yet, which saves a look-up.
+void insert_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);
 /// Of a step that is there already.
 void replace_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);
 /// False if there is no such row; data_loss if it cannot be parsed.

@@ -13,6 +13,7 @@
 #include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
+#include "core/validation/file_fields.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -97,6 +98,7 @@ class expression_checker {
     const bool is_ruled = has_rules(step) || step.task().has_fan_out();
     // In a plan that has nothing for an expression to name, such a name is text, as it always was.
     if (auto plain = check_plain(step.name(), "name"); !plain && (is_ruled || has_parameters())) return plain;
+    if (auto checked = check_step_files(step); !checked) return checked;
     if (!is_ruled) return {};
     for (const std::string& approver : step.wait().approvers()) {
       if (auto plain = check_plain(approver, "wait.approvers"); !plain) return plain;
@@ -124,6 +126,10 @@ class expression_checker {
     }
     if (!step.has_templates()) return {};
     if (auto checked = check_text(step.task().title(), check, "task.title"); !checked) return checked;
+    for (int i = 0; i < step.task().input_files_size(); ++i) {
+      const std::string path = "task.input_files" + index_path(i) + ".source";
+      if (auto checked = check_text(step.task().input_files(i).source(), check, path); !checked) return checked;
+    }
     if (auto checked = check_requirements(step.task(), check, "task."); !checked) return checked;
     const bool is_json =
         step.task().content_type().empty() || step.task().content_type().find("json") != std::string::npos;
@@ -246,6 +252,10 @@ class expression_checker {
                                 : "the step refers to '" + name + "' but does not depend on it: add it to needs";
     }
     if (reference.size() > 3 && reference[2] == "output") return "output is a string; use json to read its fields";
+    if (reference.size() > 2 && reference[2] == "files") {
+      const auto outputs = graph_.index.outputs.find(found->second);
+      return output_fault(reference, outputs == graph_.index.outputs.end() ? nullptr : &outputs->second);
+    }
     const bool is_array = graph_.index.has_items[found->second];
     return field_fault(reference, 2, fields_of_step(is_array), "steps." + name);
   }

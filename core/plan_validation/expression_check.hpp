@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -15,6 +16,7 @@ struct step_index {
   std::unordered_map<std::string_view, std::uint32_t> positions;  // by name
   std::vector<bool> is_finally;
   std::vector<bool> has_items;
+  std::unordered_map<std::uint32_t, std::vector<std::string>> outputs;  // their names, by position
 };
 
 /// What expressions are checked against.

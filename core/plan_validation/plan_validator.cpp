@@ -113,6 +113,7 @@ result<step_index> check_steps(plan_steps& steps, const core_limits& limits) {
     if (auto checked = check_step(step, limits); !checked) return within(step_path(at) + ".", checked.failure());
     index.is_finally.push_back(step.is_finally());
     index.has_items.push_back(step.task().has_fan_out());
+    for (const v1::OutputSpec& output : step.task().outputs()) index.outputs[at].push_back(output.name());
   }
   return index;
 }

@@ -91,6 +91,7 @@ std::array<std::pair<const char*, const std::string*>, 4> templates_of(const v1:
 }
 
 bool has_step_rules(const v1::PlanStep& step) {
+  if (step.is_cached()) return true;
   return !step.condition().empty() || step.has_templates() || step.has_wait() || !step.on_exit().empty() ||
          step.needs_no_worker() || step.has_repeat() || !step.retry_condition().empty() || step.fails_plan() ||
          step.is_left_out() || has_placement_rules(step);
@@ -111,6 +112,7 @@ bool is_ruled(const v1::PlanStep& step) {
 }
 
 bool has_rules(const v1::PlanStepSpec& step) {
+  if (step.task().has_cache()) return true;
   return !step.condition().empty() || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
          step.has_templates() || step.is_finally() || step.has_wait() || !step.on_exit().empty() ||
          step.ends_plan() != v1::PLAN_END_UNSPECIFIED || step.has_repeat() || !step.retry_condition().empty() ||
@@ -120,6 +122,7 @@ bool has_rules(const v1::PlanStepSpec& step) {
 v1::PlanStep rules_of(const v1::PlanStepSpec& step) {
   v1::PlanStep rules;
   rules.set_condition(step.condition());
+  rules.set_is_cached(step.task().has_cache());
   rules.set_trigger(step.trigger());
   rules.set_allow_failure(step.allow_failure());
   rules.set_has_templates(step.has_templates());

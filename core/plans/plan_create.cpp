@@ -5,6 +5,8 @@
 #include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
+#include "core/definitions/definitions.hpp"
+#include "core/files/file_uses.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
@@ -176,8 +178,13 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_max_parallel(document.max_parallel());
   plan.spec.set_finally_timeout_ms(document.finally_timeout_ms());
   plan.spec.set_description(document.description());
+  if (on.has_level_20()) *plan.spec.mutable_no_cache() = document.no_cache();
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());
+  if (on.has_level_20()) {
+    plan.spec.set_definition(command.definition());
+    plan.spec.set_definition_version(command.definition_version());
+  }
   return plan;
 }
 
@@ -292,6 +299,7 @@ bool create_parent(context& on, task_id id, const v1::TaskSpec& spec, task_id af
 v1::Outcome start_plan(context& on, plan_record& plan, task_id after) {
   bool runs = true;
   disarm_upload(on, plan);
+  hold_files_named_in(on, task_owner(plan.id), plan.spec.arguments());
   for (const auto& arrived : plan.status.staged_counts()) {
     v1::TaskStatus status;
     status.set_state(v1::TASK_STATE_BLOCKED);
@@ -310,6 +318,7 @@ v1::Outcome start_plan(context& on, plan_record& plan, task_id after) {
   if (!plan.spec.idempotency_key().empty()) {
     put_key_holder(on, plan_idempotency_key(plan.spec.idempotency_key()), plan.id.value, plan.spec.content_hash());
   }
+  index_definition_run(on, plan.id, plan.spec);
   if (!takes_turns(on)) arm_deadline(on, plan);
   set_plan_state(on, plan, runs ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_WAITING);
   emit_plan(on, "plan.created", plan);

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/wording.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -174,6 +175,7 @@ void on_plan_ended_by_item(context& on, const v1::TaskStatus& item) {
 }
 
 bool admit_step(context& on, task_id id, v1::TaskStatus& status) {
+  if (is_active_function(status)) return admit_function(on, id, status);
   const auto known = views::read_plan_status(on.tables, status.plan_id());
   if (known && known->state() == v1::PLAN_STATE_RUNNING) return true;
   auto plan = load_plan(on, plan_id{status.plan_id()});

@@ -4,6 +4,8 @@
 
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
+#include "core/definitions/definitions.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -84,6 +86,7 @@ void stop_step(context& on, plan_record& plan, std::uint32_t index, std::deque<e
   v1::TaskStatus status = require_step(on, id);
   if (is_final(status.state())) return;
   if (may_still_run(plan, status)) return let_go(on, plan, index, status, ended);
+  if (undo_step(on, plan, status)) return;
   if (status.is_array() && is_held(status.state())) {
     if (!stop_items(on, plan, index, status)) return;
   } else if (is_held(status.state())) {
@@ -172,6 +175,8 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
   const bool is_for_items =
       stands && (plan.status.retries_items_only() || !allows_failures(step)) && has_completed_with_failures(on, status);
   if (stands && !is_for_items) return rows;
+  if (is_revived && status.has_journal() && (is_finally(plan, index) || has_new_need(on, plan, step)))
+    renew_journal(on, id, status);
   if (is_revived) revive(on, plan, id, status, is_for_items);
   if (is_revived && step.has_early_answer()) forget_early_answer(on, status, step);
   if (is_revived && !step.failure_condition().empty() && !is_reopened(on, status)) status.set_allows_failure(false);
@@ -293,6 +298,7 @@ void erase_head(context& on, const plan_record& plan, bool is_purge) {
     count_plan(on, plan.status.state(), -1);
     if (const auto parent = load_status(on, plan.id)) erase_task(on, plan.id, *parent);
   }
+  unindex_definition_run(on, plan.id, plan.spec);
   on.tables.erase(table::plan, plan_key(plan.id));
   on.tables.erase(table::plan_status, plan_key(plan.id));
 }

@@ -46,6 +46,8 @@ std::string_view event_name(const v1::Event& event) {
       return event.schedule().name();
     case v1::Event::kHold:
       return event.hold().name();
+    case v1::Event::kDefinition:
+      return event.definition().name();
     case v1::Event::kWebhook:
       return event.webhook().name();
     case v1::Event::kRule:

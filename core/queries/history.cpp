@@ -96,19 +96,6 @@ history_class class_of(const table_reader& tables, std::uint64_t id, const v1::T
   return status.state() == v1::TASK_STATE_FAILED ? history_class::failed : history_class::completed;
 }
 
-event_span all_events(const table_reader& tables) {
-  event_span all;
-  tables.scan(table::event, {}, [&](std::string_view at, std::string_view) {
-    all.first = read_u64(at, 0);
-    return false;
-  });
-  tables.scan_back(table::event, {}, [&](std::string_view at, std::string_view) {
-    all.end = read_u64(at, 0) + 1;
-    return false;
-  });
-  return all;
-}
-
 }  // namespace
 
 ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after, const purge_bounds& bounds) {
@@ -156,7 +143,7 @@ bool is_being_erased(const table_reader& tables, std::uint64_t parent) {
 }
 
 event_span events_since(const table_reader& tables, std::int64_t unix_ms) {
-  event_span found = all_events(tables);
+  event_span found = stored_events(tables);
   for (std::uint64_t high = found.end; found.first < high;) {
     const std::uint64_t middle = found.first + (high - found.first) / 2;
     const auto event = views::read_record<v1::Event>(tables, table::event, key{}.u64(middle));

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/records/event_rows.hpp"
 #include "core/tables/table.hpp"
 
 /// What has ended and can go before its retention is over, for room.
@@ -40,15 +41,7 @@ ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after,
 /// Whether one of `parents` is still there.
 bool is_being_erased(const table_reader& tables, std::uint64_t parent);
 
-/// The numbers of events: `end` is that of the next one.
-struct event_span {
-  std::uint64_t first = 0;
-  std::uint64_t end = 0;
-
-  [[nodiscard]] std::uint64_t count() const { return end - first; }
-};
-
-/// Those from that time on. Reads few of them, however many there are.
+/// The events from that time on. Reads few of them, however many there are.
 event_span events_since(const table_reader& tables, std::int64_t unix_ms);
 
 /// The oldest event that some webhook, paused or not, has yet to look at. The highest number if there is no webhook.

@@ -7,6 +7,7 @@
 #include "base/utf8.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
 #include "core/views/limit_usage.hpp"
@@ -154,14 +155,10 @@ v1::StatusResponse summarize(const table_reader& tables) {
     counts.set_type(type);
     *response.add_tasks() = std::move(counts);
   }
-  tables.scan(table::event, "", [&](std::string_view seq, std::string_view) {
-    response.set_event_seq_first(read_u64(seq, 0));
-    return false;
-  });
-  tables.scan_back(table::event, "", [&](std::string_view seq, std::string_view) {
-    response.set_event_seq_last(read_u64(seq, 0));
-    return false;
-  });
+  if (const event_span events = stored_events(tables); events.count() != 0) {
+    response.set_event_seq_first(events.first);
+    response.set_event_seq_last(events.end - 1);
+  }
   return response;
 }
 

@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "core/files/file_uses.hpp"
 #include "core/schedules/backfill.hpp"
 #include "core/schedules/schedule_record.hpp"
 #include "core/schedules/schedule_work.hpp"
@@ -117,6 +118,7 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   }
   on.tables.put(table::schedule_work, key{}.u64(schedule.id()), content.work.SerializeAsString());
   emit_schedule(on, known ? "schedule.changed" : "schedule.created", schedule);
+  hold_schedule_files(on, name, command);
   update_next(on, schedule, known ? known->spec() : schedule.spec(), command);
   // The new overlap policy may let backfilled runs start.
   if (first_waiting_run(on, schedule.id()).is_set()) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
@@ -134,6 +136,7 @@ v1::Outcome apply_delete_schedule(context& on, const v1::DeleteSchedule& command
   on.tables.erase(table::schedule, key{}.u64(schedule->id()));
   on.tables.erase(table::schedule_work, key{}.u64(schedule->id()));
   on.tables.erase(table::schedule_name, key{}.bytes(command.name()));
+  release_files(on, named_owner(owner_kind::schedule, command.name()));
   on.state.counters.add(schedules_counter, -1);
   emit_schedule(on, "schedule.deleted", *schedule);
   return accept(*schedule);

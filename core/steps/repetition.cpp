@@ -5,6 +5,7 @@
 
 #include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/journal/journal.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
@@ -34,6 +35,7 @@ result<bool> ask(context& on, task_id id, const v1::TaskStatus& status, const st
 
 /// The step rests, and holds neither a worker nor a place. An item keeps its place among those of its array.
 void pause_step(context& on, task_id id, v1::TaskStatus& status, std::int64_t pause_ms) {
+  if (status.has_journal()) renew_journal(on, id, status);
   transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_REPEATING);
   status.set_failures(0);
   status.set_workers_lost(0);

@@ -4,6 +4,7 @@
 #include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
+#include "core/cache/step_cache.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/steps/places.hpp"
@@ -83,12 +84,13 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
   const result<item_values> items = values.list(spec.fan_out());
   if (!items) return items.failure();
   const bool goes_on = plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE;
-  const bool queues_items =
-      step.has_wait() || step.has_placement() || (step.has_templates() && has_requirement_templates(spec));
+  const bool queues_items = step.has_wait() || step.has_placement() || step.is_cached() ||
+                            (step.has_templates() && has_requirement_templates(spec));
   if (queues_items && items->count > queued_items_max) {
     return error{errc::resource_exhausted,
                  "has " + std::to_string(items->count) + " items; at most " + std::to_string(queued_items_max) +
-                     (step.has_wait() ? " can wait"
+                     (step.has_wait()    ? " can wait"
+                      : step.is_cached() ? " can use the cache"
                       : step.has_placement()
                           ? reworded(" are allowed when an expression sets the type, queue, priority or fairness",
                                      " can have a type, queue, priority or fairness that an expression gives")
@@ -226,6 +228,11 @@ void begin_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
   if (status.has_rules() && !status.is_array()) {
     const v1::PlanStep step = require_plan_step(on, plan.id, index);
     if (step.has_wait()) return begin_wait(on, step_task(plan, index), status, step);
+    const cache_answer cached =
+        step.is_cached() ? consult_cache(on, step_task(plan, index), status, plan.spec, step) : cache_answer::miss;
+    if (cached == cache_answer::waits) return;
+    if (cached == cache_answer::hit)
+      return end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_CACHED}, ended);
     if (step.needs_no_worker()) {
       end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
       if (step.ends_plan() != v1::PLAN_END_UNSPECIFIED) {

@@ -13,6 +13,7 @@
 #include "core/expr/json_template.hpp"
 #include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/files/step_files.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
@@ -112,7 +113,7 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
   if (has_requirements) copy_requirements(source, spec);
   copy_placement(step.placement(), source, spec);
   if (auto filled = fill(step, spec); !filled) return filled;
-  if (has_requirements || step.has_placement()) {
+  if (has_requirements || step.has_placement() || !spec.files().empty()) {
     if (auto failure = place_task(on_, step, status, spec)) return *failure;
   }
   replace_spec(on_, id, spec);
@@ -125,6 +126,7 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
   const std::string source = step.has_templates() ? spec.payload() : std::string{};
   if (step.has_templates()) {
     if (auto filled = fill_templates(spec, is_process(step, spec)); !filled) return filled;
+    if (auto filled = fill_files(on_, scope_, cost_, spec); !filled) return filled;
   }
   if (step.has_placement()) {
     if (auto placed = fill_placement(step.placement(), spec); !placed) return without_own_name(placed.failure());
@@ -275,6 +277,7 @@ result<void> step_values::fill_json(std::string& json, const char* field) {
 result<item_values> step_values::list(const v1::FanOut& fan_out) {
   v1::FanOut made = fan_out;
   result<void> filled = fill_json(*made.mutable_items(), "foreach");
+  if (filled) filled = list_files_as_items(on_, plan_.id, *made.mutable_items());
   for (auto& axis : *made.mutable_axes()) {
     if (filled) filled = fill_json(*axis.mutable_values(), "foreach");
   }

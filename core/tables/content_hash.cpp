@@ -102,6 +102,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   rest.set_max_parallel(document.max_parallel());
   rest.set_finally_timeout_ms(document.finally_timeout_ms());
   rest.set_description(document.description());
+  *rest.mutable_no_cache() = document.no_cache();
   *rest.mutable_labels() = document.labels();
   *rest.mutable_targets() = document.targets();
   *rest.mutable_limits() = document.limits();

@@ -15,62 +15,103 @@ namespace hive::core {
 /// Every table of the state machine. Keys are big-endian, so that byte order is numeric order
 /// (core/tables/keys.hpp builds them). The order of this enum may grow at its end only.
 enum class table : std::uint8_t {
-  meta,            // name -> value: next ids, applied index, retention marks
-  task_spec,       // task -> TaskSpec; immutable
-  task_status,     // task -> TaskStatus; small, rewritten on every change
-  task_result,     // task -> TaskResult
-  task_log,        // task | offset -> TaskLogChunk
-  task_by_state,   // state | task -> ""; all states but queued (see ready), leased and running (see lease)
-  ready,           // signature | inverted priority | task -> ""; exactly the queued tasks
-  lease,           // worker (0: driven by hand) | task -> ""; exactly the leased and running tasks
-  signature,       // signature -> Signature
-  timer,           // due ms | kind | id -> ""
-  idempotency,     // 't' or 'p' | key -> id of the task or plan that it created | hash of what was asked for
-  counter,         // name -> int64 big-endian
-  worker,          // worker -> Worker
-  worker_name,     // name -> worker
-  plan,            // plan -> PlanSpec
-  plan_status,     // plan -> PlanStatus
-  plan_step,       // plan | index -> PlanStep
-  plan_step_name,  // plan | name -> index
-  plan_edge,       // plan | from index | to index -> ""; `to` needs `from`
-  plan_parked,     // plan | index -> ""; ready steps of a paused plan
-  event,           // seq -> Event
-  log,             // index -> entry of the replicated log; of this node, not of the state machine (replication/)
-  log_meta,        // name -> vote, applied point, snapshot point, first index; as `log`
-  token,           // SHA-256 of its secret -> Token
-  plan_bad_step,   // plan | index -> ""; steps that make their plan fail, of a plan whose steps have rules
-  plan_waiting,    // plan | index -> ""; ready steps for which their plan has no place yet (max_parallel)
-  array,           // array -> Array; known by the id of its first item
-  array_item,      // array | item_kind | index -> ""; items that are neither waiting nor ended well
-  array_value,     // array | index -> JSON list: the values of the items from there on, up to the next row
-  limit,           // 'l' | name -> Limit, 'q' | name -> Queue: as people have set them
-  limit_key,       // limit | 0 | key -> LimitKey; keys that are held, or whose rate was used a moment ago
-  fair_key,        // 1 | queue | 0 | key -> FairKey; keys that have tasks, or have used more than one that has
-  unique,          // key -> task | ms until which it has it (0: no bound)
-  schedule,        // schedule -> Schedule, without what it makes
-  schedule_work,   // schedule -> ScheduledWork: what it makes
-  schedule_name,   // name -> schedule
-  schedule_due,    // ms of its next start | schedule -> ""
-  schedule_run,    // schedule | task -> ""; exactly the tasks and plans that it made and that have not ended
-  plan_line,       // inverted priority | plan -> ""; exactly the plans that wait for their limits
-  bulk_change,     // number -> BulkChange; those that have ended are kept for a day
-  webhook,         // name -> Webhook
-  failed_timer,    // as `timer`: those whose rule failed; they are tried again at the next level of the rules
-  task_payload,    // task -> its payload, if that is large
+  meta,                 // name -> value: next ids, applied index, retention marks
+  task_spec,            // task -> TaskSpec; immutable
+  task_status,          // task -> TaskStatus; small, rewritten on every change
+  task_result,          // task -> TaskResult
+  task_log,             // task | offset -> TaskLogChunk
+  task_by_state,        // state | task -> ""; all states but queued (see ready), leased and running (see lease)
+  ready,                // signature | inverted priority | task -> ""; exactly the queued tasks
+  lease,                // worker (0: driven by hand) | task -> ""; exactly the leased and running tasks
+  signature,            // signature -> Signature
+  timer,                // due ms | kind | id -> ""
+  idempotency,          // 't' or 'p' | key -> id of the task or plan that it created | hash of what was asked for
+  counter,              // name -> int64 big-endian
+  worker,               // worker -> Worker
+  worker_name,          // name -> worker
+  plan,                 // plan -> PlanSpec
+  plan_status,          // plan -> PlanStatus
+  plan_step,            // plan | index -> PlanStep
+  plan_step_name,       // plan | name -> index
+  plan_edge,            // plan | from index | to index -> ""; `to` needs `from`
+  plan_parked,          // plan | index -> ""; ready steps of a paused plan
+  event,                // seq -> the events from there on (core/records/event_rows.hpp)
+  log,                  // index -> entry of the replicated log; of this node, not of the state machine (replication/)
+  log_meta,             // name -> vote, applied point, snapshot point, first index; as `log`
+  token,                // SHA-256 of its secret -> Token
+  plan_bad_step,        // plan | index -> ""; steps that make their plan fail, of a plan whose steps have rules
+  plan_waiting,         // plan | index -> ""; ready steps for which their plan has no place yet (max_parallel)
+  array,                // array -> Array; known by the id of its first item
+  array_item,           // array | item_kind | index -> ""; items that are neither waiting nor ended well
+  array_value,          // array | index -> JSON list: the values of the items from there on, up to the next row
+  limit,                // 'l' | name -> Limit, 'q' | name -> Queue: as people have set them
+  limit_key,            // limit | 0 | key -> LimitKey; keys that are held, or whose rate was used a moment ago
+  fair_key,             // 1 | queue | 0 | key -> FairKey; keys that have tasks, or have used more than one that has
+  unique,               // key -> task | ms until which it has it (0: no bound)
+  schedule,             // schedule -> Schedule, without what it makes
+  schedule_work,        // schedule -> ScheduledWork: what it makes
+  schedule_name,        // name -> schedule
+  schedule_due,         // ms of its next start | schedule -> ""
+  schedule_run,         // schedule | task -> ""; exactly the tasks and plans that it made and that have not ended
+  plan_line,            // inverted priority | plan -> ""; exactly the plans that wait for their limits
+  bulk_change,          // number -> BulkChange; those that have ended are kept for a day
+  webhook,              // name -> Webhook
+  failed_timer,         // as `timer`: those whose rule failed; they are tried again at the next level of the rules
+  task_payload,         // task -> its payload, if that is large
+  journal,              // task | generation | kind | name | 0 | count -> JournalEntry
+  journal_index,        // task | generation | letter | ...: see core/records/journal_keys.hpp
+  child,                // parent | child -> ""; exactly the children that have not ended and are not detached
+  definition,           // name -> DefinitionHead
+  definition_version,   // name | 0 | version -> StoredDefinition
+  definition_run,       // name | 0 | plan -> version; exactly the plans that were started from a definition
+  definition_schedule,  // name | 0 | schedule -> version (0: the newest); exactly the schedules that start a definition
+  plan_document,        // outermost plan | document | part -> PreparedPlan; part 0 is the head, the others have steps
+  sub_plan,             // plan | task -> ""; exactly the running steps and items that run a sub-plan
+  signal_wait,          // plan | name | 0 | task -> ""; exactly the steps and items that wait for a signal
+  file_piece,           // piece -> PieceRecord
+  file_piece_use,       // piece | tree -> ""
+  file_tree,            // tree -> TreeRecord
+  file_listing,         // tree -> TreeListing
+  file_tree_use,        // tree | owner -> ""
+  file_owner,           // owner | tree -> ""
+  file_trash,           // generation -> piece; objects that are to be removed from the store
+  cache,                // see core/records/file_rows.hpp
 };
 
-constexpr std::size_t table_count = 43;
+constexpr std::size_t table_count = 61;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
-constexpr std::array<std::string_view, table_count> table_names{
-    "meta",          "task_spec",    "task_status",  "task_result",    "task_log",     "task_by_state", "ready",
-    "lease",         "signature",    "timer",        "idempotency",    "counter",      "worker",        "worker_name",
-    "plan",          "plan_status",  "plan_step",    "plan_step_name", "plan_edge",    "plan_parked",   "event",
-    "log",           "log_meta",     "token",        "plan_bad_step",  "plan_waiting", "array",         "array_item",
-    "array_value",   "limit",        "limit_key",    "fair_key",       "unique",       "schedule",      "schedule_work",
-    "schedule_name", "schedule_due", "schedule_run", "plan_line",      "bulk_change",  "webhook",       "failed_timer",
-    "task_payload"};
+constexpr std::array<std::string_view, table_count> table_names{"meta",           "task_spec",
+                                                                "task_status",    "task_result",
+                                                                "task_log",       "task_by_state",
+                                                                "ready",          "lease",
+                                                                "signature",      "timer",
+                                                                "idempotency",    "counter",
+                                                                "worker",         "worker_name",
+                                                                "plan",           "plan_status",
+                                                                "plan_step",      "plan_step_name",
+                                                                "plan_edge",      "plan_parked",
+                                                                "event",          "log",
+                                                                "log_meta",       "token",
+                                                                "plan_bad_step",  "plan_waiting",
+                                                                "array",          "array_item",
+                                                                "array_value",    "limit",
+                                                                "limit_key",      "fair_key",
+                                                                "unique",         "schedule",
+                                                                "schedule_work",  "schedule_name",
+                                                                "schedule_due",   "schedule_run",
+                                                                "plan_line",      "bulk_change",
+                                                                "webhook",        "failed_timer",
+                                                                "task_payload",   "journal",
+                                                                "journal_index",  "child",
+                                                                "definition",     "definition_version",
+                                                                "definition_run", "definition_schedule",
+                                                                "plan_document",  "sub_plan",
+                                                                "signal_wait",    "file_piece",
+                                                                "file_piece_use", "file_tree",
+                                                                "file_listing",   "file_tree_use",
+                                                                "file_owner",     "file_trash",
+                                                                "cache"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.

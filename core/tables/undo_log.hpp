@@ -89,33 +89,4 @@ constexpr bool is_bulky(table where) {
          where == table::task_log;
 }
 
-/// A transaction whose changes are noted.
-class noted_transaction final : public table_transaction {
- public:
-  /// `digest`: takes in, in order, each row that is written or erased; null: nobody asks.
-  /// `skips_wording`: the digest leaves out text that hive worded (core/tables/worded_rows.hpp).
-  noted_transaction(table_transaction& inner, undo_log& changes, content_hash* digest, bool skips_wording)
-      : inner_(inner), changes_(changes), digest_(digest), skips_wording_(skips_wording) {}
-
-  [[nodiscard]] std::optional<std::string_view> get(table where, std::string_view key) const override;
-  void scan(table where, std::string_view from, const scan_visitor& visit) const override;
-  void scan_back(table where, std::string_view before, const scan_visitor& visit) const override;
-  /// Counts what is erased at the end of the command.
-  [[nodiscard]] std::uint64_t size(table where) const override { return inner_.size(where); }
-  void put(table where, std::string_view key, std::string_view value) override;
-  void insert(table where, std::string_view key, std::string_view value) override;
-  void append(table where, std::string_view key, std::string_view value) override;
-  void replace(table where, std::string_view key, std::string_view value) override;
-  bool erase(table where, std::string_view key) override;
-
- private:
-  void digest_put(table where, std::string_view key, std::string_view value);
-  void digest_erase(table where, std::string_view key);
-
-  table_transaction& inner_;
-  undo_log& changes_;
-  content_hash* digest_;
-  bool skips_wording_;
-};
-
 }  // namespace hive::core

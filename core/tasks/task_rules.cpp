@@ -2,9 +2,11 @@
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/files/file_rules.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/waits.hpp"
+#include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/annotations.hpp"
 #include "core/tasks/forced_state.hpp"
 #include "core/tasks/idempotency.hpp"
@@ -67,6 +69,9 @@ std::optional<error> check_update_fits(const v1::UpdateTaskStatus& update, const
   }
   if (status.is_plan_parent() && !is_final(status.state())) {
     return error{errc::failed_precondition, "the task is the parent of a plan and ends with its plan", {}};
+  }
+  if (status.has_sub_plan() && is_held(status.state())) {
+    return error{errc::failed_precondition, "the step runs a sub-plan and ends with it", {}};
   }
   if (status.is_array() && is_held(status.state())) {
     return error{errc::failed_precondition, "the task is an array and ends with its items", {}};
@@ -191,7 +196,7 @@ void put_result(context& on, task_id id, v1::TaskStatus& status, const std::stri
   result.set_content_type(content_type);
   result.set_attempt(status.attempt());
   result.set_worker_id(status.worker_id());
-  put_message(on, table::task_result, key{}.u64(id.value), result);
+  (status.has_result() ? put_message : insert_message)(on, table::task_result, key{}.u64(id.value), result);
   status.set_has_result(true);
 }
 
@@ -225,6 +230,7 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
     }
   }
   // Only now: a create that is repeated is answered as it was, whatever a limit has become since.
+  if (const auto failure = check_task_files(on, spec, "spec.")) return refuse(*failure);
   if (const auto failure = check_asks(on, spec, "spec.")) return refuse(*failure);
   if (auto failure = check_signature(on, spec)) {
     failure->field = "spec." + failure->field;
@@ -283,6 +289,7 @@ v1::Outcome cancel_task(context& on, task_id id, const stored_text& why, std::in
     return outcome;
   }
   if (is_final(status->state())) return refuse(forbidden_transition(status->state(), v1::TASK_STATE_CANCELED));
+  if (status->is_sub_plan()) return refuse(belongs_to_step(on, id, "canceled"));
   if (const auto waits = check_plan_has_begun(on, *status)) return refuse(*waits);
   if (status->is_plan_parent()) {
     cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, why);
@@ -332,6 +339,7 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   const task_id id{command.task_id()};
   const auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
+  if (status->is_sub_plan()) return refuse(belongs_to_step(on, id, "purged"));
   if (is_item(*status)) {
     return refuse(errc::failed_precondition, "the task is an item and is purged with its array");
   }
@@ -347,7 +355,7 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   // Or it would stay until the retention is over, and there may be many.
   if (on.has_level_19()) {
     const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, *status));
-    on.tables.erase(table::timer, timer_key(due, timer_kind::retention, id.value));
+    disarm_retention(on, due, id);
   }
   if (status->is_plan_parent()) {
     purge_plan(on, id);

@@ -7,11 +7,15 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/files/file_rules.hpp"
+#include "core/files/file_uses.hpp"
 #include "core/machine/machine_state.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
+#include "core/steps/signal_waits.hpp"
+#include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/attempt_failure.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/stopping.hpp"
@@ -113,6 +117,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (!is_allowed(from, to)) {
     throw std::logic_error(to_string(id) + ": " + forbidden_transition(from, to).message);
   }
+  if (status.reason() == v1::REASON_WAITS_FOR_SIGNAL) leave_signal_wait(on, id, status);
   const worker_id worker{status.worker_id()};
   const bool keeps_lease = is_held(from) && is_held(to);  // leased -> running: its row stays as it is
   if (from != v1::TASK_STATE_UNSPECIFIED) {
@@ -161,6 +166,7 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
     return;
   }
   if (is_item(status)) follow_array(on, status);
+  if (status.has_sub_plan()) return open_sub_plan(on, id, status);
   ask_for_limits(on, id, status, spec);
   if (on.has_level_19()) set_age(on, status);
   if (status.is_array()) return open_array(on, id, status);
@@ -181,7 +187,7 @@ void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reas
   if (is_open_array) emit_task(on, "task.started", id, status);
   store_status(on, id, status);
   // It was canceled when its last item had all but completed.
-  if (is_open_array && is_done(require_array(on, status.array_id()).row)) {
+  if (is_open_array && status.is_array() && is_done(require_array(on, status.array_id()).row)) {
     finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
   }
 }
@@ -192,6 +198,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   transition(on, id, status, how.state, how.reason, how.text);
   forget_limits(on, status);
   release_unique_key(on, id, status, v1::Unique::ACTIVE);
+  if (status.has_cache() || status.is_array()) keep_outputs(on, id, status);
   const task_id successor{status.successor_task_id()};
   status.clear_successor_task_id();
   status.set_finished_unix_ms(on.now);
@@ -209,7 +216,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
             {.message = reason_text_of(status),
              .wait_ms = was_held ? run_time(on, status) : 0,
              .total_ms = on.now - status.created_unix_ms()});
-  if (status.plan_id() == 0 && !is_item(status)) {
+  if (status.plan_id() == 0 && !is_item(status) && !status.is_sub_plan()) {
     arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::retention, id.value);
   }
   store_status(on, id, status);
@@ -332,6 +339,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
 void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                     std::int64_t grace_ms) {
   if (status.cancel_requested()) return;
+  if (status.has_sub_plan()) return stop_sub_plan(on, id, status, reason, text);
   if (status.is_array()) {
     return cancel_array(on, id, status, {{v1::TASK_STATE_CANCELED, reason, text}, /*is_canceling=*/true, grace_ms});
   }
@@ -355,6 +363,10 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   const key row = key{}.u64(id.value);
   erase_index(on, id, status);
   if (is_counted) count_task(on, status, -1);
+  if (status.has_sub_plan()) {
+    v1::TaskStatus step = status;
+    drop_sub_plan(on, step);
+  }
   if (status.is_array() && status.array_id() != 0) {
     v1::TaskStatus array = status;
     drop_array(on, array);
@@ -376,6 +388,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
     for (const std::uint64_t offset : offsets) on.tables.erase(table::task_log, key{}.u64(id.value).u64(offset));
   }
   release_unique_key(on, id, status, v1::Unique::ALWAYS);
+  release_task_files(on, id, status);
   on.tables.erase(table::task_spec, row);
   on.tables.erase(table::task_payload, row);
   on.tables.erase(table::task_status, row);

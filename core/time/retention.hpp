@@ -16,4 +16,7 @@ inline std::int64_t retention_of(const context& on, const v1::TaskStatus& status
   return queue != nullptr && queue->retention_ms() != 0 ? queue->retention_ms() : on.state.limits.retention_ms;
 }
 
+/// Removes what arm_timer() has armed for this task and time, if anything.
+void disarm_retention(context& on, std::int64_t due_unix_ms, task_id id);
+
 }  // namespace hive::core

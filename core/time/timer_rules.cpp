@@ -7,13 +7,17 @@
 #include "core/admission/lingering.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/bulk/bulk_changes.hpp"
+#include "core/files/file_rules.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
+#include "core/steps/signal_waits.hpp"
 #include "core/steps/waits.hpp"
+#include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/time/retention.hpp"
 
@@ -65,6 +69,8 @@ void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
 
 void end_overdue(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_revoked) {
   if (status.is_plan_parent()) return cancel_plan_of_parent(on, id, v1::REASON_TOTAL_TIMEOUT, text);
+  if (is_revoked && begin_undo(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text})) return;
+  if (status.reason() == v1::REASON_SUB_PLAN) return stop_sub_plan(on, id, status, v1::REASON_TOTAL_TIMEOUT, text);
   if (is_revoked && stop_for_timeout(on, id, status, v1::REASON_TOTAL_TIMEOUT, text)) return;
   const ending how{v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_revoked};
   if (status.is_array() && is_held(status.state())) return cancel_array(on, id, status, {how, /*is_canceling=*/true});
@@ -147,6 +153,16 @@ void fire(context& on, const due_timer& timer) {
     case timer_kind::plan_upload:
     case timer_kind::release:
       return on_plan_timer(on, kind, id, timer.value);
+    case timer_kind::journal_due:
+    case timer_kind::journal_purge:
+    case timer_kind::child_sweep:
+    case timer_kind::child_end:
+      return on_journal_timer(on, kind, task_id{id}, timer.value);
+    case timer_kind::sub_plan:
+    case timer_kind::sub_plan_sweep:
+      return on_sub_plan_timer(on, kind, id, timer.value);
+    case timer_kind::signal_wait:
+      return on_signal_timer(on, timer.value);
     case timer_kind::array_sweep:
       return on_array_timer(on, id);
     case timer_kind::event_retention:
@@ -165,6 +181,8 @@ void fire(context& on, const due_timer& timer) {
       return on_line_timer(on, timer.value);
     case timer_kind::bulk_change:
       return on_bulk_timer(on, id);
+    case timer_kind::files:
+      return on_file_timer(on, timer.value);
     case timer_kind::schedule_start:
       return on_schedule_start(on, id);
   }
@@ -200,6 +218,8 @@ run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
   run_limit limit;
   const v1::Timeouts& timeouts = spec.timeouts();
   if (timeouts.run_ms() > 0) limit.due_unix_ms = due_after(status.leased_unix_ms(), timeouts.run_ms());
+  // The node tells a function of its total timeout, so that it can undo its work.
+  if (is_active_function(status)) return limit;
   // Unset: a step that runs before the start of its plan has come to it.
   if (timeouts.total_ms() <= 0 || status.total_since_unix_ms() == 0) return limit;
   const std::int64_t total_due = due_after(status.total_since_unix_ms(), timeouts.total_ms());
@@ -209,6 +229,7 @@ run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
 
 void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
   const stored_text text = hive_text(on, "the attempt ran longer than timeouts.run_ms");
+  if (status.has_sub_plan()) return stop_sub_plan(on, id, status, v1::REASON_RUN_TIMEOUT, text);
   if (is_revoked && stop_for_timeout(on, id, status, v1::REASON_RUN_TIMEOUT, text)) return;
   const bool is_retryable = may_retry_out_of_time(on, id, status);
   fail_attempt(on, id, status, {v1::REASON_RUN_TIMEOUT, text, is_retryable, is_revoked});

@@ -6,6 +6,7 @@
 #include "base/wording.hpp"
 #include "core/validation/annotation_rules.hpp"
 #include "core/validation/fan_out_rules.hpp"
+#include "core/validation/file_fields.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
@@ -134,6 +135,7 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
   if (auto checked = check_spec_texts(spec, limits, path); !checked) return checked;
   if (auto checked = check_spec_annotations(spec, path); !checked) return checked;
   sort_annotations(*spec.mutable_annotations());
+  if (auto checked = normalize_file_fields(spec, path); !checked) return checked;
   if (spec.not_before_unix_ms() < 0 || spec.not_before_unix_ms() > time_unix_ms_max) {
     return out_of_range(path + "not_before_unix_ms", spec.not_before_unix_ms(), 0, time_unix_ms_max);
   }

@@ -23,6 +23,7 @@ void for_each_held(const table_reader& tables, const Visitor& visit) {
   tables.scan(table::lease, {}, [&](std::string_view at, std::string_view) {
     const std::uint64_t id = read_u64(at, 8);
     const auto status = read_status(tables, id);
+    if (status && status->has_sub_plan()) return true;
     if (status && !status->is_array() && (!status->is_plan_parent() || status->has_limits())) visit(id, *status);
     return true;
   });

@@ -22,6 +22,8 @@ inline constexpr std::uint64_t entry_assignment_bytes_max = 16ULL << 20;
   std::uint64_t bytes = overhead_bytes + value.message.spec().payload().size() + value.message.item().size();
   for (const auto& input : value.message.inputs())
     bytes += input_overhead_bytes + input.step_name().size() + input.result().payload().size();
+  for (const auto& entry : value.message.journal().entries())
+    bytes += input_overhead_bytes + entry.key().name().size() + entry.value().size();
   return bytes;
 }
 

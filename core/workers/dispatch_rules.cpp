@@ -4,6 +4,7 @@
 #include "core/admission/holds.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/workers/assignment_size.hpp"
@@ -44,6 +45,7 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
   made.worker = worker_id{worker.id()};
   v1::TaskAssignment& message = made.message;
   message = std::move(described);
+  if (status.has_journal()) assign_journal(on, id, status, message);
   to.bytes += size_of(made);
   message.set_must_confirm_start(status.reason() == v1::REASON_WORKER_LOST || status.workers_lost() > 0);
   take_lease(on, id, status, made.worker, v1::TASK_STATE_LEASED, v1::REASON_ASSIGNED);

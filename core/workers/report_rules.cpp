@@ -4,6 +4,8 @@
 
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
+#include "core/files/file_rules.hpp"
+#include "core/files/file_uses.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/log_row.hpp"
@@ -161,6 +163,7 @@ std::string_view cut_traceback(std::string_view text) {
 
 void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport::Failed& failed) {
   put_result(on, id, status, failed.result(), failed.content_type());
+  put_result_files(on, id, status, failed.files());
   status.set_workers_lost(0);
   if (failed.hold_limits_ms() > 0 && on.has_level_19()) hold_limits_of(on, status, failed);
   if (failed.has_error() && on.has_level_20()) {
@@ -189,6 +192,7 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
   if (report.has_completed()) {
     const auto& completed = report.completed();
     put_result(on, id, status, completed.result(), completed.content_type());
+    put_result_files(on, id, status, completed.files());
     if (end_by_exit_rule(on, id, status, completed.result()) || end_round(on, id, status)) return;
     finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
     return;
@@ -246,6 +250,7 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
     return outcome;
   }
   if (!is_holder || !is_held(status.state())) return refuse(stale_report(report, worker, status));
+  if (const auto failure = check_reported_files(on, report)) return refuse(*failure);
 
   const bool is_ending = report.has_canceled() || report.has_returned();
   // Whatever a handler says of its work, it has started it.

@@ -7,6 +7,7 @@
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/default_limits.hpp"
+#include "plan_files/steps/file_fields.hpp"
 #include "plan_files/steps/item_fields.hpp"
 #include "plan_files/steps/process_fields.hpp"
 #include "plan_files/steps/rule_fields.hpp"
@@ -94,8 +95,8 @@ void read_placement(const map_reader& map, v1::PlanStepSpec& step) {
 const std::vector<std::string> shared_keys = {"type",  "priority", "requires", "labels", "worker_labels",
                                               "queue", "limits",   "fairness", "retry",  "timeouts"};
 
-const std::vector<std::string> own_keys = {"title", "description", "stage",   "annotations",
-                                           "delay", "start_at",    "payload", "content_type"};
+const std::vector<std::string> own_keys = {"title",   "description",  "stage", "annotations", "delay", "start_at",
+                                           "payload", "content_type", "files", "outputs",     "cache"};
 
 /// The keys of a step's task that defaults cannot set. The rules check their sizes.
 void read_own_fields(const map_reader& map, v1::TaskSpec& task) {
@@ -284,6 +285,7 @@ v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
   read_fan_out(map, *step.mutable_task());
   if (step.task().has_fan_out()) check_array(map, *step.mutable_task());
   find_templates(step);
+  read_file_fields(map, step);
   return step;
 }
 

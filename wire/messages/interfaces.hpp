@@ -8,6 +8,7 @@
 #include "hive/v1/api.pb.h"
 #include "hive/v1/bulk.pb.h"
 #include "hive/v1/cluster.pb.h"
+#include "hive/v1/definition.pb.h"
 #include "hive/v1/limit.pb.h"
 #include "hive/v1/schedule.pb.h"
 #include "hive/v1/token.pb.h"
@@ -62,6 +63,12 @@ using task_manager_actor =
                      caf::replies_to<v1::GetStepInputsRequest>::with<v1::GetStepInputsResponse>,
                      // Why is it not running yet?
                      caf::replies_to<v1::ExplainTaskRequest>::with<v1::ExplainTaskResponse>,
+                     // Durable functions.
+                     caf::replies_to<v1::GetJournalRequest>::with<v1::GetJournalResponse>,
+                     caf::replies_to<v1::SignalTaskRequest>::with<v1::SignalTaskResponse>,
+                     caf::replies_to<v1::SignalByKeyRequest>::with<v1::SignalTaskResponse>,
+                     caf::replies_to<v1::ApproveTaskRequest>::with<v1::ApproveTaskResponse>,
+                     caf::replies_to<v1::RerunTaskRequest>::with<v1::RerunTaskResponse>,
                      // What holds up tasks besides workers.
                      caf::replies_to<v1::SetLimitRequest>::with<v1::SetLimitResponse>,
                      caf::replies_to<v1::DeleteLimitRequest>::with<v1::DeleteLimitResponse>,
@@ -111,6 +118,7 @@ using plan_supervisor_actor =
                      caf::replies_to<v1::GetNextStepRequest>::with<v1::GetNextStepResponse>,
                      caf::replies_to<v1::CheckDependenciesRequest>::with<v1::CheckDependenciesResponse>,
                      caf::replies_to<v1::AnswerStepRequest>::with<v1::AnswerStepResponse>,
+                     caf::replies_to<v1::RerunPlanRequest>::with<v1::RerunPlanResponse>,
                      // Pause, resume, cancel, retry from failed.
                      caf::replies_to<v1::ControlPlanRequest>::with<v1::ControlPlanResponse>,
                      // Schedules.
@@ -120,7 +128,15 @@ using plan_supervisor_actor =
                      caf::replies_to<v1::DeleteScheduleRequest>::with<v1::DeleteScheduleResponse>,
                      caf::replies_to<v1::PauseScheduleRequest>::with<v1::PauseScheduleResponse>,
                      caf::replies_to<v1::ResumeScheduleRequest>::with<v1::ResumeScheduleResponse>,
-                     caf::replies_to<v1::TriggerScheduleRequest>::with<v1::TriggerScheduleResponse>>;
+                     caf::replies_to<v1::TriggerScheduleRequest>::with<v1::TriggerScheduleResponse>,
+                     // Plan files and definitions.
+                     caf::replies_to<v1::SubmitPlanFileRequest>::with<v1::SubmitPlanFileResponse>,
+                     caf::replies_to<v1::DefinePlanRequest>::with<v1::DefinePlanResponse>,
+                     caf::replies_to<v1::GetDefinitionRequest>::with<v1::GetDefinitionResponse>,
+                     caf::replies_to<v1::ListDefinitionsRequest>::with<v1::ListDefinitionsResponse>,
+                     caf::replies_to<v1::DeleteDefinitionRequest>::with<v1::DeleteDefinitionResponse>,
+                     caf::replies_to<v1::RunDefinitionRequest>::with<v1::RunDefinitionResponse>,
+                     caf::replies_to<v1::ListDefinitionRunsRequest>::with<v1::ListDefinitionRunsResponse>>;
 
 /// Events. The sender of SubscribeRequest is the subscriber.
 using event_bus_actor =
@@ -151,7 +167,19 @@ using cluster_manager_actor =
                      // Who may use the HTTP API besides users and certificates.
                      caf::replies_to<v1::CreateTokenRequest>::with<v1::CreateTokenResponse>,
                      caf::replies_to<v1::ListTokensRequest>::with<v1::ListTokensResponse>,
-                     caf::replies_to<v1::RevokeTokenRequest>::with<v1::RevokeTokenResponse>>;
+                     caf::replies_to<v1::RevokeTokenRequest>::with<v1::RevokeTokenResponse>,
+                     // Files, and the cache of steps.
+                     caf::replies_to<v1::WantPiecesRequest>::with<v1::WantPiecesResponse>,
+                     caf::replies_to<v1::PutPieceRequest>::with<v1::PutPieceResponse>,
+                     caf::replies_to<v1::AddTreeRequest>::with<v1::AddTreeResponse>,
+                     caf::replies_to<v1::GetTreeRequest>::with<v1::GetTreeResponse>,
+                     caf::replies_to<v1::GetTaskTreeRequest>::with<v1::GetTreeResponse>,
+                     caf::replies_to<v1::GetPieceRequest>::with<v1::GetPieceResponse>,
+                     caf::replies_to<v1::GetTaskPieceRequest>::with<v1::GetPieceResponse>,
+                     caf::replies_to<v1::CheckFilesRequest>::with<v1::CheckFilesResponse>,
+                     caf::replies_to<v1::AdoptFileStoreRequest>::with<v1::AdoptFileStoreResponse>,
+                     caf::replies_to<v1::ListCacheRequest>::with<v1::ListCacheResponse>,
+                     caf::replies_to<v1::DropCacheRequest>::with<v1::DropCacheResponse>>;
 
 /// A subscriber's end.
 using subscriber_actor = caf::typed_actor<caf::reacts_to<v1::EventBatch>,          // acknowledge its cursor

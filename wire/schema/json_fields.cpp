@@ -50,9 +50,9 @@ id_kind id_kind_of(const FieldDescriptor& field) {
   if (ends_with(name, "worker_id") || name == "worker_ids" || name == "after_id" || name == "next_after_id" ||
       (name == "id" && owner == "Worker"))
     return id_kind::worker;
-  const bool is_task = ends_with(name, "task_id") || name == "array_id" || name == "plan_id" || name == "task_ids" ||
-                       name == "plan_ids" || name == "before_id" || name == "next_before_id" ||
-                       (name == "id" && (owner == "Task" || owner == "Plan"));
+  const bool is_task = ends_with(name, "task_id") || name == "array_id" || ends_with(name, "plan_id") ||
+                       name == "parent_step_id" || name == "task_ids" || name == "plan_ids" || name == "before_id" ||
+                       name == "next_before_id" || (name == "id" && (owner == "Task" || owner == "Plan"));
   return is_task ? id_kind::task : id_kind::none;
 }
 
@@ -85,6 +85,7 @@ bool is_labels(const FieldDescriptor& field) {
 
 bool is_hidden(const FieldDescriptor& field) {
   if (field.message_type() == v1::Wording::descriptor()) return true;
+  if (field.name() == "document_number" || field.name() == "has_documents" || field.name() == "reuse_next") return true;
   if (field.name() == "array_id" && field.containing_type()->name() == "TaskStatus") return true;
   if (field.name() == "id" && field.containing_type()->name() == "Schedule") return true;  // it is known by its name
   return std::find(hidden.begin(), hidden.end(), field.name()) != hidden.end();
@@ -117,6 +118,10 @@ std::optional<std::string> content_type_of(const google::protobuf::Message& mess
   constexpr std::array<std::string_view, 8> owners = {
       "PlanDocument", "PlanSpec", "PlanParameter", "FanOut", "Axis", "Task", "TaskAssignment", "AnswerStepRequest"};
   if (std::find(owners.begin(), owners.end(), owner) != owners.end()) return "application/json";
+  if (owner.starts_with("Signal") || owner == "ApproveTaskRequest" || owner == "Call") return "application/json";
+  if (owner == "DefinitionCall" || owner == "RunDefinitionRequest" || owner == "SubmitPlanFileRequest")
+    return "application/json";
+  if (owner == "RerunPlanRequest") return "application/json";
   for (const char* name : {"content_type", "result_content_type"}) {
     const auto* const field = message.GetDescriptor()->FindFieldByName(name);
     if (field == nullptr) continue;

@@ -2,6 +2,7 @@
 
 #include "apps/command_line/command_line.hpp"
 #include "apps/hivectl/commands/examples.hpp"
+#include "apps/hivectl/definitions/definition_commands.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -56,7 +57,9 @@ void add_command_tree(CLI::App& app, session& context, const std::string& versio
   add_task_commands(app, context);
   add_plan_commands(app, context);
   add_schedule_commands(app, context);
+  add_definition_commands(app, context);
   add_worker_commands(app, context);
+  add_file_commands(app, context);
   add_queue_commands(app, context);
   add_hold_commands(app, context);
   add_bulk_commands(app, context);

@@ -52,12 +52,11 @@ class Pace:
 
 
 class Slots:
-    """``count`` of them. ``ended`` is told of each task with the report of its end, on the thread that ran it,
-    and whether that thread has nothing else to do and may block. ``ahead_max``: tasks to hold beyond the slots, at
-    most."""
+    """``count`` of them. ``ended`` is told of each task with the report of its end, on the thread that ran it.
+    ``ahead_max``: tasks to hold beyond the slots, at most."""
 
     def __init__(
-        self, count: int, ended: Callable[[Run, bytes, bool], None], ahead_max: int, processes: Optional[Processes]
+        self, count: int, ended: Callable[[Run, bytes], None], ahead_max: int, processes: Optional[Processes]
     ) -> None:
         self._processes = processes
         self._has_loop = processes is None
@@ -74,13 +73,12 @@ class Slots:
         self._loop_thread: Optional[LoopThread] = None
         self._tasks: Set[asyncio.Task[None]] = set()
 
-    def add(self, runs: Iterable[Run], keep: int = 0) -> None:
-        """Puts tasks in line and starts as many as there are free slots. ``keep`` of them stay in line, for a caller
-        whose own slot is about to become free."""
+    def add(self, runs: Iterable[Run]) -> None:
+        """Puts tasks in line and starts as many as there are free slots."""
         begun: List[Run] = []
         with self._lock:
             self._line.extend(runs)
-            while self._free and len(self._line) > keep:
+            while self._free:
                 run = self._pop()
                 if run is None:
                     break
@@ -161,7 +159,7 @@ class Slots:
         while run is not None:
             while run is not None and not (run.function.is_async and self._has_loop):
                 self._note_start(run)
-                self._note_end(run, call(run), may_block=True)
+                self._note_end(run, call(run))
                 run = self._next()
             if run is not None:
                 self._start(run)
@@ -175,7 +173,7 @@ class Slots:
 
     async def _work_async(self, run: Run) -> None:
         self._note_start(run)
-        self._note_end(run, await run.call_async(), may_block=False)
+        self._note_end(run, await run.call_async())
         following = self._next()
         if following is None:
             return
@@ -189,9 +187,9 @@ class Slots:
         run.began_at = time.monotonic()
         self.begun.append(run)
 
-    def _note_end(self, run: Run, report: bytes, *, may_block: bool) -> None:
+    def _note_end(self, run: Run, report: bytes) -> None:
         self.pace.note(time.monotonic() - run.began_at)
-        self._ended(run, report, may_block and not self._line)
+        self._ended(run, report)
 
     def loop(self) -> asyncio.AbstractEventLoop:
         """Of the async functions; begins with the first of them."""

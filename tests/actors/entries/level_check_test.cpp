@@ -16,7 +16,8 @@ TEST_CASE("below rules level 20 a worker's newer fields are refused by name") {
   for (auto& one : cases) {
     const error refusal = fit_to_level(one.first, core::level_19).value_or(error{});
     CHECK(refusal.code == errc::invalid_argument);
-    CHECK(refusal.field == one.second);
+    CHECK(refusal.field == (one.first.has_register_worker() ? std::string{rules_level_field} : one.second));
+    CHECK(refusal.message.starts_with(one.second) == one.first.has_register_worker());
     CHECK_FALSE(fit_to_level(one.first, core::level_20).has_value());
   }
 }

@@ -381,7 +381,11 @@ expectation task_model::apply(const v1::Command& command) {
     case body::kDeleteWebhook:
     case body::kPauseWebhook:
     case body::kNotePost:
+    case body::kSignalTask:  // these three have a model of their own, in tests/core/journal
+    case body::kApproveTask:
+    case body::kRerunTask:
     case body::kPurgeEvents:  // history_test
+    case body::kReuseSteps:   // rerun_test
     case body::kRaiseRules:   // rules_level_test
     case body::kSetLimits:    // the model's are fixed: core_limit_rules_test
     case body::BODY_NOT_SET:

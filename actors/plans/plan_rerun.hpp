@@ -1,0 +1,10 @@
+#pragma once
+
+#include "actors/plans/plan_supervisor.hpp"
+
+namespace hive {
+
+/// Compares the plan with its earlier run on a thread of its own, and submits the new plan unless it is a dry run.
+caf::result<v1::RerunPlanResponse> rerun_plan(plan_supervisor_state& state, v1::RerunPlanRequest& request);
+
+}  // namespace hive

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string>
+
+#include "base/result.hpp"
+#include "core/expr/scope.hpp"
+#include "core/machine/machine_state.hpp"
+
+/// Files in the templates of steps.
+namespace hive::core {
+
+/// Evaluates the sources of the input files, and lists the files that the filled payload names.
+result<void> fill_files(const context& on, expr::scope& names, expr::budget& cost, v1::TaskSpec& spec);
+
+/// If `items` is the reference to a tree, replaces it by a JSON list with an item for each file. Each file becomes a
+/// tree of its own, which the plan holds, so that an item does not depend on the other files.
+result<void> list_files_as_items(context& on, plan_id plan, std::string& items);
+
+}  // namespace hive::core

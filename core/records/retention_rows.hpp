@@ -1,0 +1,35 @@
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "core/tables/keys.hpp"
+
+/// Rows of timer_kind::retention. From rules level 20, tasks with neighboring ids and one due time share a row: its key
+/// has the first id of their group, and its value has one bit for each task. A row without a value has one task.
+namespace hive::core {
+
+inline constexpr std::uint64_t retention_group_size = 64;
+
+/// The shared row that has this task, if any does.
+inline key retention_group_key(std::int64_t due_unix_ms, std::uint64_t id) {
+  return timer_key(due_unix_ms, timer_kind::retention, id - id % retention_group_size);
+}
+
+/// The task's bit in that row.
+constexpr std::uint64_t retention_bit(std::uint64_t id) { return std::uint64_t{1} << (id % retention_group_size); }
+
+/// Bit n stands for the id in the row's key plus n.
+constexpr std::uint64_t retention_bits(std::string_view value) { return value.empty() ? 1 : read_u64(value, 0); }
+
+/// The tasks of a row, ascending.
+inline std::vector<std::uint64_t> retained_tasks(std::string_view row, std::string_view value) {
+  std::vector<std::uint64_t> ids;
+  for (std::uint64_t bits = retention_bits(value); bits != 0; bits &= bits - 1)
+    ids.push_back(read_u64(row, 9) + static_cast<std::uint64_t>(std::countr_zero(bits)));
+  return ids;
+}
+
+}  // namespace hive::core

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "core/validation/field_path.hpp"
+#include "hive/v1/plan.pb.h"
+
+namespace hive::core {
+
+/// Checks a spec's files, input_files, outputs and cache, and sorts them. invalid_argument names the field.
+result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path);
+/// Refuses files and a cache on a step that cannot use them.
+result<void> check_step_files(const v1::PlanStepSpec& step);
+/// Why an expression cannot name steps.STEP.files[.NAME]; empty if it can. `declared`: null if the step has no outputs.
+std::string output_fault(const std::vector<std::string>& reference, const std::vector<std::string>* declared);
+
+}  // namespace hive::core
