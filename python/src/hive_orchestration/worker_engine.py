@@ -1,12 +1,17 @@
-"""What a started worker does: one thread takes tasks, one reports, and the slots run them."""
+"""What a started worker does: one thread takes tasks, one reports, and the slots run them.
+
+A thread that would only wait sends its report itself, and the answer to a task's end brings the next tasks. A step of
+a chain therefore costs one request, and for a plain function no change of threads.
+"""
 
 from __future__ import annotations
 
 import logging
 import threading
 import time
+from concurrent.futures import Future
 from contextlib import ExitStack
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set
 
 from .errors import HiveError, InternalError, InvalidArgumentError
 from .forks import renew_in_children
@@ -66,6 +71,8 @@ class Engine:
         self._outbox = Outbox()
         self._omits_details_until = 0.0  # of failures, which a cluster below rules level 20 refuses
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
+        self._released: Set[str] = set()  # what has left _held since the current claim was sent
+        self._sending = threading.Lock()  # one batch of reports at a time, so that they stay in order
         self._registration = Registration(settings, spec, lambda: list(self._held))
         self._stops_at: Optional[float] = None  # once it ends: when what still runs is canceled
         self._last_resort: Optional[threading.Timer] = None  # ends it where no node can be reached
@@ -120,6 +127,25 @@ class Engine:
         self._last_resort.start()
         self._outbox.poke()
 
+    def ask(self, run: Run, report: bytes) -> Dict[str, Any]:
+        """Sends a report at once, behind the earlier ones, and returns the node's answer to it. A refusal is in its
+        ``status``. Raises UnavailableError if the worker ends first."""
+        answer = self._put_question(run, report)
+        self._send_here()
+        return answer.result()
+
+    def ask_soon(self, run: Run, report: bytes) -> Future[Dict[str, Any]]:
+        """As :meth:`ask`, without blocking."""
+        answer = self._put_question(run, report)
+        self._outbox.hand_over()
+        return answer
+
+    def _put_question(self, run: Run, report: bytes) -> Future[Dict[str, Any]]:
+        answer: Future[Dict[str, Any]] = Future()
+        answer.set_running_or_notify_cancel()  # the report is sent even if its caller stops waiting
+        self._outbox.put_quietly(Report(run, "ask", report, answer))
+        return answer
+
     def _guard(self, work: Callable[[], None]) -> None:
         """A fault in here must not leave a worker that looks alive."""
         try:
@@ -151,6 +177,7 @@ class Engine:
                 self.active.set()
             asked_at = time.monotonic()
             wait = _LAST_CLAIM_SECONDS if self.is_ending else _CLAIM_SECONDS
+            self._released = set()
             try:
                 answer = session.claim(_CLAIM_MAX, list(self._held), wait)
             except HiveError as failure:
@@ -193,8 +220,8 @@ class Engine:
                 self._slots.stop(held, CANCELED)
         return count
 
-    def _heed_claim(self, answer: Mapping[str, Any]) -> bool:
-        """Whether there was anything new."""
+    def _heed_claim(self, answer: Mapping[str, Any], keep: int = 0) -> bool:
+        """Whether there was anything new. ``keep``: as in :meth:`Slots.add`."""
         arrived_at = time.monotonic()
         ready: List[Run] = []
         news = 0
@@ -202,8 +229,8 @@ class Engine:
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
             run = Run(assignment, function, arrived_at, tell, read_inputs, around)
-            if run.name in self._held:
-                continue
+            if run.name in self._held or run.name in self._released:
+                continue  # it came with the answer to a report while the claim was on its way
             news += 1
             self._held[run.name] = run
             if "unreadable" in assignment:
@@ -212,16 +239,20 @@ class Engine:
                 self._outbox.put(run, "confirm", run.report("started", {}))
             else:
                 ready.append(run)
-        self._slots.add(ready)
+        self._slots.add(ready, keep)
         news += self._heed_cancels(answer.get("cancel", ()))
         if news:
-            self._outbox.poke()  # to look after them
+            self._outbox.poke(_START_SECONDS)  # to look after them
         return news > 0
 
-    def _ended(self, run: Run, report: bytes) -> None:
-        """On the thread that ran it."""
+    def _ended(self, run: Run, report: bytes, is_idle: bool = False) -> None:
+        """On the thread that ran it. ``is_idle``: that thread's slot has no next task."""
         run.has_ended = True
-        self._outbox.put(run, "end", report)
+        self._outbox.put_quietly(Report(run, "end", report))
+        if is_idle:
+            self._send_here(keep=1)
+        else:
+            self._outbox.hand_over()
 
     # ---- tells the node, and looks after what is held
 
@@ -237,11 +268,25 @@ class Engine:
                 self._registration.drain()
                 self._give_back(self._slots.take_waiting(), "the worker is stopping")
             self._look_after_tasks()
-            self._send_reports()
+            if self._outbox:
+                with self._sending:
+                    self._send_reports()
+
+    def _send_here(self, keep: int = 0) -> None:
+        """Sends one batch on this thread, unless another thread is sending. The reporting thread does the rest."""
+        if self._sending.acquire(blocking=False):
+            try:
+                self._guard(lambda: self._send_reports(keep))
+            finally:
+                self._sending.release()
+        self._outbox.hand_over()
+        if self.is_ending:
+            self._outbox.poke()
 
     def _tell(self) -> None:
         self._guard(self._report_until_over)
         self._guard(self._registration.end)
+        self._outbox.close()
         self._guard(self._cleanup.close)
         if self._last_resort is not None:
             self._last_resort.cancel()
@@ -290,7 +335,7 @@ class Engine:
         for run in runs:
             self._ended(run, run.report("returned", {"why": why, "is_untouched": True}))
 
-    def _send_reports(self) -> None:
+    def _send_reports(self, keep: int = 0) -> None:
         batch = self._outbox.take_batch()
         if not batch:
             return
@@ -298,13 +343,14 @@ class Engine:
         if session is None:
             self._outbox.put_back(batch)
             return
+        frees_slot = not self.is_ending and any(report.kind == "end" for report in batch)
         if time.monotonic() < self._omits_details_until:
             batch = [report._replace(text=report.run.without_details(report.text)) for report in batch]
         prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
         try:
-            answers = session.report([report.text for report in batch], prefetch)
+            answer = session.report([report.text for report in batch], prefetch, _CLAIM_MAX if frees_slot else 0)
         except InvalidArgumentError as failure:
-            answers = [{"status": {"code": failure.code, "message": failure.message}}]
+            answer = {"items": [{"status": {"code": failure.code, "message": failure.message}}]}
             if len(batch) > 1:  # one of them, a result that is too large say, spoilt the request: tell each alone
                 self._outbox.put_back_singly(batch)
                 return
@@ -312,8 +358,15 @@ class Engine:
             self._outbox.put_back(batch)
             self._registration.note_failure(session, failure)
             return
-        for report, answer in zip(batch, answers):
-            self._heed_answer(report, answer.get("status"))
+        if answer.get("tasks"):
+            with self._taking:
+                if self._registration.is_current(session):
+                    self._heed_claim(answer, keep)
+        for report, item in zip(batch, answer["items"]):
+            if report.answer is None:
+                self._heed_answer(report, item.get("status"))
+            else:
+                report.answer.set_result(item)
 
     def _omit_details(self, refusal: Mapping[str, Any]) -> None:
         now = time.monotonic()
@@ -337,6 +390,7 @@ class Engine:
             _log.warning("a task failed %s: %s", run.describe(), message)
             self._outbox.put(run, "last", run.report("failed", {"message": message, "is_retryable": False}))
         elif report.kind in ("end", "last") or (report.kind == "confirm" and refusal):
+            self._released.add(run.name)
             self._held.pop(run.name, None)
         elif report.kind == "confirm":
             run.arrived_at = time.monotonic()

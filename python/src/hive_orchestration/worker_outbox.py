@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections import deque
-from typing import Deque, Dict, List, NamedTuple, Optional
+from concurrent.futures import Future
+from typing import Any, Deque, Dict, List, NamedTuple, Optional
 
+from .errors import UnavailableError
 from .worker_run import Run
 
 _BATCH_MAX = 1000
@@ -16,16 +19,17 @@ _LOG_WAIT_SECONDS = 0.1
 
 
 class Report(NamedTuple):
-    """``kind``: started, confirm (a start that must be acknowledged before the task runs), progress, log, end, and last
-    (an end in place of one that was refused)."""
+    """``kind``: started, confirm (a start that must be acknowledged before the task runs), progress, log, end, last (an
+    end in place of one that was refused), and ask (``answer`` receives the node's answer)."""
 
     run: Run
     kind: str
     text: bytes
+    answer: Optional[Future[Dict[str, Any]]] = None
 
 
 class Outbox:
-    """Filled by many threads, emptied by one."""
+    """Filled by many threads, emptied by one at a time."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()  # of the next three
@@ -34,7 +38,12 @@ class Outbox:
         self._progress: Dict[str, bytes] = {}  # by Run.name: the newest, which goes in place of the one that waits
         self._wake = threading.Event()
         self._is_waiting = False
+        self._wakes_at = math.inf
         self._singly = 0
+        self._is_closed = False
+
+    def __len__(self) -> int:
+        return len(self._reports)
 
     def put(self, run: Run, kind: str, text: bytes) -> None:
         """Adds a report; of a task's progress only the newest waits. Blocks a task that writes log faster than it
@@ -51,19 +60,40 @@ class Outbox:
             elif kind == "log":
                 self._log_bytes += len(text)
             self._reports.append(Report(run, kind, text))
-        if self._is_waiting:
+        self.hand_over()
+
+    def put_quietly(self, report: Report) -> None:
+        """Adds a report and wakes nobody: the caller sends it, or calls :meth:`hand_over`."""
+        self._reports.append(report)
+        if self._is_closed:
+            self.close()
+
+    def hand_over(self) -> None:
+        """Ends :meth:`wait` if there are reports."""
+        if self._is_waiting and self._reports:
             self._wake.set()
 
-    def poke(self) -> None:
-        """Ends :meth:`wait`: there is something else to look after."""
-        self._wake.set()
+    def close(self) -> None:
+        """Fails the reports that wait for an answer, now and from now on."""
+        self._is_closed = True
+        while self._reports:
+            for report in self.take_batch():
+                if report.answer is not None:
+                    report.answer.set_exception(UnavailableError("the worker has stopped"))
+
+    def poke(self, within: float = 0.0) -> None:
+        """Ends :meth:`wait`, unless it ends within so many seconds anyway."""
+        if not within or self._wakes_at > time.monotonic() + within:
+            self._wake.set()
 
     def wait(self, seconds: Optional[float]) -> None:
         """Returns once there is a report, at a poke, or after so many seconds; None: no such limit."""
         self._is_waiting = True
+        self._wakes_at = math.inf if seconds is None else time.monotonic() + seconds
         if not self._reports:
             self._wake.wait(seconds)
         self._is_waiting = False
+        self._wakes_at = math.inf
         self._wake.clear()
 
     def take_batch(self) -> List[Report]:
@@ -94,6 +124,8 @@ class Outbox:
                 elif report.kind == "log":
                     self._log_bytes += len(report.text)
                 self._reports.appendleft(report)
+        if self._is_closed:
+            self.close()
 
     def put_back_singly(self, batch: List[Report]) -> None:
         """The same, and each of them goes alone next time."""

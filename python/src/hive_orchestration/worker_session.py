@@ -60,11 +60,11 @@ class Session:
         body = f'{{"max":{most},"running":{held_text(running)}}}'.encode()
         return _read_claim(self._post(f"/claim?wait={wait:g}s", body, wait))
 
-    def report(self, reports: Sequence[bytes], prefetch: int) -> List[Dict[str, Any]]:
-        """Tells of tasks, and how many beyond its slots the worker wants. What became of each report, in order."""
+    def report(self, reports: Sequence[bytes], prefetch: int, claim: int = 0) -> Dict[str, Any]:
+        """Sends reports, and how many tasks beyond its slots the worker wants. The answer has the outcome of each
+        report in ``items``, and up to ``claim`` new ``tasks``. Release 1.0.0 ignores ``claim``."""
         body = b'{"reports":[%b],"prefetch":%d}' % (b",".join(reports), prefetch)
-        items: List[Dict[str, Any]] = self._post("/reports", body).json()["items"]
-        return items
+        return _read_claim(self._post(f"/reports?claim={claim}" if claim else "/reports", body))
 
     def heartbeat(self, timeout: float) -> Dict[str, Any]:
         """The node answers at once, whatever the cluster is doing."""
@@ -128,6 +128,10 @@ class Registration:
                 self._session = session
                 self._changed.notify_all()
         return session
+
+    def is_current(self, session: Session) -> bool:
+        """Whether the worker still uses ``session``. The node takes back what an earlier one delivers late."""
+        return self._session is session and not self.is_closed
 
     def wait_open(self, timeout: float) -> Optional[Session]:
         """The session; None if there is none within ``timeout`` seconds."""
@@ -281,7 +285,7 @@ def _read_claim(reply: Reply) -> Dict[str, Any]:
             answer = json.loads(reply.body, parse_int=_integer_or_error)
         except ValueError:
             raise failure from None
-        for assignment in answer["tasks"]:
+        for assignment in answer.get("tasks", ()):
             errors: List[ValueError] = []
             json.dumps(assignment, default=errors.append)
             if errors:
@@ -299,8 +303,8 @@ def _integer_or_error(digits: str) -> object:
 def _is_refused_for_good(failure: HiveError) -> bool:
     if isinstance(failure, ResourceExhaustedError):
         return failure.field == "quota"  # otherwise the node is only busy or full
-    if failure.message.endswith("upgrade all nodes first"):
-        return False  # a new cluster also says this, until it has agreed on its rules level
+    if failure.field == "rules_level":
+        return False  # until all members are upgraded, or a new cluster has agreed on its level
     return isinstance(failure, (InvalidArgumentError, PermissionDeniedError, AlreadyExistsError))
 
 

@@ -52,11 +52,12 @@ class Pace:
 
 
 class Slots:
-    """``count`` of them. ``ended`` is told of each task with the report of its end, on the thread that ran it.
-    ``ahead_max``: tasks to hold beyond the slots, at most."""
+    """``count`` of them. ``ended`` is told of each task with the report of its end, on the thread that ran it,
+    and whether that thread has nothing else to do and may block. ``ahead_max``: tasks to hold beyond the slots, at
+    most."""
 
     def __init__(
-        self, count: int, ended: Callable[[Run, bytes], None], ahead_max: int, processes: Optional[Processes]
+        self, count: int, ended: Callable[[Run, bytes, bool], None], ahead_max: int, processes: Optional[Processes]
     ) -> None:
         self._processes = processes
         self._has_loop = processes is None
@@ -73,12 +74,13 @@ class Slots:
         self._loop_thread: Optional[LoopThread] = None
         self._tasks: Set[asyncio.Task[None]] = set()
 
-    def add(self, runs: Iterable[Run]) -> None:
-        """Puts tasks in line and starts as many as there are free slots."""
+    def add(self, runs: Iterable[Run], keep: int = 0) -> None:
+        """Puts tasks in line and starts as many as there are free slots. ``keep`` of them stay in line, for a caller
+        whose own slot is about to become free."""
         begun: List[Run] = []
         with self._lock:
             self._line.extend(runs)
-            while self._free:
+            while self._free and len(self._line) > keep:
                 run = self._pop()
                 if run is None:
                     break
@@ -159,7 +161,7 @@ class Slots:
         while run is not None:
             while run is not None and not (run.function.is_async and self._has_loop):
                 self._note_start(run)
-                self._note_end(run, call(run))
+                self._note_end(run, call(run), may_block=True)
                 run = self._next()
             if run is not None:
                 self._start(run)
@@ -173,7 +175,7 @@ class Slots:
 
     async def _work_async(self, run: Run) -> None:
         self._note_start(run)
-        self._note_end(run, await run.call_async())
+        self._note_end(run, await run.call_async(), may_block=False)
         following = self._next()
         if following is None:
             return
@@ -187,9 +189,9 @@ class Slots:
         run.began_at = time.monotonic()
         self.begun.append(run)
 
-    def _note_end(self, run: Run, report: bytes) -> None:
+    def _note_end(self, run: Run, report: bytes, *, may_block: bool) -> None:
         self.pace.note(time.monotonic() - run.began_at)
-        self._ended(run, report)
+        self._ended(run, report, may_block and not self._line)
 
     def loop(self) -> asyncio.AbstractEventLoop:
         """Of the async functions; begins with the first of them."""

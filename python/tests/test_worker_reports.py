@@ -1,0 +1,108 @@
+"""How a worker sends its reports, and what it does with the answers."""
+
+import threading
+from queue import Empty, SimpleQueue
+
+import pytest
+from fake_node import FakeNode
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Worker
+from hive_orchestration.errors import UnavailableError
+
+
+def assignment(number):
+    return {"task_id": f"task-{number}", "attempt": 1, "spec": {"type": "job", "payload": {"number": number}}}
+
+
+class Script:
+    """A node whose claims answer with what is put into ``claims``. ``on_reports`` may add to a report's answer."""
+
+    def __init__(self, on_reports=lambda _: {}):
+        self.claims, self.reports, self.claim_count = SimpleQueue(), [], 0
+        self._on_reports, self._is_draining = on_reports, False
+
+    def __call__(self, _action, place, body):
+        if place == "reports":
+            self.reports += body["reports"]
+            return 200, {"items": [{} for _ in body["reports"]], **self._on_reports(body["reports"])}
+        if place == "drain":
+            self._is_draining = True
+            self.claims.put([])
+        tasks = []
+        if place == "claim":
+            self.claim_count += 1
+            try:
+                tasks = self.claims.get(timeout=0 if self._is_draining else SECONDS)
+            except Empty:
+                tasks = []
+        return 200, {"session_id": "s", "grace_ms": 2000, "tasks": tasks, "is_draining": self._is_draining}
+
+    def completed(self):
+        return [report["task_id"] for report in self.reports if "completed" in report]
+
+
+def next_in_chain(length):
+    def on_reports(reports):
+        ended = [int(report["task_id"].removeprefix("task-")) for report in reports if "completed" in report]
+        return {"tasks": [assignment(number + 1) for number in ended if number < length]}
+
+    return on_reports
+
+
+def test_the_answer_to_an_end_brings_the_next_task_and_a_late_claim_does_not_repeat_it():
+    script, ran = Script(next_in_chain(20)), []
+
+    def job(number):
+        ran.append(number)
+
+    with FakeNode(script) as node, Worker(tasks=[job], url=node.url, slots=4):
+        script.claims.put([assignment(1)])
+        eventually(lambda: len(script.completed()) == 20, "the chain has ended")
+        eventually(lambda: script.claim_count == 2, "the second claim waits")
+        script.claims.put([assignment(19), assignment(21)])
+        eventually(lambda: "task-21" in script.completed(), "the new task has ended")
+    assert ran == list(range(1, 22))
+
+
+def test_a_question_follows_earlier_reports_and_gets_its_own_answer():
+    def on_reports(reports):
+        return {"items": [{"echo": report.get("progress", {}).get("message")} for report in reports]}
+
+    script, answers, asked = Script(on_reports), [], []
+
+    def job(ctx, number):
+        ctx.log("first")
+        engine = worker._engine
+        answers.append(engine.ask(ctx, ctx.progress_report(0, "blocking")))
+        answers.append(engine.ask_soon(ctx, ctx.progress_report(0, "soon")).result(SECONDS))
+        asked.append((engine, ctx))
+
+    with FakeNode(script) as node:
+        worker = Worker(tasks=[job], url=node.url)
+        with worker:
+            script.claims.put([assignment(1)])
+            eventually(script.completed, "the task has ended")
+    assert answers == [{"echo": "blocking"}, {"echo": "soon"}]
+    kinds = [list(report)[2] for report in script.reports if "started" not in report]
+    assert kinds == ["log", "progress", "progress", "completed"]
+    engine, run = asked[0]
+    with pytest.raises(UnavailableError, match="has stopped"):
+        engine.ask(run, run.progress_report(0, "too late"))
+
+
+def test_a_worker_keeps_registering_while_the_rules_level_is_too_low():
+    script, refused = Script(), threading.Event()
+
+    def answer(action, place, body):
+        if place == "sessions" and not refused.is_set():
+            refused.set()
+            return 400, {"code": "invalid_argument", "detail": "not yet", "field": "rules_level"}
+        return script(action, place, body)
+
+    def job(number):
+        return number
+
+    with FakeNode(answer) as node, Worker(tasks=[job], url=node.url):
+        script.claims.put([assignment(1)])
+        assert eventually(script.completed, "the task has ended") == ["task-1"]
