@@ -1,4 +1,4 @@
-# hive::gateway: every operation over HTTP, for programs that are no actors. A client of its own node.
+# hive::gateway: every operation over HTTP, for programs that are no actors.
 
 # The page becomes a part of the program.
 foreach(name IN ITEMS html css js)

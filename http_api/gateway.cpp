@@ -1,6 +1,7 @@
 #include "http_api/gateway.hpp"
 
 #include <utility>
+#include <vector>
 
 #include <spdlog/spdlog.h>
 
@@ -17,19 +18,20 @@
 namespace hive::gateway {
 namespace {
 
-/// Never destroyed, like the one of the process.
-const std::shared_ptr<runtime>& own_runtime() {
-  static const auto* const shared = new std::shared_ptr<runtime>(std::make_shared<runtime>());
-  return *shared;
+/// Never destroyed: the last reference could be dropped on one of its own threads.
+std::shared_ptr<runtime> make_runtime(runtime::host node) {
+  static auto* const kept = new std::vector<std::shared_ptr<runtime>>;
+  return kept->emplace_back(std::make_shared<runtime>(std::move(node)));
 }
 
 /// To this node alone, whether it leads or not. prefer = "any" would go to another one once this one was late.
-std::shared_ptr<channel> reach_own_node(const config::client_config& client, caf::strong_actor_ptr node) {
+std::shared_ptr<channel> reach_own_node(const config::client_config& client, const std::shared_ptr<runtime>& shared,
+                                        caf::strong_actor_ptr node) {
   link::options how;
   how.endpoints = {config::parse_endpoint(client.endpoint, "client.endpoint").value()};
   how.aim = link_aim::this_node;
   how.own_node = std::move(node);
-  auto made = std::make_shared<channel>(link::make(own_runtime(), std::move(how)), client);
+  auto made = std::make_shared<channel>(link::make(shared, std::move(how)), client);
   made->connection().observe(made);
   return made;
 }
@@ -92,45 +94,49 @@ gateway::gateway(gateway_options options)
       rate_(options_.requests_per_second_max) {}
 
 gateway::~gateway() {
-  if (tokens_) tokens_->stop();
+  server_.reset();
+  if (runtime_) runtime_->timers().stop();  // their callbacks use the node, which ends next
 }
 
 result<std::unique_ptr<gateway>> gateway::open(gateway_options options) {
   std::unique_ptr<gateway> made(new gateway(std::move(options)));
-  auto node = channel::open(made->options_.client, own_runtime(), made->options_.node);
-  if (!node) return node.failure();
-  made->node_ = *node;
-  const auto own = reach_own_node(made->options_.client, made->options_.node);
-  made->api_ = std::make_shared<api>(*node, own, made->options_.requests);
-  add_contents(*made->api_);
-  add_waits(*made->api_);
-  add_whoami(*made->api_);
-  add_documents(*made->api_, made->options_.version, made->site_.prefix());
-  made->events_ = std::make_shared<event_streams>(*node, own, made->options_.limits.streams);
-  made->events_->start();
-  made->api_->add("GET /events", [events = made->events_](api_call call) { events->answer(std::move(call)); });
-  made->workers_ = std::make_shared<worker_routes>(*node);
-  made->workers_->start();
-  made->workers_->add_to(*made->api_);
-  made->tokens_ = std::make_shared<token_watch>(made->options_.find_token, (*node)->timers());
-  made->tokens_->start();
-  http::peer_rules peers{gate::owner_of_peer, made->options_.tls, {}, log_refusals(), log_dropped_streams()};
-  peers.may_send_body = [self = made.get()](const http::request& head, const http::exchange_ptr& exchange) {
-    return self->admit_or_refuse(head, exchange).has_value();
-  };
-  auto server = http::server::open(
-      made->options_.host, made->options_.port,
-      [self = made.get()](http::request request, const http::exchange_ptr& exchange) {
-        self->handle(std::move(request), exchange);
-      },
-      made->options_.limits, std::move(peers));
-  if (!server) {
-    error failure = server.failure();
-    failure.field = "http.listen";
-    return failure;
-  }
-  made->server_ = std::move(*server);
+  if (auto listening = made->listen(); !listening) return listening.failure();
+  if (auto added = made->add_routes(); !added) return added.failure();
+  made->server_->start();
   return made;
+}
+
+result<void> gateway::listen() {
+  http::peer_rules peers{gate::owner_of_peer, options_.tls, {}, log_refusals(), log_dropped_streams()};
+  peers.may_send_body = [this](const http::request& head, const http::exchange_ptr& exchange) {
+    return admit_or_refuse(head, exchange).has_value();
+  };
+  auto server = http::server::bind(
+      options_.host, options_.port,
+      [this](http::request request, const http::exchange_ptr& exchange) { handle(std::move(request), exchange); },
+      options_.limits, std::move(peers));
+  if (!server) return error{server.failure().code, server.failure().message, "http.listen"};
+  server_ = std::move(*server);
+  return {};
+}
+
+result<void> gateway::add_routes() {
+  runtime_ = make_runtime({options_.node->home_system, server_->poster()});
+  const auto node = channel::open(options_.client, runtime_, options_.node);
+  if (!node) return node.failure();
+  const auto own = reach_own_node(options_.client, runtime_, options_.node);
+  api_ = std::make_shared<api>(*node, own, options_.requests);
+  add_contents(*api_);
+  add_waits(*api_);
+  add_whoami(*api_);
+  add_documents(*api_, options_.version, site_.prefix());
+  events_ = std::make_shared<event_streams>(*node, own, options_.limits.streams);
+  events_->start();
+  api_->add("GET /events", [events = events_](api_call call) { events->answer(std::move(call)); });
+  workers_ = std::make_unique<worker_routes>(*api_);
+  tokens_ = std::make_shared<token_watch>(options_.find_token, runtime_->timers());
+  tokens_->start();
+  return {};
 }
 
 result<gate::identity> gateway::admit(const http::request& request, const http::exchange_ptr& exchange) const {

@@ -40,9 +40,8 @@ struct gateway_options {
   caf::strong_actor_ptr node;    // its own one
 };
 
-/// The HTTP API of a node, a client of the node that it is part of: what only a leader may do travels on to the leader
-/// as with any client. Its own node it speaks with directly. Has a CAF system of its own, since BASP keeps one route to
-/// a process and the node's connections to its peers have theirs.
+/// The HTTP API of a node. Its thread reads a request, sends it to the node's actors as a typed message, and writes the
+/// response. A member that does not lead forwards requests to the leader, as any client would.
 class gateway {
  public:
   /// unavailable if it cannot bind; as link::open for the client's settings.
@@ -56,6 +55,8 @@ class gateway {
 
  private:
   explicit gateway(gateway_options options);
+  result<void> listen();
+  result<void> add_routes();
   void handle(http::request request, const http::exchange_ptr& exchange);
   /// Who asks. permission_denied: nobody knows; other failures: it cannot be told now.
   [[nodiscard]] result<gate::identity> admit(const http::request& request, const http::exchange_ptr& exchange) const;
@@ -65,10 +66,10 @@ class gateway {
 
   const gateway_options options_;
   const site site_;
-  std::shared_ptr<channel> node_;
+  std::shared_ptr<runtime> runtime_;
   std::shared_ptr<api> api_;  // answers under way ask whether it is still there
   std::shared_ptr<event_streams> events_;
-  std::shared_ptr<worker_routes> workers_;
+  std::unique_ptr<worker_routes> workers_;
   std::shared_ptr<token_watch> tokens_;
   request_rate rate_;  // of the server's thread
   std::atomic<std::size_t> waiting_bytes_{0};

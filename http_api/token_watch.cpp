@@ -20,19 +20,12 @@ void token_watch::start() {
   });
 }
 
-void token_watch::stop() {
-  const std::lock_guard lock(looking_);
-  is_stopped_ = true;
-}
-
 void token_watch::add(const std::string& secret_hash, const http::exchange_ptr& request) {
   const std::lock_guard lock(mutex_);
   requests_[secret_hash].push_back(request);
 }
 
 void token_watch::look() {
-  const std::lock_guard looking(looking_);
-  if (is_stopped_) return;
   decltype(requests_) all;
   {
     const std::lock_guard lock(mutex_);

@@ -26,8 +26,6 @@ class token_watch : public std::enable_shared_from_this<token_watch> {
 
   /// Before the first request.
   void start();
-  /// Waits until nobody looks for a token any more.
-  void stop();
   void add(const std::string& secret_hash, const http::exchange_ptr& request);
 
  private:
@@ -35,8 +33,6 @@ class token_watch : public std::enable_shared_from_this<token_watch> {
 
   const token_finder find_;
   timer_queue& timers_;
-  std::mutex looking_;  // held while it looks
-  bool is_stopped_ = false;
   std::mutex mutex_;
   std::map<std::string, std::vector<std::weak_ptr<http::exchange>>> requests_;  // by the hash of the secret
 };

@@ -1,7 +1,6 @@
 #include "client/network/requester.hpp"
 
 #include <condition_variable>
-#include <exception>
 #include <vector>
 
 #include <caf/actor_cast.hpp>
@@ -13,9 +12,6 @@
 #include <caf/spawn_options.hpp>
 #include <caf/system_messages.hpp>
 
-#include <spdlog/logger.h>
-
-#include "config/logging.hpp"
 #include "wire/messages/message_types.hpp"
 
 namespace hive {
@@ -62,12 +58,11 @@ struct requester::state {
     if (auto done = take(number)) done(std::move(reply));
   }
 
-  void receive(caf::mailbox_element& element) {
+  void receive(caf::message_id id, caf::message content) {
     if (!enter()) return;
     const leaving at_end{*this};
-    caf::message content = element.move_content_to_message();
-    if (element.mid.is_response()) {
-      const request_number number = element.mid.request_id().integer_value();
+    if (id.is_response()) {
+      const request_number number = id.request_id().integer_value();
       if (content.match_elements<caf::error>())
         answer(number, to_error(content.get_as<caf::error>(0)));
       else
@@ -93,31 +88,41 @@ struct requester::state {
 };
 
 requester::requester(std::shared_ptr<runtime> shared, push_callback on_push, down_callback on_down)
-    : runtime_(shared), state_(std::make_shared<state>(std::move(shared), std::move(on_push), std::move(on_down))) {
-  companion_ = runtime_->system().spawn<caf::actor_companion, caf::hidden>();
-  // Weak: the companion may be delivering on another thread while the requester is destroyed.
-  caf::actor_cast<caf::actor_companion*>(companion_)
-      ->on_enqueue([weak = std::weak_ptr<state>(state_),
-                    &network = runtime_->system().middleman().backend()](caf::mailbox_element_ptr element) {
-        // At once, unless an actor of this process says it: that one has other things to do.
-        network.dispatch([weak, element = std::move(element)] {
-          const auto self = weak.lock();
-          if (!self) return;
-          const service_thread mark;
-          // What escapes here would end CAF's network actor, and with it every connection of the process.
-          try {
-            self->receive(*element);
-          } catch (const std::exception& failure) {
-            config::logger("client")->error("a message could not be handled: {}", failure.what());
-          }
-        });
-      });
-}
+    : runtime_(shared), state_(std::make_shared<state>(std::move(shared), std::move(on_push), std::move(on_down))) {}
 
 requester::~requester() {
   fail_all({errc::unavailable, "the client was closed", {}});
-  caf::scoped_execution_unit context(&runtime_->system());
-  caf::actor_cast<caf::actor_companion*>(companion_)->cleanup(caf::error{}, &context);
+  for (const auto& companion : {host_companion_, network_companion_}) {
+    if (!companion) continue;
+    caf::scoped_execution_unit context(&companion.home_system());
+    caf::actor_cast<caf::actor_companion*>(companion)->cleanup(caf::error{}, &context);
+  }
+}
+
+caf::actor requester::companion_for(const caf::strong_actor_ptr& peer) {
+  const bool is_at_host = peer->home_system == runtime_->host_system();
+  const std::lock_guard lock(state_->mutex);
+  caf::actor& companion = is_at_host ? host_companion_ : network_companion_;
+  if (companion) return companion;
+  companion = (is_at_host ? *peer->home_system : runtime_->system()).spawn<caf::actor_companion, caf::hidden>();
+  // Weak: the companion may be delivering on another thread while the requester is destroyed.
+  caf::actor_cast<caf::actor_companion*>(companion)->on_enqueue(
+      [weak = std::weak_ptr<state>(state_), &shared = *runtime_](caf::mailbox_element_ptr element) {
+        // The sender is not kept: a reference in a queue would stop a node's writer from ending.
+        auto receive = [weak, id = element->mid, content = element->move_content_to_message()]() mutable {
+          if (const auto self = weak.lock()) self->receive(id, std::move(content));
+        };
+        if (shared.host_system() != nullptr) return shared.post(std::move(receive));
+        // At once, unless an actor of this process says it: that one has other things to do.
+        shared.system().middleman().backend().dispatch(
+            [receive = std::move(receive)]() mutable { run_callback(std::ref(receive)); });
+      });
+  return companion;
+}
+
+void requester::enqueue(const caf::strong_actor_ptr& to, caf::message_id id, caf::message content) {
+  to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(companion_for(to)), id, std::move(content),
+              to->home_system == runtime_->host_system() ? runtime_->host_unit() : nullptr);
 }
 
 requester::request_number requester::request(const caf::strong_actor_ptr& to, caf::message content,
@@ -139,18 +144,16 @@ requester::request_number requester::request(const caf::strong_actor_ptr& to, ca
     is_pending = found != state_->requests.end();
     if (is_pending) found->second.timer = timer;
   }
-  if (is_pending)
-    to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(companion_), caf::make_message_id(number), std::move(content),
-                nullptr);
+  if (is_pending) enqueue(to, caf::make_message_id(number), std::move(content));
   return number;
 }
 
 void requester::send(const caf::strong_actor_ptr& to, caf::message content) {
-  to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(companion_), caf::make_message_id(), std::move(content), nullptr);
+  enqueue(to, caf::make_message_id(), std::move(content));
 }
 
 void requester::monitor(const caf::strong_actor_ptr& peer) {
-  caf::actor_cast<caf::actor_companion*>(companion_)->monitor(caf::actor_cast<caf::actor>(peer));
+  caf::actor_cast<caf::actor_companion*>(companion_for(peer))->monitor(caf::actor_cast<caf::actor>(peer));
 }
 
 void requester::fail(request_number number, const error& failure) {

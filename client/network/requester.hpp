@@ -9,6 +9,7 @@
 #include <caf/actor.hpp>
 #include <caf/actor_control_block.hpp>
 #include <caf/message.hpp>
+#include <caf/message_id.hpp>
 
 #include "base/result.hpp"
 #include "client/network/runtime.hpp"
@@ -19,7 +20,8 @@ namespace hive {
 /// that delivers it, and any thread may send requests in its name. Keeps its own table of requests, because
 /// CAF's looks replies up in linear time and does not fail them when a connection is lost. Thread-safe.
 ///
-/// Callbacks run on the network thread, the timer thread, or the caller's; they must not block. No lock is held.
+/// Callbacks run on the network thread (with a runtime::host: on its thread), the timer thread, or the caller's; they
+/// must not block. No lock is held.
 class requester {
  public:
   using reply_callback = std::function<void(result<caf::message>)>;
@@ -47,9 +49,14 @@ class requester {
 
  private:
   struct state;
+  /// The sender for messages to `peer`. It must belong to the same system, or a remote reply would not find it.
+  caf::actor companion_for(const caf::strong_actor_ptr& peer);
+  void enqueue(const caf::strong_actor_ptr& to, caf::message_id id, caf::message content);
+
   std::shared_ptr<runtime> runtime_;
   std::shared_ptr<state> state_;
-  caf::actor companion_;
+  caf::actor host_companion_;  // each is spawned at its first use, under the mutex of state_
+  caf::actor network_companion_;
 };
 
 }  // namespace hive

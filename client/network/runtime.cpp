@@ -2,13 +2,46 @@
 
 #include <array>
 #include <atomic>
+#include <exception>
 #include <random>
 #include <string_view>
 
 #include <caf/io/basp_broker.hpp>
 #include <caf/io/middleman.hpp>
+#include <caf/io/network/multiplexer.hpp>
+#include <caf/scheduler/abstract_coordinator.hpp>
+
+#include <spdlog/logger.h>
+
+#include "config/logging.hpp"
 
 namespace hive {
+namespace {
+
+/// Runs an actor that a message wakes on the sender's thread, if the actor calls that message brief (io_actor). A
+/// node's network thread does the same, to save a change of threads.
+class calling_thread final : public caf::execution_unit {
+ public:
+  using execution_unit::execution_unit;
+
+  void exec_later(caf::resumable* job) override {
+    constexpr std::size_t messages_max = 16;
+    if (job->subtype() != caf::resumable::io_actor || job->resume(this, messages_max) == caf::resumable::resume_later)
+      return system().scheduler().enqueue(job);
+    intrusive_ptr_release(job);
+  }
+};
+
+}  // namespace
+
+void run_callback(const std::function<void()>& job) {
+  const service_thread mark;
+  try {
+    job();
+  } catch (const std::exception& failure) {
+    config::logger("client")->error("a message could not be handled: {}", failure.what());
+  }
+}
 
 std::shared_ptr<runtime> runtime::instance() {
   // Never destroyed: not by one of its own threads, and not at exit either, when CAF's thread-local logger of the main
@@ -17,16 +50,33 @@ std::shared_ptr<runtime> runtime::instance() {
   return *shared;
 }
 
-runtime::runtime() : config_(2), system_(config_), incarnation_(random_number()) {
-  harden(system_);
-  basp_ = system_.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP"));
-  timers_ = std::make_unique<timer_queue>();
-}
+runtime::runtime() : runtime(host{}) { system(); }
+
+runtime::runtime(host node)
+    : host_(std::move(node)),
+      host_unit_(std::make_unique<calling_thread>(host_.system)),
+      timers_(std::make_unique<timer_queue>()),
+      incarnation_(random_number()) {}
 
 runtime::~runtime() {
   background_.reset();
   timers_.reset();
-  basp_ = nullptr;
+}
+
+caf::actor_system& runtime::system() {
+  std::call_once(system_once_, [this] {
+    config_ = std::make_unique<system_config>(2);
+    system_ = std::make_unique<caf::actor_system>(*config_);
+    harden(*system_);
+  });
+  return *system_;
+}
+
+caf::actor runtime::basp() { return system().middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP")); }
+
+void runtime::post(std::function<void()> job) {
+  auto guarded = [job = std::move(job)] { run_callback(job); };
+  host_.post ? host_.post(std::move(guarded)) : system().middleman().backend().post(std::move(guarded));
 }
 
 timer_queue& runtime::background() {

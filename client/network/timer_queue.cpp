@@ -8,13 +8,17 @@ thread_local int service_thread::depth_ = 0;
 
 timer_queue::timer_queue(patience with_callbacks) : thread_([this, with_callbacks] { run(with_callbacks); }) {}
 
-timer_queue::~timer_queue() {
+void timer_queue::stop() {
   {
     std::lock_guard lock(mutex_);
     stopping_ = true;
   }
   changed_.notify_one();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
+  decltype(due_) dropped;  // destroyed after the lock: their captures may lead back here
+  const std::lock_guard lock(mutex_);
+  dropped.swap(due_);
+  times_.clear();
 }
 
 timer_queue::timer_id timer_queue::at(steady_time due, std::function<void()> callback) {

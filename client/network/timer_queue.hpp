@@ -37,7 +37,7 @@ class timer_queue {
   };
 
   explicit timer_queue(patience with_callbacks = patience::none);
-  ~timer_queue();
+  ~timer_queue() { stop(); }
   timer_queue(const timer_queue&) = delete;
   timer_queue& operator=(const timer_queue&) = delete;
 
@@ -47,6 +47,8 @@ class timer_queue {
   }
   /// Does nothing if the callback has run, is running, or `id` is 0.
   void cancel(timer_id id);
+  /// Waits for a callback that is running, and drops the others. No later one runs either.
+  void stop();
 
  private:
   void run(patience with_callbacks);

@@ -77,6 +77,7 @@ json parameters_of(const schema::operation& what, const std::string& path, bool 
   for (int i = 0; i < subject.field_count() && !has_body; ++i) {
     const auto& field = *subject.field(i);
     if (std::find(named.begin(), named.end(), field.name()) != named.end() || schema::is_hidden(field)) continue;
+    if (field.name() == what.rules.raw_request()) continue;
     if (schema::is_labels(field))
       list.push_back(describe_parameter(shown_name(field.name(), field), "query", {{"type", "string"}},
                                         "KEY=VALUE, may be repeated"));
@@ -93,7 +94,9 @@ json parameters_of(const schema::operation& what, const std::string& path, bool 
 
 json operation_json(const schema::operation& what, const std::string& method, const std::string& path,
                     type_describer& types) {
-  const bool has_body = method == "POST" || method == "PATCH";
+  const bool is_raw = !what.rules.raw_request().empty();
+  const bool has_body = !is_raw && (method == "POST" || method == "PATCH");
+  const json bytes{{raw_content_type, json::object()}};
   json made{{"operationId", what.name},
             {"summary", what.rules.summary()},
             {"tags", {what.service}},
@@ -101,8 +104,11 @@ json operation_json(const schema::operation& what, const std::string& method, co
   json body = types.message(subject_of(what));
   if (takes_list(what)) body = {{"anyOf", {body, {{"type", "array"}, {"items", body}, {"maxItems", items_max}}}}};
   if (has_body) made["requestBody"] = {{"content", describe_content(std::move(body))}};
+  if (is_raw) made["requestBody"] = {{"content", bytes}};
   json& answers = made["responses"];
-  answers = describe_answers(is_created(what) ? 201 : 200, describe_content(types.message(answer_of(what))));
+  answers =
+      describe_answers(is_created(what) ? 201 : 200,
+                       what.rules.raw_response().empty() ? describe_content(types.message(answer_of(what))) : bytes);
   if (takes_list(what)) {
     answers["200"] = {{"description", "For a batch request: the outcome of each item"},
                       {"content", describe_content(types.message(*what.response))}};

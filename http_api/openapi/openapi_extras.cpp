@@ -111,11 +111,13 @@ void describe_sessions(json& paths, type_describer& types) {
                   describe_object({{"running", attempts}, {"max", number(1, 4'096)}}),
                   describe_object({{"tasks", tasks}, {"cancel", attempts}, {"is_draining", flag}}));
   claim["parameters"].push_back(wait_parameter("20s"));
-  paths[one + "/reports"]["post"] =
-      session("ReportOverHttp", "Report task progress and results. They are durable once this returns.",
-              describe_object(
-                  {{"reports", list_of(types.message(*v1::TaskReport::descriptor()))}, {"prefetch", number(0, 4'096)}}),
-              types.message(*v1::ReportTasksResponse::descriptor()));
+  json& reports = paths[one + "/reports"]["post"];
+  reports = session("ReportOverHttp", "Report task progress and results. They are durable once this returns.",
+                    describe_object({{"reports", list_of(types.message(*v1::TaskReport::descriptor()))},
+                                     {"prefetch", number(0, 4'096)}}),
+                    extended(types, *v1::ReportTasksResponse::descriptor(), {{"tasks", tasks}}));
+  reports["parameters"].push_back(
+      describe_parameter("claim", "query", number(0, 4'096), "Also return up to this many new tasks, without waiting"));
   paths[one + "/heartbeat"]["post"] = session(
       "HeartbeatOfSession", "Send a heartbeat to keep the session alive.", describe_object({{"running", attempts}}),
       describe_object({{"cancel", attempts}, {"is_draining", flag}, {"should_move", flag}}));

@@ -175,13 +175,16 @@ result<operation_request> make_request(const schema::operation& what, const api_
     options.streamed = steps_into(*made.steps, limits.plan_steps_max);
   }
   Message& target = item == nullptr ? *made.message : add_part(*made.message, *item);
-  if (auto read = schema::read_json(body_of(call.request), target, options); !read) return read.failure();
+  const auto* const raw = what.request->FindFieldByName(what.rules.raw_request());
+  const std::string_view body = raw == nullptr ? body_of(call.request) : "{}";
+  if (auto read = schema::read_json(body, target, options); !read) return read.failure();
   if (auto added = add_condition(call.request, target); !added) return added.failure();
   if (auto added = add_key(call.request, target); !added) return added.failure();
   add_trace(call.request, target);
   if (auto read = set_fields(call.query, target); !read) return read.failure();
   if (auto checked = check_left_to_path(call.path, target); !checked) return checked.failure();
   if (auto read = set_fields(call.path, target); !read) return one_of_path(read.failure());
+  if (raw != nullptr) made.message->GetReflection()->SetString(made.message.get(), raw, call.request.body);
   return made;
 }
 
@@ -199,6 +202,11 @@ result<const Message*> only_item(const Message& response) {
 
 void answer_response(const http::exchange_ptr& exchange, const schema::operation& what, const Message& response,
                      bool is_list, std::string_view if_none_match) {
+  if (const auto* const raw = what.response->FindFieldByName(what.rules.raw_response()))
+    return exchange->answer({200,
+                             raw_content_type,
+                             response.GetReflection()->GetString(response, raw),
+                             {{"X-Content-Type-Options", "nosniff"}}});
   if (is_list) {
     json answer = schema::to_json(response);
     add_next_steps(response, answer);

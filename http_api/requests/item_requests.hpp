@@ -15,6 +15,9 @@ namespace hive::gateway {
 /// request.
 const google::protobuf::FieldDescriptor* message_item(const schema::operation& what);
 
+/// Of the bodies that Operation.raw_request and Operation.raw_response describe.
+inline constexpr const char* raw_content_type = "application/octet-stream";
+
 /// Most items of a list that is the body of a request.
 inline constexpr std::size_t items_max = 1'000;
 /// Whether the body may be a list of what it is about.

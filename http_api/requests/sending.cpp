@@ -65,7 +65,7 @@ class split_batch : public std::enable_shared_from_this<split_batch> {
 
   void send_next() {
     const auto& reflection = *items_->GetReflection();
-    const message_ptr part(head_->New());
+    message_ptr part(head_->New());
     part->CopyFrom(*head_);
     for (std::size_t bytes = 0; sent_ < item_count(); ++sent_) {
       Message& item = *reflection.MutableRepeatedMessage(items_.get(), &list_, sent_);
@@ -75,7 +75,7 @@ class split_batch : public std::enable_shared_from_this<split_batch> {
       item.GetReflection()->Swap(&item, reflection.AddMessage(part.get(), &list_));
     }
     const auto left = std::chrono::ceil<milliseconds>(deadline_ - std::chrono::steady_clock::now());
-    call_operation(node_, what_, *part, std::max(left, milliseconds{1}),
+    call_operation(node_, what_, std::move(part), std::max(left, milliseconds{1}),
                    [self = shared_from_this()](result<message_ptr> reply) { self->on_reply(std::move(reply)); });
   }
 
@@ -173,7 +173,7 @@ void send_request(const std::shared_ptr<channel>& node, const schema::operation&
     return create_plan(node, std::move(*plan), std::move(*request.steps), timeout, std::move(done));
   if (auto* const create = dynamic_cast<v1::CreateTasksRequest*>(request.message.get())) set_keys(*create);
   if (!request.is_list || request.message->ByteSizeLong() <= part_bytes_max)
-    return call_operation(node, what, *request.message, timeout, std::move(done));
+    return call_operation(node, what, std::move(request.message), timeout, std::move(done));
   std::make_shared<split_batch>(node, what, std::move(request.message), timeout, std::move(done))->send_next();
 }
 
@@ -188,7 +188,7 @@ void send_create(const std::shared_ptr<channel>& node, const schema::operation& 
         if (!open) return done(std::move(response));
         const auto create = std::make_shared<refused_create>(
             refused_create{open, &what, read_former, timeout, done, std::move(response)});
-        // Reading a large body would block the client library's thread.
+        // Reading a large body would block the HTTP thread.
         open->connection().shared().background().after(milliseconds{0}, [create] { resend_in_former_form(create); });
       });
 }

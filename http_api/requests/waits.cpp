@@ -24,7 +24,7 @@ using std::chrono::milliseconds;
 constexpr std::int64_t wait_ms_max = 600'000;
 constexpr milliseconds wait_default{30'000};
 constexpr int tasks_max = 1'000;
-/// Writing more than this as JSON on the client library's thread would delay the heartbeats of HTTP workers.
+/// Writing more than this as JSON on the HTTP thread would delay all other requests.
 constexpr std::size_t short_answer_bytes_max = 1UL << 20U;
 
 /// To read what has ended, once that is known.

@@ -1,10 +1,10 @@
+// The side of remote_worker that faces the node.
 #include "http_api/workers/remote_worker.hpp"
 
 #include <algorithm>
 #include <set>
 
 #include <spdlog/logger.h>
-#include <caf/make_message.hpp>
 
 #include "base/trace_context.hpp"
 #include "client/network/runtime.hpp"
@@ -21,11 +21,18 @@ constexpr milliseconds register_pause{100};
 constexpr int running_max = 4096;  // what the node takes in one list
 
 bool is_end(const v1::TaskReport& body) {
-  return body.has_completed() || body.has_failed() || body.has_canceled() || body.has_returned();
+  return !body.has_started() && !body.has_progress() && !body.has_log() && !body.has_record();
 }
 
-/// The same registration will be refused again.
-bool is_refused_for_good(const error& refusal) {
+/// Whether the worker will hold the task although it has reported the end, and report again.
+bool needs_another_end(const v1::Status& answer) {
+  const auto code = static_cast<errc>(answer.code());
+  return code == errc::resource_exhausted || code == errc::unavailable || code == errc::not_leader ||
+         code == errc::invalid_argument;
+}
+
+/// Whether the worker must see this refusal of its registration. Others are retried here.
+bool is_for_worker(const error& refusal) {
   const errc code = refusal.code;
   if (code == errc::resource_exhausted) return refusal.field == "quota";  // otherwise the node is only busy or full
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
@@ -41,354 +48,232 @@ void add_trace_parent(v1::TaskAssignment& assignment) {
 
 const error session_over{
     errc::not_found, "the session has ended; open a new one and list the tasks that are still running", "session_id"};
-const error displaced{errc::unavailable, "a newer session of this worker replaced this one", {}};
 const error no_leader{
     errc::unavailable, "the worker is not registered at the moment, because the cluster has no leader", {}};
 
 }  // namespace
 
-remote_worker::remote_worker(std::shared_ptr<channel> node, v1::WorkerSpec spec, const held_list& running,
-                             std::string asker)
-    : node_(std::move(node)), spec_(std::move(spec)), asker_(std::move(asker)), heard_(steady_clock::now()) {
-  for (const auto& one : running) {
-    held_task& task = held_[{one.task_id(), one.attempt()}];
-    task.assignment.set_task_id(one.task_id());
-    task.assignment.set_attempt(one.attempt());
-    task.is_delivered = true;
-  }
+remote_worker::remote_worker(std::shared_ptr<channel> node, v1::RegisterWorkerRequest request,
+                             std::function<void()> on_over)
+    : node_(std::move(node)), registration_(std::move(request)), on_over_(std::move(on_over)) {
+  for (const auto& one : registration_.running()) held_[{one.task_id(), one.attempt()}].is_delivered = true;
+  registration_.clear_running();
+  registration_.set_is_executor(true);
 }
 
-void remote_worker::start(registered_callback done) {
-  {
-    const lock_type lock(mutex_);
-    if (!is_ended_) on_first_.swap(done);
-  }
-  if (done) return done(displaced);
-  requester_ = std::make_unique<requester>(node_->connection().shared_ptr(),
-                                           [weak = weak_from_this()](const caf::message& content) {
-                                             if (const auto self = weak.lock()) self->on_push(content);
-                                           });
-  node_->timers().after(request_timeout, [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    registered_callback first;
-    {
-      const lock_type lock(self->mutex_);
-      first.swap(self->on_first_);
-    }
-    if (first) first(no_leader);
+std::function<void()> remote_worker::posting(std::function<void()> step) {
+  return [weak = weak_from_this(), shared = node_->connection().shared_ptr(), step = std::move(step)] {
+    shared->post([weak, step] {
+      if (const auto self = weak.lock(); self && self->on_over_) step();
+    });
+  };
+}
+
+template <class Response, class Request>
+void remote_worker::ask(caf::strong_actor_ptr node_directory::*to, Request request, callback<Response> done) {
+  const auto on_reply = [self = shared_from_this(), link = link_, done = std::move(done)](result<caf::message> reply) {
+    // Timeouts arrive on another thread.
+    self->node_->connection().shared().post([self, link, done, reply = std::move(reply)]() mutable {
+      if (!reply && reply.failure().code == errc::not_leader)
+        self->node_->connection().on_not_leader(link->generation, reply.failure().field);
+      done(channel::extract<Response>(std::move(reply)));
+    });
+  };
+  requester_->request(link_->directory.*to, pack_message(std::make_unique<Request>(std::move(request))),
+                      steady_clock::now() + request_timeout, on_reply);
+}
+
+void remote_worker::start(callback<v1::RegisterWorkerResponse> done) {
+  on_first_ = std::move(done);
+  requester_.emplace(node_->connection().shared_ptr(), [weak = weak_from_this()](caf::message content) {
+    // Queued like the responses, so that it stays in order with them.
+    if (const auto self = weak.lock())
+      self->posting(
+          [raw = self.get(), kept = std::make_shared<caf::message>(std::move(content))] { raw->on_push(*kept); })();
   });
   node_->connection().observe(weak_from_this());
-  register_now();
+  tick();
 }
 
-void remote_worker::on_link_up(const link_session_ptr&) { register_now(); }
+void remote_worker::on_link_up(const link_session_ptr&) {
+  posting([this] { follow_link(); })();
+}
 
-void remote_worker::on_link_down(const error& why) {
-  {
-    lock_type lock(mutex_);
-    link_session_ = nullptr;
-    start_waiting_for_leader(lock);
+void remote_worker::on_link_down(const error&) { on_link_up(nullptr); }
+
+void remote_worker::tick() {
+  const auto silence = steady_clock::now() - heard_;
+  if (on_first_ && silence > request_timeout) return end(no_leader);
+  if (!on_first_ && !claim_ && silence > grace_) {
+    config::logger("worker")->warn("the session of a silent HTTP worker has ended name=\"{}\" grace_ms={}",
+                                   registration_.spec().name(), grace_.count());
+    return end();
   }
-  requester_->fail_all({errc::unavailable, why.message, {}});
+  follow_link();
+  if (stage_ == stage::registered) send_heartbeat();
+  const auto pause = stage_ == stage::registered ? heartbeat_interval_ : std::min(register_pause, heartbeat_interval_);
+  node_->timers().after(pause, posting([this] { tick(); }));
 }
 
-template <class List>
-void remote_worker::add_running(List& list) const {
-  for (const auto& [id, task] : held_) {
-    if (list.size() < running_max) *list.Add() = describe(id.first, id.second);
+void remote_worker::follow_link() {
+  if (auto current = node_->connection().current(); current != link_) {
+    link_ = std::move(current);
+    stage_ = stage::unregistered;
+    requester_->fail_all({errc::unavailable, "the connection to the leader was lost", {}});
   }
-}
-
-void remote_worker::register_now() {
-  const auto session = node_->connection().current();
-  if (!session) return;
-  v1::RegisterWorkerRequest request;
-  std::uint64_t number = 0;
-  {
-    lock_type lock(mutex_);
-    if (is_registering_ || link_session_ || is_ended_) return;
-    start_waiting_for_leader(lock);
-    is_registering_ = true;
-    number = ++registration_;
-    // The worker may have moved to another node while this one was frozen or cut off. Registering then would displace
-    // the new session, with a stale list of tasks.
-    request.set_continues_session(session_);
-    add_running(*request.mutable_running());
-  }
-  *request.mutable_spec() = spec_;
-  request.set_is_executor(true);
-  request.add_on_behalf_of(asker_);
-  const auto sent = requester_->request(
-      session->directory.worker_registry, caf::make_message(std::move(request)), steady_clock::now() + request_timeout,
-      [weak = weak_from_this(), session, number](result<caf::message> reply) {
-        const auto self = weak.lock();
-        if (!self) return;
-        {
-          const lock_type lock(self->mutex_);
-          if (number != self->registration_) return;
-          self->is_registering_ = false;
-        }
-        self->on_registered(session, channel::extract<v1::RegisterWorkerResponse>(std::move(reply)));
-      });
-  if (node_->connection().current() != session)
-    requester_->fail(sent, {errc::unavailable, "the connection was lost", {}});
-}
-
-void remote_worker::register_after(milliseconds pause) {
-  node_->timers().after(pause, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->register_now();
-  });
-}
-
-void remote_worker::on_registered(const link_session_ptr& session, result<v1::RegisterWorkerResponse> reply) {
-  registered_callback first;
-  if (!reply) {
-    if (reply.failure().code == errc::not_leader) leave_follower(session, reply.failure());
-    if (reply.failure().field == "continues_session") return give_up();
-    if (!is_refused_for_good(reply.failure())) return register_after(register_pause);
-    {
-      const lock_type lock(mutex_);
-      is_ended_ = true;
-      first.swap(on_first_);
-    }
-    if (first) first(reply.failure());
-    return;
-  }
-  std::uint64_t registration = 0;
-  {
-    lock_type lock(mutex_);
-    link_session_ = session;
-    unanswered_since_.reset();
-    worker_id_ = reply->worker().id();
-    session_ = reply->worker().session();
-    registration = registration_;
-    heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 60'000));
-    grace_ = milliseconds(std::max<std::int64_t>(reply->grace_ms(), 100));
-    set_draining(lock, is_draining_ || reply->worker().state() == v1::WORKER_STATE_DRAINING);
-    std::set<key> kept;
-    for (const auto& task : reply->kept()) kept.emplace(task.task_id(), task.attempt());
-    std::vector<v1::TaskAttempt> lost;
-    for (const auto& [id, task] : held_) {
-      // A task that came with this very session is in no list.
-      if (!kept.contains(id) && task.assignment.session() != session_) lost.push_back(describe(id.first, id.second));
-    }
-    for (const auto& one : lost) cancel(lock, one);
-    first.swap(on_first_);
-  }
-  if (first) first(std::move(reply));
-  // The link may have left the node while the answer was on its way, and have said so before there was a session.
-  if (node_->connection().current() != session) {
-    {
-      const lock_type lock(mutex_);
-      if (link_session_ == session) link_session_ = nullptr;
-    }
-    return register_now();
-  }
-  node_->timers().after(heartbeat_interval_, [weak = weak_from_this(), registration] {
-    if (const auto self = weak.lock()) self->heartbeat(registration);
-  });
-  serve_claim();
-}
-
-void remote_worker::heartbeat(std::uint64_t registration) {
-  v1::HeartbeatRequest request;
-  link_session_ptr session;
-  std::uint64_t number = 0;
-  {
-    lock_type lock(mutex_);
-    if (registration != registration_ || is_ended_) return;
-    start_waiting_for_leader(lock);
-    if (!link_session_) return;
-    session = link_session_;
-    request.set_worker_id(worker_id_);
-    request.set_session(session_);
-    number = ++heartbeat_number_;
-    request.set_number(number);
-    request.set_answered_number(heartbeat_answered_);
-    add_running(*request.mutable_running());
-  }
-  requester_->request(session->directory.worker_registry, caf::make_message(std::move(request)),
-                      steady_clock::now() + request_timeout,
-                      [weak = weak_from_this(), session, number](result<caf::message> reply) {
-                        const auto self = weak.lock();
-                        if (!self) return;
-                        const auto answer = channel::extract<v1::HeartbeatResponse>(std::move(reply));
-                        if (!answer) {
-                          const errc code = answer.failure().code;
-                          if (code == errc::not_leader) self->leave_follower(session, answer.failure());
-                          if (code == errc::failed_precondition || code == errc::not_found) self->give_up();
-                          return;
-                        }
-                        {
-                          lock_type lock(self->mutex_);
-                          self->unanswered_since_.reset();
-                          self->heartbeat_answered_ = std::max(self->heartbeat_answered_, number);
-                          for (const auto& task : answer->cancel()) self->cancel(lock, task);
-                        }
-                        self->serve_claim();
-                      });
-  node_->timers().after(heartbeat_interval_, [weak = weak_from_this(), registration] {
-    if (const auto self = weak.lock()) self->heartbeat(registration);
-  });
-}
-
-void remote_worker::leave_follower(const link_session_ptr& session, const error& refusal) {
-  {
-    const lock_type lock(mutex_);
-    if (link_session_ == session) link_session_ = nullptr;
-  }
-  node_->connection().on_not_leader(session->generation, refusal.field);
-}
-
-void remote_worker::give_up() {
-  registered_callback first;
-  {
-    const lock_type lock(mutex_);
-    is_ended_ = true;
-    link_session_ = nullptr;
-    first.swap(on_first_);
-  }
-  if (first) first(displaced);
-  serve_claim();
-}
-
-bool remote_worker::is_over() const {
-  const lock_type lock(mutex_);
-  return is_ended_;
-}
-
-void remote_worker::start_waiting_for_leader(lock_type&) {
+  if (stage_ != stage::unregistered) return;
   if (!unanswered_since_) unanswered_since_ = steady_clock::now();
+  if (link_) send_registration();
+}
+
+void remote_worker::list_held(held_list& list) const {
+  for (const auto& [id, task] : held_) {
+    if (list.size() < running_max) *list.Add() = describe(id);
+  }
+}
+
+void remote_worker::send_registration() {
+  stage_ = stage::registering;
+  v1::RegisterWorkerRequest request = registration_;
+  // The worker may have moved to another node while this one was frozen or cut off. Registering then would displace
+  // the new session, with a stale list of tasks.
+  request.set_continues_session(session_);
+  list_held(*request.mutable_running());
+  ask<v1::RegisterWorkerResponse>(&node_directory::worker_registry, std::move(request),
+                                  [this, link = link_](const auto& reply) {
+                                    // Even a late answer tells the session that the next registration continues.
+                                    if (link == link_) stage_ = reply ? stage::registered : stage::unregistered;
+                                    if (on_over_) on_registered(reply);
+                                  });
+}
+
+void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& reply) {
+  if (!reply && reply.failure().field == "continues_session") return end();
+  if (!reply && is_for_worker(reply.failure())) return end(reply.failure());
+  if (!reply) return;
+  unanswered_since_.reset();
+  worker_id_ = reply->worker().id();
+  session_ = reply->worker().session();
+  // A silent worker is noticed at the same pace.
+  heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 500));
+  grace_ = milliseconds(std::max<std::int64_t>(reply->grace_ms(), 100));
+  if (reply->worker().state() == v1::WORKER_STATE_DRAINING) set_draining(true);
+  std::set<key> lost;
+  for (const auto& [id, task] : held_) {
+    if (task.assignment.session() != session_) lost.insert(id);
+  }
+  for (const auto& task : reply->kept()) lost.erase({task.task_id(), task.attempt()});
+  for (const key& id : lost) cancel(id);
+  if (const auto first = std::exchange(on_first_, nullptr)) {
+    heard_ = steady_clock::now();
+    first(reply);
+  }
+  serve_claim();
+}
+
+void remote_worker::send_heartbeat() {
+  if (!unanswered_since_) unanswered_since_ = steady_clock::now();
+  v1::HeartbeatRequest request;
+  request.set_worker_id(worker_id_);
+  request.set_session(session_);
+  request.set_number(++heartbeat_number_);
+  request.set_answered_number(heartbeat_answered_);
+  list_held(*request.mutable_running());
+  ask<v1::HeartbeatResponse>(&node_directory::worker_registry, std::move(request),
+                             [this, number = heartbeat_number_](const auto& reply) {
+                               if (!reply) {
+                                 const errc code = reply.failure().code;
+                                 if (code == errc::failed_precondition || code == errc::not_found) end();
+                                 return;
+                               }
+                               unanswered_since_.reset();
+                               heartbeat_answered_ = std::max(heartbeat_answered_, number);
+                               for (const auto& task : reply->cancel()) cancel({task.task_id(), task.attempt()});
+                               serve_claim();
+                             });
 }
 
 bool remote_worker::is_cut_off() const {
-  const lock_type lock(mutex_);
   return unanswered_since_ && steady_clock::now() - *unanswered_since_ > grace_ / 4;
 }
 
-void remote_worker::on_push(const caf::message& content) {
-  if (content.match_elements<v1::AssignTasks>()) return on_assign(content.get_as<v1::AssignTasks>(0));
-  if (content.match_elements<v1::CancelAssignments>()) {
-    {
-      lock_type lock(mutex_);
-      for (const auto& task : content.get_as<v1::CancelAssignments>(0).tasks()) cancel(lock, task);
-    }
-    return serve_claim();
-  }
-  if (content.match_elements<v1::DrainNotice>()) {
-    {
-      lock_type lock(mutex_);
-      set_draining(lock, !content.get_as<v1::DrainNotice>(0).undrain());
-    }
-    return serve_claim();
-  }
-  if (content.match_elements<v1::SessionEnded>()) give_up();
-}
-
-void remote_worker::on_assign(const v1::AssignTasks& message) {
-  {
-    const lock_type lock(mutex_);
-    for (const auto& assignment : message.assignments()) {
+void remote_worker::on_push(caf::message& content) {
+  if (content.match_elements<v1::AssignTasks>()) {
+    for (auto& assignment : *content.get_mutable_as<v1::AssignTasks>(0).mutable_assignments()) {
       // Of an older session: the node has queued it again. A newer one is that of a registration not answered yet.
-      if (assignment.session() < session_ || is_ended_) continue;
-      const key id{assignment.task_id(), assignment.attempt()};
-      const auto [at, is_new] = held_.try_emplace(id);
+      if (assignment.session() < session_) continue;
+      const auto [at, is_new] = held_.try_emplace({assignment.task_id(), assignment.attempt()});
       if (!is_new) continue;
-      at->second.assignment = assignment;
-      add_trace_parent(at->second.assignment);
-      fresh_.push_back(id);
+      add_trace_parent(assignment);
+      at->second.assignment = std::move(assignment);
+      fresh_.push_back(at->first);
     }
+  } else if (content.match_elements<v1::CancelAssignments>()) {
+    for (const auto& task : content.get_as<v1::CancelAssignments>(0).tasks()) cancel({task.task_id(), task.attempt()});
+  } else if (content.match_elements<v1::DrainNotice>()) {
+    set_draining(!content.get_as<v1::DrainNotice>(0).undrain());
+  } else if (content.match_elements<v1::SessionEnded>()) {
+    end();
   }
   serve_claim();
 }
 
-void remote_worker::report(std::vector<v1::TaskReport> reports, std::uint32_t prefetch, report_callback done) {
-  v1::ReportTasksRequest request;
-  link_session_ptr session;
-  {
-    const lock_type lock(mutex_);
-    heard_ = steady_clock::now();
-    session = link_session_;
-    request.set_worker_id(worker_id_);
-    request.set_session(session_);
+void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done) {
+  heard_ = steady_clock::now();
+  if (stage_ != stage::registered) return done(no_leader, {});
+  request.set_worker_id(worker_id_);
+  request.set_session(session_);
+  std::vector<std::pair<int, key>> ends;
+  for (int i = 0; i < request.reports_size(); ++i) {
+    const auto& one = request.reports(i);
+    if (is_end(one)) ends.emplace_back(i, key{one.task_id(), one.attempt()});
   }
-  if (!session) return done(is_over() ? session_over : no_leader);
-  for (const auto& one : reports) *request.add_reports() = one;
-  request.set_prefetch(prefetch);
-  const auto sent = requester_->request(session->directory.dispatcher, caf::make_message(std::move(request)),
-                                        steady_clock::now() + request_timeout,
-                                        [weak = weak_from_this(), session, reports = std::move(reports),
-                                         done = std::move(done)](result<caf::message> reply) {
-                                          auto answer = channel::extract<v1::ReportTasksResponse>(std::move(reply));
-                                          if (const auto self = weak.lock()) {
-                                            if (answer)
-                                              self->settle(reports, *answer);
-                                            else if (answer.failure().code == errc::not_leader)
-                                              self->leave_follower(session, answer.failure());
-                                            else if (answer.failure().code == errc::failed_precondition)
-                                              self->give_up();
-                                          }
-                                          if (!answer && answer.failure().code == errc::failed_precondition)
-                                            return done(session_over);
-                                          done(std::move(answer));
-                                        });
-  if (node_->connection().current() != session)
-    requester_->fail(sent, {errc::unavailable, "the connection was lost", {}});
-}
-
-void remote_worker::settle(const std::vector<v1::TaskReport>& reports, const v1::ReportTasksResponse& response) {
-  const lock_type lock(mutex_);
-  for (int i = 0; i < response.items_size() && i < static_cast<int>(reports.size()); ++i) {
-    const auto& report = reports[static_cast<std::size_t>(i)];
-    const auto code = static_cast<errc>(response.items(i).status().code());
-    const bool is_for_now = code == errc::resource_exhausted || code == errc::unavailable || code == errc::not_leader;
-    if (is_end(report) && !is_for_now && code != errc::invalid_argument)
-      held_.erase({report.task_id(), report.attempt()});
-  }
+  if (tasks_max > 0) ++claiming_reports_;
+  auto on_reply = [this, ends = std::move(ends), tasks_max, done = std::move(done)](const auto& reply) {
+    if (tasks_max > 0) --claiming_reports_;
+    if (!reply && reply.failure().code == errc::failed_precondition) {
+      end();
+      return done(session_over, {});
+    }
+    for (const auto& [item, id] : ends) {
+      if (reply && item < reply->items_size() && !needs_another_end(reply->items(item).status())) held_.erase(id);
+    }
+    const work taken = take_tasks(reply ? tasks_max : 0);
+    // If this answer is lost, the next claim does not list its tasks, and gets them.
+    if (!taken.tasks.empty()) answer_claim_within(tell_again_after);
+    done(reply, taken);
+    if (!fresh_.empty()) serve_claim();
+  };
+  ask<v1::ReportTasksResponse>(&node_directory::dispatcher, std::move(request), std::move(on_reply));
 }
 
 void remote_worker::drain() {
-  link_session_ptr session;
+  heard_ = steady_clock::now();
+  set_draining(true);
+  serve_claim();
+  if (stage_ != stage::registered) return;
   v1::DrainWorkerRequest request;
-  {
-    lock_type lock(mutex_);
-    heard_ = steady_clock::now();
-    set_draining(lock, true);
-    session = link_session_;
-    request.set_worker_id(worker_id_);
-  }
-  if (session)
-    requester_->request(session->directory.worker_registry, caf::make_message(std::move(request)),
-                        steady_clock::now() + request_timeout, [](const result<caf::message>&) {});
-  serve_claim();
+  request.set_worker_id(worker_id_);
+  ask<v1::DrainWorkerResponse>(&node_directory::worker_registry, std::move(request), [](const auto&) {});
 }
 
-void remote_worker::end() {
-  link_session_ptr session;
+void remote_worker::leave() {
   v1::DeregisterWorkerRequest request;
-  {
-    const lock_type lock(mutex_);
-    is_ended_ = true;
-    session = std::exchange(link_session_, nullptr);
-    request.set_worker_id(worker_id_);
-    request.set_session(session_);
-  }
-  if (session)
-    requester_->request(session->directory.worker_registry, caf::make_message(std::move(request)),
-                        steady_clock::now() + request_timeout, [](const result<caf::message>&) {});
-  serve_claim();
+  request.set_worker_id(worker_id_);
+  request.set_session(session_);
+  if (stage_ == stage::registered)
+    ask<v1::DeregisterWorkerResponse>(&node_directory::worker_registry, std::move(request), [](const auto&) {});
+  end();
 }
 
-milliseconds remote_worker::silence() const {
-  const lock_type lock(mutex_);
-  if (claim_ || on_first_) return milliseconds{0};  // it waits for our answer
-  return std::chrono::duration_cast<milliseconds>(steady_clock::now() - heard_);
-}
-
-milliseconds remote_worker::grace() const {
-  const lock_type lock(mutex_);
-  return grace_;
+void remote_worker::end(const error& why) {
+  const auto on_over = std::exchange(on_over_, nullptr);
+  if (!on_over) return;
+  const auto self = shared_from_this();  // on_over drops the owner's reference
+  on_over();
+  if (const auto first = std::exchange(on_first_, nullptr)) first(why);
+  fresh_.clear();
+  serve_claim(true);
 }
 
 }  // namespace hive::gateway

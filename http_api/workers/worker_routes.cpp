@@ -2,18 +2,14 @@
 
 #include <algorithm>
 #include <charconv>
-#include <iterator>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include <google/protobuf/empty.pb.h>
-#include <spdlog/logger.h>
 #include <nlohmann/json.hpp>
 
 #include "base/random.hpp"
 #include "client/calls/text_rules.hpp"
-#include "config/logging.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
 #include "http_api/requests/problem.hpp"
@@ -23,9 +19,9 @@ namespace hive::gateway {
 namespace {
 
 using json = nlohmann::ordered_json;
+using session_step = worker_routes::session_step;
 using std::chrono::milliseconds;
 
-constexpr milliseconds sweep_interval{500};
 /// Until it is answered only its connection tells whether the worker lives.
 constexpr milliseconds claim_wait_max{20'000};
 constexpr std::size_t claim_tasks_max = 4'096;
@@ -75,210 +71,161 @@ result<std::optional<held_list>> read_running(std::string_view text) {
   if (text.empty()) return std::optional<held_list>{};
   v1::HeartbeatRequest beat;
   if (auto read = read_member_list(text, beat, "running", claim_tasks_max); !read) return read.failure();
-  return std::optional(held_list(beat.running().begin(), beat.running().end()));
+  return std::optional(std::move(*beat.mutable_running()));
 }
 
-template <class Message>
-json list_json(const std::vector<Message>& messages) {
+json tasks_json(const work& taken) {
   json list = json::array();
-  for (const auto& one : messages) list.push_back(schema::to_json(one));
+  for (const auto* one : taken.tasks) list.push_back(schema::to_json(*one));
   return list;
 }
 
-void answer_work(const http::exchange_ptr& exchange, const work& taken) {
-  answer_json(exchange, json{{"tasks", list_json(taken.tasks)},
-                             {"cancel", list_json(taken.canceled)},
-                             {"is_draining", taken.is_draining}});
+json news_json(const work& taken) {
+  json list = json::array();
+  for (const auto& one : taken.canceled) list.push_back(schema::to_json(one));
+  return {{"cancel", std::move(list)}, {"is_draining", taken.is_draining}};
 }
 
-void claim(const std::shared_ptr<remote_worker>& worker, api_call call) {
+result<v1::RegisterWorkerRequest> read_registration(const api_call& call) {
+  std::string_view running;
+  std::string_view incarnation_text;
+  schema::read_options options;
+  options.bytes_max = request_limits{}.message_bytes_max;
+  options.extras = {{"running", &running}, {"incarnation", &incarnation_text}};
+  v1::RegisterWorkerRequest request;
+  v1::WorkerSpec& spec = *request.mutable_spec();
+  if (auto read = schema::read_json(body_of(call.request), spec, options); !read) return read.failure();
+  if (auto read = read_member_list(running, request, "running", claim_tasks_max); !read) return read.failure();
+  const auto incarnation = read_integer(incarnation_text, "incarnation", 0, ~std::uint64_t{0});
+  if (!incarnation) return incarnation.failure();
+  if (auto checked = check_texts(spec); !checked) return checked.failure();
+  if (spec.slots() == 0) spec.set_slots(1);
+  // By it the node tells a worker that comes back from one that was started anew and has nothing of what it held.
+  spec.set_incarnation(*incarnation ? **incarnation : system_random());
+  request.add_on_behalf_of(call.who.subject());
+  return request;
+}
+
+result<session_step> read_claim(api_call& call) {
   const auto wait = take_duration(call.query, "wait");
-  if (!wait) return refuse(call.exchange, wait.failure());
+  if (!wait) return wait.failure();
   std::string_view most_text;
   std::string_view running;
-  if (auto read = read_members(call, {{"max", &most_text}, {"running", &running}}); !read)
-    return refuse(call.exchange, read.failure());
+  if (auto read = read_members(call, {{"max", &most_text}, {"running", &running}}); !read) return read.failure();
   const auto most = read_integer(most_text, "max", 1, claim_tasks_max);
-  if (!most) return refuse(call.exchange, most.failure());
-  const auto held = read_running(running);
-  if (!held) return refuse(call.exchange, held.failure());
-  const auto number =
-      worker->claim(*held, most->value_or(claim_tasks_max), std::min(wait->value_or(claim_wait_max), claim_wait_max),
-                    [exchange = call.exchange](const work& taken) { answer_work(exchange, taken); });
-  call.exchange->on_gone([weak = std::weak_ptr(worker), number] {
-    if (const auto asked = weak.lock()) asked->forget_claim(number);
-  });
+  if (!most) return most.failure();
+  auto held = read_running(running);
+  if (!held) return held.failure();
+  return session_step{[exchange = call.exchange, held = std::move(*held), most = most->value_or(claim_tasks_max),
+                       wait = std::min(wait->value_or(claim_wait_max), claim_wait_max)](const auto& worker) {
+    const auto number = worker->claim(held, most, wait, [exchange](const work& taken) {
+      json answer{{"tasks", tasks_json(taken)}};
+      answer.update(news_json(taken));
+      answer_json(exchange, answer);
+    });
+    exchange->on_gone([weak = std::weak_ptr<remote_worker>(worker), number] {
+      if (const auto asked = weak.lock()) asked->forget_claim(number);
+    });
+  }};
 }
 
-void beat(const std::shared_ptr<remote_worker>& worker, api_call call) {
+result<session_step> read_heartbeat(api_call& call) {
   std::string_view running;
-  if (auto read = read_members(call, {{"running", &running}}); !read) return refuse(call.exchange, read.failure());
-  const auto held = read_running(running);
-  if (!held) return refuse(call.exchange, held.failure());
-  const auto taken = worker->beat(*held);
-  answer_json(call.exchange, json{{"cancel", list_json(taken.canceled)},
-                                  {"is_draining", taken.is_draining},
-                                  {"should_move", worker->is_cut_off()}});
+  if (auto read = read_members(call, {{"running", &running}}); !read) return read.failure();
+  auto held = read_running(running);
+  if (!held) return held.failure();
+  return session_step{[exchange = call.exchange, held = std::move(*held)](const auto& worker) {
+    json answer = news_json(worker->beat(held));
+    answer["should_move"] = worker->is_cut_off();
+    answer_json(exchange, answer);
+  }};
 }
 
-void report(const std::shared_ptr<remote_worker>& worker, api_call call) {
-  std::string_view prefetch_text;
+result<session_step> read_reports(api_call& call) {
+  const auto claim = read_integer(take_field(call.query, "claim"), "claim", 0, claim_tasks_max);
+  if (!claim) return claim.failure();
   std::string_view list;
-  if (auto read = read_members(call, {{"prefetch", &prefetch_text}, {"reports", &list}}); !read)
-    return refuse(call.exchange, read.failure());
-  const auto prefetch = read_integer(prefetch_text, "prefetch", 0, claim_tasks_max);
-  if (!prefetch) return refuse(call.exchange, prefetch.failure());
-  v1::ReportTasksRequest asked;
-  if (auto read = read_member_list(list, asked, "reports", reports_max); !read)
-    return refuse(call.exchange, read.failure());
-  auto& reports = *asked.mutable_reports();
-  worker->report(
-      std::vector<v1::TaskReport>(std::make_move_iterator(reports.begin()), std::make_move_iterator(reports.end())),
-      static_cast<std::uint32_t>(prefetch->value_or(0)),
-      [exchange = call.exchange](const result<v1::ReportTasksResponse>& reply) {
-        if (!reply) return refuse(exchange, reply.failure());
-        answer_json(exchange, *reply);
-      });
+  schema::read_options options;
+  options.extras = {{"reports", &list}};
+  v1::ReportTasksRequest request;
+  if (auto read = schema::read_json(body_of(call.request), request, options); !read) return read.failure();
+  if (auto read = read_member_list(list, request, "reports", reports_max); !read) return read.failure();
+  if (request.prefetch() > claim_tasks_max)
+    return error{errc::invalid_argument, "must be at most " + std::to_string(claim_tasks_max), "prefetch"};
+  return session_step{
+      [exchange = call.exchange, request = std::move(request), most = claim->value_or(0)](const auto& worker) mutable {
+        worker->report(std::move(request), most, [exchange, most](const auto& reply, const work& taken) {
+          if (!reply) return refuse(exchange, reply.failure());
+          json answer = schema::to_json(*reply);
+          if (most > 0) answer["tasks"] = tasks_json(taken);
+          answer_json(exchange, answer);
+        });
+      }};
 }
 
-void drain(const std::shared_ptr<remote_worker>& worker, api_call call) {
-  worker->drain();
-  answer_json(call.exchange, json::object());
+template <void (remote_worker::*Action)()>
+result<session_step> read_action(api_call& call) {
+  return session_step{[exchange = call.exchange](const auto& worker) {
+    ((*worker).*Action)();
+    answer_json(exchange, json::object());
+  }};
 }
 
 }  // namespace
 
-void worker_routes::add_to(api& routes) {
-  const auto with_session = [this](session_handler answer) {
-    return [self = shared_from_this(), answer](api_call call) { self->serve(std::move(call), answer); };
+worker_routes::worker_routes(api& routes) : node_(routes.node()) {
+  const auto opening = [this](const api_call& call) {
+    auto request = read_registration(call);
+    if (!request) return refuse(call.exchange, request.failure());
+    node_->connection().shared().post(
+        [this, request = std::move(*request), exchange = call.exchange] { open(request, exchange); });
   };
-  routes.add(
-      "POST /sessions", [self = shared_from_this()](const api_call& call) { self->open(call); }, "RegisterWorker");
-  routes.add("POST /sessions/{session_id}/claim", with_session(claim), "ReportTasks");
-  routes.add("POST /sessions/{session_id}/reports", with_session(report), "ReportTasks");
-  routes.add("POST /sessions/{session_id}/heartbeat", with_session(beat), "ReportTasks");
-  routes.add("POST /sessions/{session_id}/drain", with_session(drain), "ReportTasks");
-  routes.add(
-      "DELETE /sessions/{session_id}", [self = shared_from_this()](const api_call& call) { self->close(call); },
-      "RegisterWorker");
+  routes.add("POST /sessions", opening, "RegisterWorker");
+  routes.add("POST /sessions/{session_id}/claim", in_session(read_claim), "ReportTasks");
+  routes.add("POST /sessions/{session_id}/reports", in_session(read_reports), "ReportTasks");
+  routes.add("POST /sessions/{session_id}/heartbeat", in_session(read_heartbeat), "ReportTasks");
+  routes.add("POST /sessions/{session_id}/drain", in_session(read_action<&remote_worker::drain>), "ReportTasks");
+  routes.add("DELETE /sessions/{session_id}", in_session(read_action<&remote_worker::leave>), "RegisterWorker");
 }
 
-void worker_routes::open(const api_call& call) {
-  std::string_view running_text;
-  std::string_view incarnation_text;
-  schema::read_options options;
-  options.bytes_max = request_limits{}.message_bytes_max;
-  options.extras = {{"running", &running_text}, {"incarnation", &incarnation_text}};
-  v1::WorkerSpec spec;
-  if (auto read = schema::read_json(body_of(call.request), spec, options); !read)
-    return refuse(call.exchange, read.failure());
-  const auto running = read_running(running_text);
-  if (!running) return refuse(call.exchange, running.failure());
-  const auto incarnation = read_integer(incarnation_text, "incarnation", 0, ~std::uint64_t{0});
-  if (!incarnation) return refuse(call.exchange, incarnation.failure());
-  if (auto checked = check_texts(spec); !checked) return refuse(call.exchange, checked.failure());
-  if (spec.slots() == 0) spec.set_slots(1);
-  // By it the node tells a worker that comes back from one that was started anew and has nothing of what it held.
-  spec.set_incarnation(*incarnation ? **incarnation : system_random());
-  const auto worker =
-      std::make_shared<remote_worker>(node_, std::move(spec), running->value_or(held_list{}), call.who.subject());
+api::handler worker_routes::in_session(result<session_step> (*read)(api_call&)) {
+  return [this, read](api_call call) {
+    node_->connection().shared().post([this, step = read(call), id = call.path.front().second,
+                                       exchange = call.exchange] {
+      const auto found = workers_.find(id);
+      if (found == workers_.end())
+        return refuse(
+            exchange,
+            {errc::not_found, "no such session on this node; open a new one and list the tasks that are still running",
+             "session_id"});
+      if (!step) return refuse(exchange, step.failure());
+      const auto worker = found->second;  // the step may end the session
+      (*step)(worker);
+    });
+  };
+}
+
+void worker_routes::open(v1::RegisterWorkerRequest request, const http::exchange_ptr& exchange) {
+  const std::string name = request.spec().name();
+  // The answer to an earlier try may have been lost: nobody knows that session.
+  if (const auto known = by_name_.find(name); known != by_name_.end()) known->second->end();
+  if (workers_.size() >= sessions_max)
+    return refuse(exchange, {errc::resource_exhausted,
+                             "this node has reached its limit of " + std::to_string(sessions_max) + " sessions",
+                             {}});
   const std::string id = new_session_id();
-  std::shared_ptr<remote_worker> replaced;
-  {
-    const std::lock_guard lock(mutex_);
-    // The answer to an earlier try may have been lost: nobody knows that session.
-    if (const auto known = sessions_.find(worker->name()); known != sessions_.end()) replaced = forget(known->second);
-    if (workers_.size() >= sessions_max)
-      return refuse(call.exchange, {errc::resource_exhausted,
-                                    "this node has reached its limit of " + std::to_string(sessions_max) + " sessions",
-                                    {}});
-    workers_.emplace(id, worker);
-    sessions_.emplace(worker->name(), id);
-  }
-  if (replaced) replaced->give_up();
-  worker->start(
-      [weak = weak_from_this(), id, exchange = call.exchange](const result<v1::RegisterWorkerResponse>& reply) {
-        if (reply) {
-          json answer{{"session_id", id}};
-          answer.update(schema::to_json(*reply));
-          return answer_json(exchange, answer, 201);
-        }
-        refuse(exchange, reply.failure());
-        const auto self = weak.lock();
-        if (!self) return;
-        std::shared_ptr<remote_worker> refused;
-        {
-          const std::lock_guard lock(self->mutex_);
-          refused = self->forget(id);
-        }
-        if (refused && !refused->is_over()) refused->end();
-      });
-}
-
-std::shared_ptr<remote_worker> worker_routes::find(const std::string& id) {
-  const std::lock_guard lock(mutex_);
-  const auto found = workers_.find(id);
-  return found == workers_.end() || found->second->is_over() ? nullptr : found->second;
-}
-
-std::shared_ptr<remote_worker> worker_routes::forget(const std::string& id) {
-  const auto found = workers_.find(id);
-  if (found == workers_.end()) return nullptr;
-  auto worker = std::move(found->second);
-  workers_.erase(found);
-  sessions_.erase(worker->name());
-  return worker;
-}
-
-void worker_routes::serve(api_call call, session_handler answer) {
-  const auto worker = find(call.path.front().second);
-  if (!worker)
-    return refuse(
-        call.exchange,
-        {errc::not_found, "no such session on this node; open a new one and list the tasks that are still running",
-         "session_id"});
-  answer(worker, std::move(call));
-}
-
-void worker_routes::close(const api_call& call) {
-  std::shared_ptr<remote_worker> worker = find(call.path.front().second);
-  if (!worker) return refuse(call.exchange, {errc::not_found, "no such session on this node", "session_id"});
-  {
-    const std::lock_guard lock(mutex_);
-    forget(call.path.front().second);
-  }
-  worker->end();
-  answer_json(call.exchange, json::object());
-}
-
-void worker_routes::start() {
-  node_->timers().after(sweep_interval, [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    self->sweep();
-    self->start();
+  const auto worker = std::make_shared<remote_worker>(node_, std::move(request), [this, id, name] {
+    by_name_.erase(name);
+    workers_.erase(id);
   });
-}
-
-void worker_routes::sweep() {
-  std::vector<std::shared_ptr<remote_worker>> silent;
-  {
-    const std::lock_guard lock(mutex_);
-    for (auto at = workers_.begin(); at != workers_.end();) {
-      if (!at->second->is_over() && at->second->silence() <= at->second->grace()) {
-        ++at;
-        continue;
-      }
-      sessions_.erase(at->second->name());
-      silent.push_back(std::move(at->second));
-      at = workers_.erase(at);
-    }
-  }
-  for (const auto& one : silent) {
-    if (!one->is_over())
-      config::logger("worker")->warn("the session of a silent HTTP worker has ended name=\"{}\" grace_ms={}",
-                                     one->name(), one->grace().count());
-  }
+  workers_.emplace(id, worker);
+  by_name_.emplace(name, worker.get());
+  worker->start([id, exchange](const result<v1::RegisterWorkerResponse>& reply) {
+    if (!reply) return refuse(exchange, reply.failure());
+    json answer{{"session_id", id}};
+    answer.update(schema::to_json(*reply));
+    answer_json(exchange, answer, 201);
+  });
 }
 
 }  // namespace hive::gateway

@@ -1,8 +1,8 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "http_api/requests/api.hpp"
@@ -10,31 +10,22 @@
 
 namespace hive::gateway {
 
-/// Workers that execute tasks over HTTP: /sessions and what is below it. A session whose worker is silent for longer
-/// than the grace ends, as a lost connection of any worker. Thread-safe.
-class worker_routes : public std::enable_shared_from_this<worker_routes> {
+/// The routes below /sessions, for workers that run tasks over HTTP. A request is read on the thread that handles it;
+/// the sessions belong to the thread of runtime::post. This object must outlive that thread.
+class worker_routes {
  public:
-  explicit worker_routes(std::shared_ptr<channel> node) : node_(std::move(node)) {}
+  using session_step = std::function<void(const std::shared_ptr<remote_worker>&)>;
 
-  void add_to(api& routes);
-  /// Begins to look for silent ones.
-  void start();
+  explicit worker_routes(api& routes);
 
  private:
-  using session_handler = void (*)(const std::shared_ptr<remote_worker>&, api_call);
-
-  void open(const api_call& call);
-  void close(const api_call& call);
-  void serve(api_call call, session_handler answer);
-  std::shared_ptr<remote_worker> find(const std::string& id);
-  /// Forgets a session; nullptr if there is none. `mutex_` is held.
-  std::shared_ptr<remote_worker> forget(const std::string& id);
-  void sweep();
+  void open(v1::RegisterWorkerRequest request, const http::exchange_ptr& exchange);
+  /// `read` turns a request into the step that its session takes.
+  api::handler in_session(result<session_step> (*read)(api_call&));
 
   const std::shared_ptr<channel> node_;
-  std::mutex mutex_;
   std::map<std::string, std::shared_ptr<remote_worker>> workers_;  // by the session's id
-  std::map<std::string, std::string> sessions_;                    // the same: the id by the worker's name
+  std::map<std::string, remote_worker*> by_name_;
 };
 
 }  // namespace hive::gateway

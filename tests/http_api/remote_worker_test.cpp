@@ -14,12 +14,14 @@ using gateway::remote_worker;
 namespace {
 
 /// What an unregistered worker reports is refused.
-bool becomes_registered(remote_worker& worker) {
+bool becomes_registered(const std::shared_ptr<remote_worker>& worker) {
   const auto deadline = std::chrono::steady_clock::now() + 5s;
   while (std::chrono::steady_clock::now() < deadline) {
-    std::promise<bool> reported;
-    worker.report({}, 0, [&](const auto& reply) { reported.set_value(reply.has_value()); });
-    if (reported.get_future().get()) return true;
+    const auto reported = std::make_shared<std::promise<bool>>();
+    runtime::instance()->post([worker, reported] {
+      worker->report({}, 0, [reported](const auto& reply, const auto&) { reported->set_value(reply.has_value()); });
+    });
+    if (reported->get_future().get()) return true;
     std::this_thread::yield();
   }
   return false;
@@ -39,13 +41,15 @@ TEST_CASE("workers whose link goes down while they register are registered at th
     std::atomic<int> registered{0};
     std::vector<std::shared_ptr<remote_worker>> workers;
     for (int i = 0; i < workers_count; ++i) {
-      v1::WorkerSpec spec;
-      spec.set_name("w" + std::to_string(i));
-      workers.push_back(std::make_shared<remote_worker>(*calls, spec, gateway::held_list{}, std::string{}));
-      workers.back()->start([&](const auto&) {
-        if (++registered == registered_before) (*calls)->connection().reset({errc::unavailable, "cut", {}});
+      v1::RegisterWorkerRequest request;
+      request.mutable_spec()->set_name("w" + std::to_string(i));
+      workers.push_back(std::make_shared<remote_worker>(*calls, request, [] {}));
+      runtime::instance()->post([&, worker = workers.back()] {
+        worker->start([&](const auto&) {
+          if (++registered == registered_before) (*calls)->connection().reset({errc::unavailable, "cut", {}});
+        });
       });
     }
-    for (const auto& worker : workers) REQUIRE(becomes_registered(*worker));
+    for (const auto& worker : workers) REQUIRE(becomes_registered(worker));
   }
 }

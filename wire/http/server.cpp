@@ -344,13 +344,29 @@ server::~server() = default;
 
 std::uint16_t server::port() const { return state_->taken_port; }
 
+std::function<void(std::function<void()>)> server::poster() const {
+  return [weak = std::weak_ptr(state_->core)](std::function<void()> job) {
+    if (const auto core = weak.lock()) asio::post(core->io, std::move(job));
+  };
+}
+
+void server::start() {
+  state_->accept();
+  state_->sweep();
+  state_->thread = std::thread([core = state_->core] { core->io.run(); });
+}
+
 result<std::unique_ptr<server>> server::open(const std::string& host, std::uint16_t port, http::handler handle_with,
+                                             http::limits limits, peer_rules peers) {
+  auto made = bind(host, port, std::move(handle_with), std::move(limits), std::move(peers));
+  if (made) (*made)->start();
+  return made;
+}
+
+result<std::unique_ptr<server>> server::bind(const std::string& host, std::uint16_t port, http::handler handle_with,
                                              http::limits limits, peer_rules peers) {
   auto made = std::make_unique<state>(std::move(handle_with), std::move(limits), std::move(peers));
   if (auto listening = made->listen(host, port); !listening) return listening.failure();
-  made->accept();
-  made->sweep();
-  made->thread = std::thread([core = made->core] { core->io.run(); });
   return std::unique_ptr<server>(new server(std::move(made)));
 }
 

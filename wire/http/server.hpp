@@ -59,6 +59,12 @@ class server {
   /// cannot bind.
   static result<std::unique_ptr<server>> open(const std::string& host, std::uint16_t port, handler handle_with,
                                               http::limits limits = {}, peer_rules peers = {});
+  /// As open(), but no request is handled before start().
+  static result<std::unique_ptr<server>> bind(const std::string& host, std::uint16_t port, handler handle_with,
+                                              http::limits limits, peer_rules peers);
+  void start();
+  /// Returns a function that queues a job for the server's thread. It may outlive the server; no job runs then.
+  [[nodiscard]] std::function<void(std::function<void()>)> poster() const;
   /// Closes all connections.
   ~server();
   server(const server&) = delete;
