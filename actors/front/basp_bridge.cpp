@@ -15,6 +15,7 @@
 #include <caf/send.hpp>
 
 #include "actors/front/gate_scribe.hpp"
+#include "base/adaptive_poll.hpp"
 #include "hive/v1/replication.pb.h"
 #include "wire/schema/access.hpp"
 
@@ -41,12 +42,26 @@ class turn_handler final : public network::event_handler {
     return ended;
   }
   void handle_event(network::operation) override {
-    if (!turn_()) passivate();
+    if (!turn_()) return passivate();
+    polling_->rule.note_work();
+    if (!polling_->is_on) poll(backend(), polling_);
   }
   void removed_from_loop(network::operation) override { delete this; }
   void graceful_shutdown() override {}
 
  private:
+  struct polling {
+    adaptive_poll rule{adaptive_poll::window_in("POLL_NETWORK_US")};
+    bool is_on = false;
+  };
+
+  /// The loop does not sleep while a job is posted, and looks at its sockets between two.
+  static void poll(network::default_multiplexer& loop, const std::shared_ptr<polling>& state) {
+    state->is_on = state->rule.keep_polling();
+    if (state->is_on) loop.post([&loop, state] { poll(loop, state); });
+  }
+
+  const std::shared_ptr<polling> polling_ = std::make_shared<polling>();
   std::function<bool()> turn_;
   std::promise<void> ended_;
 };

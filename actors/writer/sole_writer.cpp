@@ -1,6 +1,7 @@
 #include "actors/writer/sole_writer.hpp"
 
 #include "actors/writer/writer_actor.hpp"
+#include "base/adaptive_poll.hpp"
 
 namespace hive {
 namespace {
@@ -12,7 +13,12 @@ constexpr std::chrono::milliseconds failure_pause{500};
 
 void sole_writer_state::on_flush() {
   requests->note_woken();
-  if (requests->has_work()) requests->run_cycle();
+  if (!requests->has_work()) return;
+  requests->run_cycle();
+  thread_local adaptive_poll polling(adaptive_poll::window_in("POLL_WRITER_US"));
+  polling.note_work();
+  while (self->mailbox().empty() && polling.keep_polling()) {
+  }
 }
 
 void sole_writer_state::release() {

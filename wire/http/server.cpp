@@ -16,6 +16,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include "base/adaptive_poll.hpp"
 #include "wire/http/problem.hpp"
 #include "wire/http/session.hpp"
 
@@ -353,7 +354,15 @@ std::function<void(std::function<void()>)> server::poster() const {
 void server::start() {
   state_->accept();
   state_->sweep();
-  state_->thread = std::thread([core = state_->core] { core->io.run(); });
+  state_->thread = std::thread([core = state_->core] {
+    const auto window = adaptive_poll::window_in("POLL_NETWORK_US");
+    if (window.count() == 0) core->io.run();
+    adaptive_poll polling(window);
+    while (!core->io.stopped()) {
+      const std::size_t awaited = polling.keep_polling() ? 0 : core->io.run_one();
+      if (awaited + core->io.poll() > 0) polling.note_work();
+    }
+  });
 }
 
 result<std::unique_ptr<server>> server::open(const std::string& host, std::uint16_t port, http::handler handle_with,
