@@ -282,6 +282,12 @@ def try_waits(trial):
     assert trial.ask("WaitForTasks", {"task_ids": [late]}, wait="1ms")["items"] == []
     session = trial.ask("OpenSession", {"name": "late", "task_types": ["late"]})["session_id"]
     assert trial.ask("ClaimTasks", {}, session_id=session, wait="1ms")["tasks"] == []
+    trial.task(type="next")
+    session, _, (held,) = trial.claim("next", 1)
+    following = trial.task(type="next")
+    answer = trial.ask("ReportOverHttp", {"reports": [{**held, "completed": {}}]}, session_id=session, claim=1)
+    assert [one["task_id"] for one in answer["tasks"]] == [following]
+    trial.prove("ReportOverHttp", "claim")
     trial.prove("GetTaskLogs", "follow")
     for operation in ("GetTasks", "GetPlanStatus", "WaitForTasks", "ClaimTasks"):
         trial.prove(operation, "wait")
