@@ -1,21 +1,98 @@
 #include "actors/tasks/journal_requests.hpp"
 
-namespace hive {
+#include <algorithm>
+#include <chrono>
+#include <utility>
 
-caf::result<v1::GetJournalResponse> on_get_journal(task_manager_state&, const v1::GetJournalRequest&) {
-  return make_error(error{errc::invalid_argument, "journals are not available yet", {}});
+#include <caf/actor_clock.hpp>
+#include <caf/mailbox_element.hpp>
+
+#include "actors/tasks/change_one.hpp"
+#include "core/queries/journal_queries.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive {
+namespace {
+
+constexpr std::int64_t journal_wait_ms_max = 1'000;
+
+/// Puts the request back into the actor's mailbox a little later, as if its sender had sent it then. The pauses grow
+/// from 1 ms to 25 ms, so a short wait ends promptly and a long one costs little.
+void ask_again_later(task_manager_state& state, v1::GetJournalRequest request) {
+  constexpr std::int64_t pause_ms_max = 25;
+  const std::int64_t waited_ms = journal_wait_ms_max - request.wait_ms();
+  const std::int64_t pause_ms = std::min({1 + waited_ms / 8, pause_ms_max, request.wait_ms()});
+  request.set_wait_ms(request.wait_ms() - pause_ms);
+  auto& self = *state.self;
+  self.clock().schedule_message(
+      self.clock().now() + std::chrono::milliseconds{pause_ms}, self.ctrl(),
+      caf::make_mailbox_element(self.current_sender(), self.take_current_message_id(), {}, std::move(request)));
 }
-caf::result<v1::SignalTaskResponse> on_signal_task(task_manager_state&, v1::SignalTaskRequest&) {
-  return make_error(error{errc::invalid_argument, "journals are not available yet", {}});
+
+/// The command is the request without its caller, whom the command names itself.
+template <class Request>
+void copy_request(const Request& request, Request& command) {
+  command = request;
+  command.clear_on_behalf_of();
 }
-caf::result<v1::SignalTaskResponse> on_signal_by_key(task_manager_state&, v1::SignalByKeyRequest&) {
-  return make_error(error{errc::invalid_argument, "journals are not available yet", {}});
+
+void take_signal_outcome(const v1::Outcome& outcome, v1::SignalTaskResponse& response) {
+  response.set_task_id(outcome.id());
+  response.set_count(outcome.count());
+  response.set_is_replay(outcome.is_replay());
 }
-caf::result<v1::ApproveTaskResponse> on_approve_task(task_manager_state&, v1::ApproveTaskRequest&) {
-  return make_error(error{errc::invalid_argument, "journals are not available yet", {}});
+
+}  // namespace
+
+caf::result<v1::GetJournalResponse> on_get_journal(task_manager_state& state, const v1::GetJournalRequest& request) {
+  if (request.wait_ms() < 0 || request.wait_ms() > journal_wait_ms_max)
+    return refuse(*state.context, state.name, core::out_of_range("wait_ms", request.wait_ms(), 0, journal_wait_ms_max));
+  if (request.wait_ms() > 0 && !state.context->is_stopping &&
+      !core::has_journal_news(*state.context->store->read(), request)) {
+    ask_again_later(state, request);
+    return caf::delegated<v1::GetJournalResponse>{};
+  }
+  return state.reads.answer(state, request, [&node = *state.context](const auto& tables, const auto& asked) {
+    return core::get_journal(tables, asked, log_now_unix_ms(node));
+  });
 }
-caf::result<v1::RerunTaskResponse> on_rerun_task(task_manager_state&, v1::RerunTaskRequest&) {
-  return make_error(error{errc::invalid_argument, "journals are not available yet", {}});
+
+caf::result<v1::SignalTaskResponse> on_signal_task(task_manager_state& state, v1::SignalTaskRequest& request) {
+  return change_one<v1::SignalTaskResponse>(
+      state, request, false, [&](v1::Command& command) { copy_request(request, *command.mutable_signal_task()); },
+      &take_signal_outcome);
+}
+
+caf::result<v1::SignalTaskResponse> on_signal_by_key(task_manager_state& state, v1::SignalByKeyRequest& request) {
+  if (request.unique_key().empty())
+    return refuse(*state.context, state.name, core::invalid("unique_key", "must not be empty"));
+  v1::SignalTaskRequest signal;
+  signal.set_unique_key(request.unique_key());
+  signal.set_name(request.name());
+  signal.set_allocated_value(request.release_value());
+  signal.set_idempotency_key(request.idempotency_key());
+  *signal.mutable_on_behalf_of() = request.on_behalf_of();
+  return on_signal_task(state, signal);
+}
+
+caf::result<v1::ApproveTaskResponse> on_approve_task(task_manager_state& state, v1::ApproveTaskRequest& request) {
+  return change_one<v1::ApproveTaskResponse>(
+      state, request, true, [&](v1::Command& command) { copy_request(request, *command.mutable_approve_task()); },
+      [](const v1::Outcome& outcome, v1::ApproveTaskResponse& response) {
+        *response.mutable_key() = outcome.journal().entry().key();
+        response.set_state(outcome.state());
+      });
+}
+
+caf::result<v1::RerunTaskResponse> on_rerun_task(task_manager_state& state, v1::RerunTaskRequest& request) {
+  return change_one<v1::RerunTaskResponse>(
+      state, request, false, [&](v1::Command& command) { copy_request(request, *command.mutable_rerun_task()); },
+      [](v1::Outcome& outcome, v1::RerunTaskResponse& response) {
+        response.set_task_id(outcome.id());
+        response.mutable_kept()->Swap(outcome.mutable_copied());
+        response.set_kept_count(outcome.count());
+        response.set_is_replay(outcome.is_replay());
+      });
 }
 
 }  // namespace hive

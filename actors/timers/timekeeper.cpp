@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "actors/front/front_actor.hpp"
+#include "core/queries/journal_queries.hpp"
 
 namespace hive {
 namespace {
@@ -12,6 +13,19 @@ constexpr std::uint32_t tick_limit = 1000;
 constexpr std::chrono::milliseconds sleep_max{10'000};
 /// After a tick that failed (full disk): not at once again.
 constexpr std::int64_t failure_pause_ms = 500;
+/// With testing.skip_time: how often the node looks whether it is idle.
+constexpr std::chrono::milliseconds skip_pause{10};
+
+/// With testing.skip_time, moves the log's time to the end of the next wait if no task can run. Returns by how much.
+std::int64_t skip_idle_time(const service_context& context) {
+  const auto end = core::find_idle_wait_end(*context.store->read());
+  const std::int64_t skipped_ms = end ? *end - log_now_unix_ms(context) : 0;
+  if (skipped_ms <= 0) return 0;
+  context.time->observe(*end, read_clocks(context));
+  return skipped_ms;
+}
+
+bool skips_time(const service_context& context) { return context.config.testing.skip_time && !context.cluster; }
 
 }  // namespace
 
@@ -23,6 +37,9 @@ void timekeeper_state::on_due(timer_due due) {
 void timekeeper_state::on_wake() {
   if (wakes_at && self->clock().now() < *wakes_at) return;  // of before a sooner one was asked for
   wakes_at.reset();
+  if (skips_time(*context) && !is_proposing && due_unix_ms > log_now_unix_ms(*context)) {
+    if (const std::int64_t skipped_ms = skip_idle_time(*context); skipped_ms > 0) return propose(skipped_ms);
+  }
   arrange();
 }
 
@@ -35,19 +52,22 @@ void timekeeper_state::arrange() {
     if (due_unix_ms <= log_now || (is_clock_behind && now - last_tick >= sleep_max)) return propose();
     if (due_unix_ms - log_now < sleep_max.count()) wait = std::chrono::milliseconds(due_unix_ms - log_now);
   }
+  if (skips_time(*context)) wait = std::min<caf::timespan>(wait, skip_pause);
   if (wakes_at && *wakes_at <= now + wait) return;  // an earlier message will look again
   wakes_at = now + wait;
   self->delayed_send(self, wait, caf::tick_atom::value);
 }
 
-void timekeeper_state::propose() {
+void timekeeper_state::propose(std::int64_t skipped_ms) {
   auto request = std::make_shared<ledger_request>();
+  // As a gap, skipped time does not count towards the retention of what has finished.
+  if (skipped_ms > 0) request->commands.emplace_back().mutable_note_gap()->set_gap_ms(skipped_ms);
   request->commands.emplace_back().mutable_tick()->set_limit(tick_limit);
   when_answered(
       self, self->request(writer, caf::infinite, std::move(request)),
       [this](ledger_reply_ptr& reply) {
         is_proposing = false;
-        const v1::Outcome outcome = reply->outcomes.empty() ? v1::Outcome{} : reply->outcomes.front();
+        const v1::Outcome outcome = reply->outcomes.empty() ? v1::Outcome{} : reply->outcomes.back();
         if (outcome.count() >= tick_limit) {
           propose();
           return;

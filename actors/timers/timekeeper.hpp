@@ -24,7 +24,8 @@ struct timekeeper_state {
   void on_wake();
   /// Waits for the next timer, or proposes a tick if it is due.
   void arrange();
-  void propose();
+  /// `skipped_ms`: how far testing.skip_time has just moved the time.
+  void propose(std::int64_t skipped_ms = 0);
 
   pointer self = nullptr;
   service_context_ptr context;

@@ -209,6 +209,16 @@ async_client::future<task_change> async_client::cancel_task(task_id id, std::str
   return std::move(made.future);
 }
 
+async_client::future<task_change> async_client::cancel_task_now(task_id id, std::string message,
+                                                                std::string expected_revision) {
+  if (!is_utf8(message)) return cancel_task(id, std::move(message));  // which refuses it
+  v1::CancelTasksRequest request;
+  request.set_message(std::move(message));
+  request.set_is_immediate(true);
+  return change_task<v1::CancelTasksResponse>(*channel_, id, std::move(expected_revision), repeat::always,
+                                              std::move(request));
+}
+
 async_client::future<task_change> async_client::retry_task(task_id id, std::string expected_revision) {
   return change_task<v1::RetryTasksResponse, v1::RetryTasksRequest>(*channel_, id, std::move(expected_revision),
                                                                     repeat::never);

@@ -1,7 +1,148 @@
+#include <string>
+
 #include "core/checker/check_run.hpp"
+#include "core/records/journal_reader.hpp"
 
 namespace hive::core::views {
+namespace {
 
-void check_journals(check_run&) {}
+/// One task's journal, and what has been counted of it.
+struct journal_subject {
+  check_run& run;
+  journal_id id;
+  const v1::TaskStatus& status;
+  std::string name;
+  v1::JournalStatus counted = {};
+  std::uint32_t with_due_time = 0;
+  std::uint32_t awaited = 0;
+
+  void expect(bool holds, const char* what) const { run.expect(holds, name, what); }
+  [[nodiscard]] bool has_timer(std::int64_t due) const {
+    return due <= run.applied_time || run.has_timer(due, timer_kind::journal_due, id.task);
+  }
+  [[nodiscard]] std::uint32_t rows_of(journal_part part) const {
+    std::uint32_t rows = 0;
+    scan_index(run.tables, id, part, {}, [&rows](std::string_view, std::string_view) { return ++rows != 0; });
+    return rows;
+  }
+};
+
+void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const std::string& name) {
+  on.counted.set_open_entries(on.counted.open_entries() + 1);
+  if (entry.key().kind() == v1::JournalKey::KIND_APPROVAL)
+    on.counted.set_open_approvals(on.counted.open_approvals() + 1);
+  const auto mark = on.run.tables.get(table::journal_index, index_row(on.id, journal_part::open, entry.key()));
+  on.run.expect(mark.has_value(), name, "is open, but missing among the open entries");
+  if (mark && read_u32(*mark, 0) == on.status.attempt()) ++on.awaited;
+  if (entry.due_unix_ms() != 0) {
+    ++on.with_due_time;
+    on.run.expect(on.run.has(table::journal_index, due_row(on.id, entry)), name, "is missing among the due times");
+    on.run.expect(is_final_state(on.status.state()) || on.has_timer(entry.due_unix_ms()), name, "has no timer");
+  }
+  if (entry.key().kind() != v1::JournalKey::KIND_CALL) return;
+  const auto child = read_status(on.run.tables, entry.child_task_id());
+  on.run.expect(child && !is_final_state(child->state()) && child->parent().task_id() == on.id.task &&
+                    child->parent().name() == entry.key().name() && child->parent().count() == entry.key().count(),
+                name, "is open, but has no live child");
+}
+
+void check_entry(journal_subject& on, std::string_view at, const v1::JournalEntry& entry) {
+  const std::string name = on.name + ", " + describe_key(entry.key());
+  on.run.expect(at == entry_row(on.id, entry.key()).view(), name, "is stored under another key");
+  on.run.expect(is_closed(entry) == (entry.outcome() != v1::JournalEntry::OUTCOME_UNSPECIFIED), name,
+                "its number and its outcome contradict each other");
+  on.counted.set_entries(on.counted.entries() + 1);
+  on.counted.set_bytes(on.counted.bytes() + size_of(entry));
+  if (!is_closed(entry)) return check_open_entry(on, entry, name);
+  const key listed = key{}.u8(static_cast<std::uint8_t>(entry.outcome())).bytes(pack_key(entry.key()));
+  on.run.expect(entry.number() <= on.status.journal().last_number() &&
+                    on.run.tables.get(table::journal_index, number_row(on.id, entry.number())) == listed.view(),
+                name, "is not listed under its number");
+  if (!on.run.has(table::journal_index, index_row(on.id, journal_part::untaken, entry.key()))) return;
+  on.counted.set_untaken_signals(on.counted.untaken_signals() + 1);
+  on.counted.set_untaken_bytes(on.counted.untaken_bytes() + entry.value().size());
+}
+
+void check_summary(const journal_subject& on) {
+  const v1::JournalStatus& stored = on.status.journal();
+  const v1::JournalStatus& counted = on.counted;
+  on.expect(
+      stored.entries() == counted.entries() && stored.bytes() == counted.bytes() &&
+          stored.open_entries() == counted.open_entries() && stored.open_approvals() == counted.open_approvals() &&
+          stored.untaken_signals() == counted.untaken_signals() && stored.untaken_bytes() == counted.untaken_bytes(),
+      "its status has the wrong counts of its journal");
+  on.expect(on.rows_of(journal_part::number) == counted.entries() - counted.open_entries() &&
+                on.rows_of(journal_part::open) == counted.open_entries() &&
+                on.rows_of(journal_part::due) == on.with_due_time &&
+                on.rows_of(journal_part::untaken) == counted.untaken_signals(),
+            "the index of its journal has rows without entries");
+  const bool is_suspended = on.status.reason() == v1::REASON_SUSPENDED;
+  on.expect(is_suspended ? stored.needed() != 0 && stored.needed() <= on.awaited : stored.needed() == 0,
+            "what it awaits and its state contradict each other");
+  on.expect(!is_suspended || stored.is_active(), "is suspended, but has not used its journal");
+  on.expect(!is_final_state(on.status.state()) || (!stored.is_active() && !stored.has_stop()),
+            "has ended, but its function has not");
+  on.expect(!stored.has_stop() || on.has_timer(stored.stop().due_unix_ms()),
+            "undoes its work without a timer for the grace period");
+  on.expect(stored.has_copy() ==
+                (on.status.reason() == v1::REASON_COPYING_JOURNAL && on.status.state() == v1::TASK_STATE_BLOCKED),
+            "its state and the copying of its journal contradict each other");
+}
+
+void check_journal(check_run& run, std::uint64_t id, const v1::TaskStatus& status) {
+  journal_subject on{run, journal_of(id, status), status, to_string(task_id{id})};
+  const key prefix = journal_prefix(on.id);
+  run.tables.scan(table::journal, prefix, [&](std::string_view at, std::string_view value) {
+    if (!at.starts_with(prefix.view())) return false;
+    check_entry(on, at, parse_record<v1::JournalEntry>(table::journal, value).value());
+    return !run.is_full();
+  });
+  if (!run.is_full()) check_summary(on);
+}
+
+/// Every row belongs to the present journal of a task, or is being purged.
+void check_journal_owners(check_run& run, table where) {
+  std::string last;
+  run.tables.scan(where, "", [&](std::string_view at, std::string_view) {
+    if (at.substr(0, journal_prefix_bytes) == last) return true;
+    last = at.substr(0, journal_prefix_bytes);
+    const auto status = read_status(run.tables, read_u64(at, 0));
+    const std::uint32_t ahead_max = where == table::journal_index ? 1 : 0;  // the idempotency keys of signals
+    const bool is_owned = status && status->has_journal() && read_u32(at, 8) >= status->journal().generation() &&
+                          read_u32(at, 8) - status->journal().generation() <= ahead_max;
+    run.expect(is_owned || run.has_timer_of(timer_kind::journal_purge, read_u64(at, 0)), check_run::row_name(where, at),
+               "belongs to no journal, and is not being purged");
+    return !run.is_full();
+  });
+}
+
+void check_child_rows(check_run& run) {
+  run.tables.scan(table::child, "", [&](std::string_view at, std::string_view) {
+    const std::uint64_t parent = read_u64(at, 0);
+    const std::uint64_t id = read_u64(at, 8);
+    const auto child = read_status(run.tables, id);
+    run.expect(id == 0 ? run.has_timer_of(timer_kind::child_sweep, parent)
+                       : child && !is_final_state(child->state()) && child->parent().task_id() == parent,
+               check_run::row_name(table::child, at), "is neither a live child nor a sweep with a timer");
+    return !run.is_full();
+  });
+}
+
+}  // namespace
+
+void check_journals(check_run& run) {
+  run.for_each<v1::TaskStatus>(table::task_status, [&](std::string_view at, const v1::TaskStatus& status) {
+    const std::uint64_t id = read_u64(at, 0);
+    if (status.has_journal() || status.reason() == v1::REASON_SUSPENDED) check_journal(run, id, status);
+    // A child that was retried after it had ended is on its own.
+    if (!status.has_parent() || is_final_state(status.state()) || status.parent().is_detached() || status.has_rerun())
+      return;
+    run.expect(run.has(table::child, key{}.u64(status.parent().task_id()).u64(id)), to_string(task_id{id}),
+               "is missing among the children of its parent");
+  });
+  check_journal_owners(run, table::journal);
+  check_journal_owners(run, table::journal_index);
+  check_child_rows(run);
+}
 
 }  // namespace hive::core::views

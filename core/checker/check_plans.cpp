@@ -29,6 +29,7 @@ struct plan_walk {
   std::uint64_t edges = 0;
   std::uint32_t parked = 0;
   std::uint32_t under_way = 0;
+  std::uint32_t undoing = 0;  // durable functions that wait while they undo their work
 
   void expect(bool holds, const char* what) const { run.expect(holds, name, what); }
   [[nodiscard]] bool is_staged() const {
@@ -144,6 +145,7 @@ void check_step(plan_walk& on, std::uint32_t index) {
   const bool may_start = !waits && (!is_final_state(status->state()) || status->state() == v1::TASK_STATE_COMPLETED);
   on.run.expect(!may_start || incomplete == 0 || on.status.has_rules(), subject,
                 "was started although a step that it needs has not completed");
+  if (status->journal().has_stop() && status->worker_id() == 0) ++on.undoing;
   if (status->has_place() && !is_final_state(status->state())) ++on.under_way;
   const key parked_row = key{}.u64(on.id).u32(index);
   // An array that runs has such rows, too, while it may not start more; its items have places of the plan.
@@ -193,8 +195,9 @@ void check_counts(const plan_walk& on) {
             have_all_ended ? "all its steps have ended, but it has not" : "it has ended, but not all its steps");
   const bool is_ending = on.status.state() == v1::PLAN_STATE_FAILING || on.status.state() == v1::PLAN_STATE_CANCELING;
   if (is_ending && !on.status.has_rules()) {
-    on.expect(counts[v1::TASK_STATE_BLOCKED] + counts[v1::TASK_STATE_QUEUED] + counts[v1::TASK_STATE_SCHEDULED] == 0,
-              "is failing or canceling, but steps are still waiting to start");
+    on.expect(
+        counts[v1::TASK_STATE_BLOCKED] + counts[v1::TASK_STATE_QUEUED] + counts[v1::TASK_STATE_SCHEDULED] == on.undoing,
+        "is failing or canceling, but steps are still waiting to start");
   }
   on.expect(on.status.state() == v1::PLAN_STATE_PAUSED || on.parked == 0, "steps are parked, but it is not paused");
   // While a release is under way the plan cannot end yet, even if all its steps have completed.

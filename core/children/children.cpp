@@ -1,13 +1,155 @@
 #include "core/children/children.hpp"
 
-namespace hive::core {
+#include <string>
+#include <vector>
 
-result<task_id> start_child(context&, const child_order&) {
-  return error{errc::failed_precondition, "children are not available yet", {}};
+#include "core/journal/calls.hpp"
+#include "core/machine/row_budget.hpp"
+#include "core/machine/rules.hpp"
+#include "core/plans/plan_rules.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/tasks/stopping.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+key child_row(std::uint64_t parent, std::uint64_t child) { return key{}.u64(parent).u64(child); }
+/// While children are being canceled: the next one to look at, and the first id that is too new.
+key sweep_row(task_id parent) { return child_row(parent.value, 0); }
+
+void inherit_trace(const v1::TaskSpec& parent, v1::TaskSpec& child) {
+  if (!child.trace_parent().empty()) return;
+  child.set_trace_parent(parent.trace_parent());
+  child.set_trace_state(parent.trace_state());
 }
-void cancel_children(context&, task_id) {}
-void on_child_ended(context&, task_id, const v1::TaskStatus&) {}
-void on_child_sweep_timer(context&, task_id, std::string_view) {}
-void on_child_end_timer(context&, task_id) {}
+
+void inherit(const v1::TaskSpec& parent, const child_order& order, v1::TaskSpec& child) {
+  if (child.priority() == 0 && !order.has_priority) child.set_priority(parent.priority());
+  if (!child.has_fairness() && parent.has_fairness()) *child.mutable_fairness() = parent.fairness();
+  inherit_trace(parent, child);
+}
+
+v1::Outcome create_child(context& on, const child_order& order) {
+  const v1::TaskSpec parent = require_spec_without_payload(on, task_id{order.link.task_id()});
+  const bool has_key =
+      !(order.plan != nullptr ? order.plan->begin().idempotency_key() : order.task.idempotency_key()).empty();
+  if (has_key)
+    return refuse(invalid("idempotency_key", "cannot be set for a child, which is started only once anyway"));
+  if (order.plan == nullptr) {
+    v1::CreateTask create;
+    inherit(parent, order, *create.mutable_spec() = order.task);
+    return apply_create_task(on, create);
+  }
+  v1::CreatePlan create = *order.plan;
+  v1::TaskSpec& own = *create.mutable_begin()->mutable_parent_spec();
+  if (own.priority() == 0 && !order.has_priority) own.set_priority(parent.priority());
+  inherit_trace(parent, own);
+  for (v1::PlannedStep& step : *create.mutable_steps()) {
+    const bool needs_worker = !step.step().needs_no_worker() && !step.step().has_wait();
+    if (needs_worker) inherit(parent, order, *step.mutable_task());
+  }
+  return apply_create_plan(on, create);
+}
+
+std::string creator_of(const context& on, const v1::TaskStatus& status) {
+  if (status.plan_id() == 0) return status.created_by();
+  const auto plan = views::read_plan_status(on.tables, status.plan_id());
+  return plan ? plan->created_by() : std::string{};
+}
+
+/// Steps and items have no link of their own: they are as deep as their plan or array.
+std::uint32_t depth_of(const context& on, const v1::TaskStatus& status) {
+  if (status.has_parent()) return status.parent().depth();
+  std::uint64_t owner = status.plan_id();
+  if (owner == 0 && views::is_item(status)) owner = read_array(on.tables, status.array_id()).task_id();
+  const auto outer = owner != 0 ? load_status(on, task_id{owner}) : std::nullopt;
+  return outer ? outer->parent().depth() : 0;
+}
+
+}  // namespace
+
+result<task_id> start_child(context& on, const child_order& order) {
+  const task_id parent{order.link.task_id()};
+  const v1::TaskStatus before = load_status(on, parent).value();
+  if (depth_of(on, before) >= child_depth_max) {
+    return error{errc::resource_exhausted,
+                 "children can be nested at most " + std::to_string(child_depth_max) + " deep", "depth"};
+  }
+  const std::string creator = creator_of(on, before);
+  context as_creator = on;
+  as_creator.by = creator;
+  as_creator.made_for = nullptr;
+  const v1::Outcome created = create_child(as_creator, order);
+  on.work_done = as_creator.work_done;
+  if (!is_ok(created.status())) return to_error(created.status());
+  const task_id child{created.id()};
+  if (created.is_replay())
+    return error{errc::already_exists, "task " + to_string(child) + " holds the unique key", "unique.key"};
+
+  v1::TaskStatus status = load_status(on, child).value();
+  link_child(on, child, status, order.link);
+  store_status(on, child, status);
+  if (is_final(status.state()) && order.link.name().empty()) arm_timer(on, on.now, timer_kind::child_end, child.value);
+  return child;
+}
+
+void link_child(context& on, task_id child, v1::TaskStatus& status, const v1::ParentLink& link) {
+  const task_id id{link.task_id()};
+  v1::TaskStatus parent = load_status(on, id).value();
+  *status.mutable_parent() = link;
+  status.mutable_parent()->set_depth(depth_of(on, parent) + 1);
+  if (!is_final(status.state()) && !link.is_detached())
+    on.tables.put(table::child, child_row(id.value, child.value), {});
+  if (parent.has_children()) return;
+  parent.set_has_children(true);
+  store_status(on, id, parent);
+}
+
+void cancel_children(context& on, task_id parent) {
+  bool has_any = false;
+  on.tables.scan(table::child, child_row(parent.value, 1), [&](std::string_view at, std::string_view) {
+    has_any = read_u64(at, 0) == parent.value;
+    return false;
+  });
+  if (!has_any) return;
+  on.tables.put(table::child, sweep_row(parent), key{}.u64(1).u64(make_id(on.state.shard, on.state.meta.next_task)));
+  arm_timer(on, on.now, timer_kind::child_sweep, parent.value);
+}
+
+void on_child_sweep_timer(context& on, task_id parent) {
+  const auto row = on.tables.get(table::child, sweep_row(parent));
+  if (!row) return;
+  const std::uint64_t first = read_u64(*row, 0);
+  const std::uint64_t end = read_u64(*row, 8);
+  on.tables.erase(table::child, sweep_row(parent));
+  std::vector<task_id> children;
+  on.tables.scan(table::child, child_row(parent.value, first), [&](std::string_view at, std::string_view) {
+    if (read_u64(at, 0) != parent.value || read_u64(at, 8) >= end) return false;
+    children.push_back(task_id{read_u64(at, 8)});
+    return children.size() < on.state.limits.sweep_steps_max;
+  });
+  if (children.empty()) return;
+  const stored_text why = hive_text(on, "its parent " + to_string(parent) + " has ended or was canceled");
+  std::uint64_t next = first;
+  for (const task_id child : children) {
+    cancel_task_for(on, child, {v1::TASK_STATE_CANCELED, v1::REASON_PARENT_CANCELED, why});
+    next = child.value + 1;
+    if (is_budget_spent(on)) break;
+  }
+  // The end of a child may have begun a new sweep, which covers the rest of this one.
+  if (on.tables.get(table::child, sweep_row(parent))) return;
+  on.tables.put(table::child, sweep_row(parent), key{}.u64(next).u64(end));
+  arm_timer(on, on.now, timer_kind::child_sweep, parent.value);
+}
+
+void on_child_ended(context& on, task_id child, const v1::TaskStatus& status) {
+  on.tables.erase(table::child, child_row(status.parent().task_id(), child.value));
+  if (status.parent().name().empty()) return arm_timer(on, on.now, timer_kind::child_end, child.value);
+  end_call(on, child, status);
+}
+
+void on_child_end_timer(context& /*on*/, task_id /*child*/) {}
 
 }  // namespace hive::core

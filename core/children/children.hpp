@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "base/result.hpp"
 #include "core/machine/machine_state.hpp"
@@ -22,6 +21,10 @@ struct child_order {
 /// parent's status before the call, and load it again afterwards. A plan may have ended when this returns.
 result<task_id> start_child(context& on, const child_order& order);
 
+/// The part of start_child that ties a new task to its parent. Loads and stores the parent, but does not store
+/// `status`.
+void link_child(context& on, task_id child, v1::TaskStatus& status, const v1::ParentLink& link);
+
 /// Cancels the children that the task has now and that are not detached, in later ticks. A plan may be held.
 void cancel_children(context& on, task_id parent);
 
@@ -29,7 +32,7 @@ void cancel_children(context& on, task_id parent);
 void on_child_ended(context& on, task_id child, const v1::TaskStatus& status);
 
 /// Timer child_sweep.
-void on_child_sweep_timer(context& on, task_id parent, std::string_view value);
+void on_child_sweep_timer(context& on, task_id parent);
 /// Timer child_end.
 void on_child_end_timer(context& on, task_id child);
 

@@ -3,6 +3,7 @@
 #include "base/time_text.hpp"
 #include "core/explain/explain_expressions.hpp"
 #include "core/explain/explain_files.hpp"
+#include "core/explain/explain_journal.hpp"
 #include "core/explain/worker_fit.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
@@ -402,7 +403,8 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
       explain_scheduled(on);
       break;
     case v1::TASK_STATE_BLOCKED:
-      explain_blocked(on);
+      if (status->reason() != v1::REASON_SUSPENDED && status->reason() != v1::REASON_COPYING_JOURNAL)
+        explain_blocked(on);
       break;
     case v1::TASK_STATE_QUEUED:
       explain_queued(on, liveness);
@@ -415,6 +417,7 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
       explain_final(on);
       break;
   }
+  if (status->has_journal() || status->has_parent()) explain_journal(tables, id, *status, now_unix_ms, answer);
   if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))
     explain_expressions(tables, id, *status, now_unix_ms, answer);
   explain_files(tables, id, *status, answer);

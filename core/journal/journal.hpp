@@ -30,12 +30,26 @@ void on_journal_timer(context& on, timer_kind kind, task_id id, std::string_view
 /// Does not store. A task with a journal is about to be leased: adds the first page to its assignment.
 void assign_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskAssignment& message);
 
+/// Does not store. Takes in the JournalNote of a report that has been accepted.
+void note_report(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report);
+
+/// Keeps the summary of a task's journal right. Call it before the task's state changes to `to`.
+void note_journal_transition(v1::TaskStatus& status, v1::TaskState to);
+/// failed_precondition if a retry cannot continue this journal, because the function may have undone its steps.
+std::optional<error> check_journal_retry(task_id id, const v1::TaskStatus& status);
+/// Does not store. A task that had ended in the state `from` runs again: it continues its journal without the failures
+/// that ended it, or gets an empty one if it had ended well or cannot continue.
+void reopen_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from);
+/// The task is being erased: so are its journals, partly in later ticks.
+void purge_journal(context& on, task_id id);
 /// Does not store. Gives the task an empty journal, which keeps only the signals that were not taken.
 void renew_journal(context& on, task_id id, v1::TaskStatus& status);
 
 /// [stores] Tells an active function that the task is to end as `how` says, and gives it time to undo its work
 /// (`grace_ms`, or 0 for the default). Returns false, and does nothing, for any other task. A plan may be held.
 bool begin_undo(context& on, task_id id, v1::TaskStatus& status, const ending& how, std::int64_t grace_ms = 0);
+/// How a task that is undoing its work will end.
+ending ending_of_undo(const v1::TaskStatus& status);
 /// begin_undo for a step of a plan that is failing or being canceled.
 bool undo_step(context& on, plan_record& plan, v1::TaskStatus& status);
 /// begin_undo for an item of an array that is ending.

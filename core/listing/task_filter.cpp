@@ -72,6 +72,10 @@ bool task_filter::is_wanted_signature(std::uint32_t id) {
 
 bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& status) {
   if (request_.worker_id() != 0 && status.worker_id() != request_.worker_id()) return false;
+  if (request_.parent_task_id() != 0 && status.parent().task_id() != request_.parent_task_id()) return false;
+  if (request_.waits_for_approval() && status.reason() != v1::REASON_WAITS_FOR_APPROVAL &&
+      (status.journal().open_approvals() == 0 || is_final_state(status.state())))
+    return false;
   if (!life_.has(status)) return false;
   if (!request_.stage().empty() && status.stage() != request_.stage()) return false;
   if (!has_all_labels(status.annotations(), request_.annotations())) return false;

@@ -135,6 +135,7 @@ bool is_counted(const v1::ListTasksRequest& request, const task_filter& filter) 
   if (filter.needs_spec() || filter.has_times() || filter.has_annotations() || request.worker_id() != 0 ||
       request.array_id() != 0 || !request.queue().empty() || !request.error_group().empty())
     return false;
+  if (request.waits_for_approval() || request.parent_task_id() != 0) return false;
   return request.plan_id() == 0 || request.type().empty();
 }
 

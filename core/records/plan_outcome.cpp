@@ -14,7 +14,8 @@ v1::PlanState state_to_be(const v1::PlanStatus& plan) {
   if (plan.early_end() == v1::PLAN_END_COMPLETED) return v1::PLAN_STATE_COMPLETED;
   if (plan.early_end() == v1::PLAN_END_FAILED) return v1::PLAN_STATE_FAILED;
   if (plan.is_finishing() && bad_steps(plan) == 0) return v1::PLAN_STATE_COMPLETED;
-  if (state == v1::PLAN_STATE_CANCELING && plan.reason() == v1::REASON_CANCELED_BY_CLIENT) {
+  if (state == v1::PLAN_STATE_CANCELING &&
+      (plan.reason() == v1::REASON_CANCELED_BY_CLIENT || plan.reason() == v1::REASON_PARENT_CANCELED)) {
     return v1::PLAN_STATE_CANCELED;
   }
   const bool is_open = state == v1::PLAN_STATE_RUNNING || state == v1::PLAN_STATE_PAUSED;

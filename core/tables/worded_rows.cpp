@@ -7,6 +7,7 @@
 #include "hive/v1/array.pb.h"
 #include "hive/v1/bulk.pb.h"
 #include "hive/v1/event.pb.h"
+#include "hive/v1/journal.pb.h"
 #include "hive/v1/schedule.pb.h"
 #include "hive/v1/webhook.pb.h"
 
@@ -59,6 +60,8 @@ const google::protobuf::Message* worded_record_of(table where) {
       return &v1::Schedule::default_instance();
     case table::bulk_change:
       return &v1::BulkChange::default_instance();
+    case table::journal:
+      return &v1::JournalEntry::default_instance();
     case table::webhook:
       return &v1::Webhook::default_instance();
     default:

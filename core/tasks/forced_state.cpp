@@ -5,6 +5,7 @@
 
 #include "core/admission/admission.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/tasks/stopping.hpp"
@@ -24,7 +25,7 @@ std::optional<error> check_force(const context& on, task_id id, const v1::TaskSt
                    ": the state of a step or item can be forced only while it is queued, leased or running");
   }
   if (is_final(to)) return std::nullopt;
-  if (status.state() == v1::TASK_STATE_BLOCKED) {
+  if (status.state() == v1::TASK_STATE_BLOCKED && !is_suspended(status)) {
     return refusal("the task waits for another one that has the same unique key or schedule");
   }
   if (to != v1::TASK_STATE_RUNNING) return std::nullopt;
@@ -57,6 +58,7 @@ std::optional<error> force_state(context& on, task_id id, v1::TaskStatus& status
     finish_task(on, id, status, {to, v1::REASON_UPDATED_BY_CLIENT, text, /*is_revoked=*/true});
     return std::nullopt;
   }
+  if (is_final(from) && status.has_journal()) reopen_journal(on, id, status, from);
   revoke(on, id, status, v1::REASON_UPDATED_BY_CLIENT);
   status.clear_not_before_unix_ms();
   status.set_workers_lost(0);

@@ -27,4 +27,8 @@ bool stop_for_timeout(context& on, task_id id, v1::TaskStatus& status, v1::Reaso
 /// [stores] Fails a timed-out attempt. `is_grace_over`: the worker has not confirmed, and may still run it.
 void end_timed_out(context& on, task_id id, v1::TaskStatus& status, bool is_grace_over);
 
+/// cancel_task with a reason of the caller's. Without `may_undo`, a durable function stops like any other task.
+v1::Outcome cancel_task_for(context& on, task_id id, const ending& how, std::int64_t grace_ms = 0,
+                            bool may_undo = true);
+
 }  // namespace hive::core

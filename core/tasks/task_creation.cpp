@@ -4,6 +4,7 @@
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
 #include "core/tasks/annotations.hpp"
+#include "core/tasks/attempt_failure.hpp"
 #include "core/tasks/idempotency.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/fan_out_rules.hpp"
@@ -46,6 +47,17 @@ std::optional<error> check_labels(const google::protobuf::RepeatedPtrField<v1::L
       });
 }
 
+std::optional<error> check_times(const v1::TaskSpec& spec, const field_path& path) {
+  if (spec.delay_ms() < 0) return invalid_field(path + "delay_ms", "is negative");
+  if (spec.not_before_unix_ms() < 0) return invalid_field(path + "not_before_unix_ms", "is negative");
+  if (spec.timeouts().queue_ms() < 0) return invalid_field(path + "timeouts.queue_ms", "is negative");
+  if (spec.timeouts().run_ms() < 0) return invalid_field(path + "timeouts.run_ms", "is negative");
+  if (spec.timeouts().total_ms() < 0) return invalid_field(path + "timeouts.total_ms", "is negative");
+  return std::nullopt;
+}
+
+}  // namespace
+
 std::optional<error> check_retry(const v1::RetryPolicy& retry, const core_limits& limits, const field_path& path) {
   constexpr std::uint32_t permille = 1000;
   constexpr std::uint32_t multiplier_permille_max = 100'000;
@@ -61,17 +73,6 @@ std::optional<error> check_retry(const v1::RetryPolicy& retry, const core_limits
   if (retry.jitter_permille() > permille) return invalid_field(path + "jitter_permille", "is more than 1000");
   return std::nullopt;
 }
-
-std::optional<error> check_times(const v1::TaskSpec& spec, const field_path& path) {
-  if (spec.delay_ms() < 0) return invalid_field(path + "delay_ms", "is negative");
-  if (spec.not_before_unix_ms() < 0) return invalid_field(path + "not_before_unix_ms", "is negative");
-  if (spec.timeouts().queue_ms() < 0) return invalid_field(path + "timeouts.queue_ms", "is negative");
-  if (spec.timeouts().run_ms() < 0) return invalid_field(path + "timeouts.run_ms", "is negative");
-  if (spec.timeouts().total_ms() < 0) return invalid_field(path + "timeouts.total_ms", "is negative");
-  return std::nullopt;
-}
-
-}  // namespace
 
 std::optional<error> check_spec(const core_limits& limits, const v1::TaskSpec& spec, const field_path& path) {
   const auto too_long = [](std::size_t size, std::uint64_t bytes_max) { return size > bytes_max; };

@@ -3,6 +3,7 @@
 #include "core/admission/admission.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/files/file_rules.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/waits.hpp"
@@ -10,6 +11,7 @@
 #include "core/tasks/annotations.hpp"
 #include "core/tasks/forced_state.hpp"
 #include "core/tasks/idempotency.hpp"
+#include "core/tasks/stopping.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/time/retention.hpp"
 #include "core/validation/text_rules.hpp"
@@ -276,10 +278,15 @@ v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& up
 }
 
 v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command) {
-  return cancel_task(on, task_id{command.task_id()}, user_text(command.message()), command.grace_ms());
+  const ending how{v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, user_text(command.message())};
+  return cancel_task_for(on, task_id{command.task_id()}, how, command.grace_ms(), !command.is_immediate());
 }
 
 v1::Outcome cancel_task(context& on, task_id id, const stored_text& why, std::int64_t grace_ms) {
+  return cancel_task_for(on, id, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, why}, grace_ms);
+}
+
+v1::Outcome cancel_task_for(context& on, task_id id, const ending& how, std::int64_t grace_ms, bool may_undo) {
   if (grace_ms < 0) return refuse(errc::invalid_argument, "is negative", "grace_ms");
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
@@ -291,14 +298,15 @@ v1::Outcome cancel_task(context& on, task_id id, const stored_text& why, std::in
   if (is_final(status->state())) return refuse(forbidden_transition(status->state(), v1::TASK_STATE_CANCELED));
   if (status->is_sub_plan()) return refuse(belongs_to_step(on, id, "canceled"));
   if (const auto waits = check_plan_has_begun(on, *status)) return refuse(*waits);
+  if (may_undo && begin_undo(on, id, *status, how, grace_ms)) return accept(id, *status);
   if (status->is_plan_parent()) {
-    cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, why);
+    cancel_plan_of_parent(on, id, how.reason, how.text);
     status = load_status(on, id);
     if (!status) throw table_error(errc::data_loss, "a plan was canceled and lost its parent");
   } else if (is_held(status->state())) {
-    request_cancel(on, id, *status, v1::REASON_CANCELED_BY_CLIENT, why, grace_ms);
+    request_cancel(on, id, *status, how.reason, how.text, grace_ms);
   } else {
-    finish_task(on, id, *status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, why});
+    finish_task(on, id, *status, how);
   }
   return accept(id, *status);
 }
@@ -320,6 +328,7 @@ v1::Outcome apply_retry_task(context& on, const v1::RetryTask& command) {
         reworded("the task is an array item: when the array has ended, retry the array to run its failed items again",
                  "the task is an item: retry its array when that has ended, and all items that failed run again"));
   }
+  if (const auto undone = check_journal_retry(id, *status)) return refuse(*undone);
   if (const auto taken = retake_unique_key(on, id, *status)) return refuse(*taken);
   if (status->plan_id() != 0) {
     if (auto refusal = readmit_step(on, id, *status)) return std::move(*refusal);

@@ -26,7 +26,7 @@ struct transition_row {
 
 // An array runs as soon as it is ready. A plan's parent goes to running from any waiting state, and back to it when its
 // plan is retried. Only steps complete without a lease (waits), are skipped after one (exit rules) and come back from
-// completed (behind a step that is retried).
+// completed (behind a step that is retried). Only a durable function goes from running to blocked.
 constexpr std::array<transition_row, state_count> rows{{
     {TASK_STATE_UNSPECIFIED, mask(TASK_STATE_SCHEDULED, TASK_STATE_BLOCKED, TASK_STATE_QUEUED, TASK_STATE_RUNNING),
      mask()},
@@ -46,8 +46,8 @@ constexpr std::array<transition_row, state_count> rows{{
      mask(TASK_STATE_SCHEDULED, TASK_STATE_QUEUED, TASK_STATE_RUNNING, TASK_STATE_FAILED, TASK_STATE_CANCELED),
      mask(TASK_STATE_COMPLETED, TASK_STATE_FAILED, TASK_STATE_CANCELED)},
     {TASK_STATE_RUNNING,
-     mask(TASK_STATE_SCHEDULED, TASK_STATE_QUEUED, TASK_STATE_COMPLETED, TASK_STATE_FAILED, TASK_STATE_CANCELED,
-          TASK_STATE_SKIPPED),
+     mask(TASK_STATE_SCHEDULED, TASK_STATE_BLOCKED, TASK_STATE_QUEUED, TASK_STATE_COMPLETED, TASK_STATE_FAILED,
+          TASK_STATE_CANCELED, TASK_STATE_SKIPPED),
      mask(TASK_STATE_QUEUED, TASK_STATE_COMPLETED, TASK_STATE_FAILED, TASK_STATE_CANCELED)},
     {TASK_STATE_COMPLETED, mask(TASK_STATE_BLOCKED), mask()},
     {TASK_STATE_FAILED, mask(TASK_STATE_SCHEDULED, TASK_STATE_BLOCKED, TASK_STATE_QUEUED, TASK_STATE_RUNNING), mask()},

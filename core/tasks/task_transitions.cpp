@@ -7,8 +7,10 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/children/children.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/machine_state.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -127,7 +129,13 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (is_held(from) && !is_held(to) && status.worker_id() != 0) {
     on.out.freed_slots.push_back({worker, id, attempt{status.attempt()}});
   }
-  if (is_held(from) && !is_held(to) && !is_final(to)) keep_attempt(on, status, on.now, reason, text);
+  if (status.has_journal()) {
+    note_journal_transition(status, to);
+    // A forced state passes through blocked, whether or not the task runs again.
+    if (is_final(from) && reason != v1::REASON_UPDATED_BY_CLIENT) reopen_journal(on, id, status, from);
+  }
+  if (is_held(from) && !is_held(to) && !is_final(to) && reason != v1::REASON_SUSPENDED)
+    keep_attempt(on, status, on.now, reason, text);
   if (!is_held(to) && !is_final(to)) status.set_worker_id(0);
   if (from == v1::TASK_STATE_RUNNING) status.set_ran_ms(run_time(on, status));
   if (!is_held(to)) status.clear_timeout_reason();
@@ -196,6 +204,8 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   const bool was_held = is_held(status.state());
   if (how.is_revoked && was_held) revoke(on, id, status, how.reason);
   transition(on, id, status, how.state, how.reason, how.text);
+  if (const std::uint32_t untaken = status.journal().untaken_signals(); untaken != 0 && how.text.empty())
+    set_reason_text(status, hive_text(on, "signals that it never took: " + std::to_string(untaken), "untaken"));
   forget_limits(on, status);
   release_unique_key(on, id, status, v1::Unique::ACTIVE);
   if (status.has_cache() || status.is_array()) keep_outputs(on, id, status);
@@ -220,6 +230,8 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
     arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::retention, id.value);
   }
   store_status(on, id, status);
+  if (status.has_children()) cancel_children(on, id);
+  if (status.has_parent()) on_child_ended(on, id, status);
   if (successor.is_set()) start_successor(on, successor);
 }
 
@@ -232,7 +244,11 @@ void finish_task(context& on, task_id id, v1::TaskStatus& status, const ending& 
 void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worker, v1::TaskState to,
                 v1::Reason reason) {
   assert((status.state() == v1::TASK_STATE_QUEUED || is_item(status)) && is_held(to));
-  take_units(on, status);  // first, so that its key of fairness always has a task
+  take_units(on, status);              // first, so that its key of fairness always has a task
+  if (status.journal().is_waking()) {  // it has paid for its start already
+    refund_rate(on, status);
+    status.mutable_journal()->clear_is_waking();
+  }
   const bool is_new = status.state() == v1::TASK_STATE_UNSPECIFIED;  // items are leased when they are made
   if (!is_new) {
     erase_index(on, id, status);
@@ -310,6 +326,10 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
     finish_task(on, id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), how.text, how.is_revoked});
     return;
   }
+  if (is_undoing(status) && (how.reason == v1::REASON_HANDLER_ERROR || !how.is_retryable)) {
+    const ending stop = ending_of_undo(status);
+    return finish_task(on, id, status, {stop.state, stop.reason, how.text, how.is_revoked});
+  }
   if (how.is_retryable) {
     const v1::TaskSpec spec = require_spec_without_payload(on, id);
     const std::int64_t delay_ms =
@@ -377,6 +397,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
       on.tables.erase(table::idempotency, task_idempotency_key(spec.idempotency_key()));
     }
   }
+  if (status.has_journal()) purge_journal(on, id);
   if (status.has_result()) on.tables.erase(table::task_result, row);
   if (status.log_bytes() != 0) {
     std::vector<std::uint64_t> offsets;

@@ -1,6 +1,7 @@
 #include "core/tasks/uniqueness.hpp"
 
 #include "core/arrays/arrays.hpp"
+#include "core/journal/journal.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
@@ -9,15 +10,6 @@
 
 namespace hive::core {
 namespace {
-
-/// The task that has the key now.
-std::optional<task_id> find_holder(const context& on, const std::string& name) {
-  const auto row = on.tables.get(table::unique, name);
-  if (!row) return std::nullopt;
-  const auto until = static_cast<std::int64_t>(read_u64(*row, 8));
-  if (until != 0 && until <= on.now) return std::nullopt;
-  return task_id{read_u64(*row, 0)};
-}
 
 void put_holder(context& on, task_id id, const v1::Unique& unique, std::int64_t created_unix_ms) {
   const std::int64_t until = unique.for_ms() == 0 ? 0 : due_after(created_unix_ms, unique.for_ms());
@@ -30,6 +22,8 @@ task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
   const task_id before{status.after_task_id()};
   if (status.is_plan_parent()) {
     cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, text);
+  } else if (begin_undo(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text})) {
+    // The new task starts when the function has undone its work.
   } else if (is_held(status.state())) {
     request_cancel(on, id, status, v1::REASON_CANCELED_BY_CLIENT, text);
   } else {
@@ -53,7 +47,7 @@ bool is_being_stopped(const context& on, task_id id, const v1::TaskStatus& statu
     const v1::Array::Ending ending = require_array(on, status.array_id()).row.ending();
     return ending.state() == v1::TASK_STATE_CANCELED || ending.reason() == v1::REASON_TOTAL_TIMEOUT;
   }
-  return status.cancel_requested() || status.timeout_reason() == v1::REASON_TOTAL_TIMEOUT;
+  return status.cancel_requested() || is_undoing(status) || status.timeout_reason() == v1::REASON_TOTAL_TIMEOUT;
 }
 
 /// Whether a new task takes the key and starts behind the holder, because the holder will not do its work and is about
@@ -72,8 +66,17 @@ error key_is_held(const v1::Unique& unique, task_id holder, const v1::TaskStatus
 
 }  // namespace
 
+std::optional<task_id> find_unique_holder(const context& on, const std::string& name) {
+  const auto row = on.tables.get(table::unique, name);
+  if (!row) return std::nullopt;
+  const auto until = static_cast<std::int64_t>(read_u64(*row, 8));
+  if (until != 0 && until <= on.now) return std::nullopt;
+  return task_id{read_u64(*row, 0)};
+}
+
 bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
-  const auto holder = on.has_level_19() && spec.has_unique() ? find_holder(on, spec.unique().key()) : std::nullopt;
+  const auto holder =
+      on.has_level_19() && spec.has_unique() ? find_unique_holder(on, spec.unique().key()) : std::nullopt;
   if (!holder) return false;
   const auto status = load_status(on, *holder);
   const bool restarts = spec.unique().on_conflict() == v1::Unique::RESTART;
@@ -86,7 +89,7 @@ bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
 unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
   if (!on.has_level_19() || !spec.has_unique()) return {};
   const v1::Unique& unique = spec.unique();
-  const auto holder = find_holder(on, unique.key());
+  const auto holder = find_unique_holder(on, unique.key());
   if (!holder) return {};
   auto status = load_status(on, *holder);
   if (!status) throw table_error(errc::data_loss, "a unique key points to no task");
@@ -98,7 +101,7 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
     outcome.set_is_replay(true);
     return {outcome, {}};
   }
-  const bool waits = !is_held(status->state()) && !is_final(status->state());
+  const bool waits = !is_held(status->state()) && !is_final(status->state()) && !is_active_function(*status);
   const bool gives_way = unique.on_conflict() == v1::Unique::RESTART
                              ? !is_final(status->state())
                              : unique.on_conflict() == v1::Unique::REPLACE && waits;
@@ -130,7 +133,7 @@ void take_unique_key(context& on, task_id id, v1::TaskStatus& status, const v1::
 std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& status) {
   if (status.unique_while() == v1::Unique::WHILE_UNSPECIFIED) return std::nullopt;
   const v1::Unique unique = require_spec_without_payload(on, id).unique();
-  const auto holder = find_holder(on, unique.key());
+  const auto holder = find_unique_holder(on, unique.key());
   if (holder && *holder != id) {
     const auto other = load_status(on, *holder);
     return key_is_held(unique, *holder, other.value_or(v1::TaskStatus{}), "task_id");

@@ -7,6 +7,8 @@
 /// Internal to core: one task of a key at a time (Unique). The key is a row that names its task.
 namespace hive::core {
 
+/// The task that has the key now.
+std::optional<task_id> find_unique_holder(const context& on, const std::string& name);
 /// The task that has the key of this spec answers for the new one, or leaves it its place in the same queue.
 bool needs_no_place(const context& on, const v1::TaskSpec& spec);
 struct unique_claim {

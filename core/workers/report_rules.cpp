@@ -6,7 +6,9 @@
 #include "core/admission/lingering.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/journal/journal.hpp"
 #include "core/machine/rules.hpp"
+#include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/log_row.hpp"
 #include "core/steps/exit_rules.hpp"
@@ -76,15 +78,6 @@ bool is_repeated(const v1::TaskReport& report, const v1::TaskStatus& status) {
     default:
       return false;
   }
-}
-
-error stale_report(const v1::TaskReport& report, worker_id worker, const v1::TaskStatus& status) {
-  std::string holder = "attempt " + std::to_string(status.attempt());
-  if (status.worker_id() != 0) holder += " on " + to_string(worker_id{status.worker_id()});
-  return {errc::failed_precondition,
-          "the task is " + to_string(status.state()) + " (" + holder + "), not held by attempt " +
-              std::to_string(report.attempt()) + " on " + to_string(worker),
-          "attempt"};
 }
 
 void add_progress(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport::Progress& progress) {
@@ -166,12 +159,7 @@ void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskR
   put_result_files(on, id, status, failed.files());
   status.set_workers_lost(0);
   if (failed.hold_limits_ms() > 0 && on.has_level_19()) hold_limits_of(on, status, failed);
-  if (failed.has_error() && on.has_level_20()) {
-    v1::TaskError& kept = *status.mutable_error();
-    kept.set_type(std::string{cut_text(failed.error().type(), error_type_bytes_max)});
-    kept.set_traceback(std::string{cut_traceback(failed.error().traceback())});
-    kept.set_attempt(status.attempt());
-  }
+  if (failed.has_error() && on.has_level_20()) *status.mutable_error() = kept_error(failed.error(), status.attempt());
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
   if (end_by_exit_rule(on, id, status, failed.result())) return;
   if (failed.is_time_over() && status.has_timeouts()) {
@@ -185,7 +173,27 @@ void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskR
       on.has_level_20() ? failed.retry_after_ms() : 0);
 }
 
+/// The end of an attempt of a function that was asked to stop. False if the report counts as it would otherwise.
+bool end_undoing(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
+  if (!is_undoing(status) || is_stopping(status)) return false;
+  // Its worker has enforced a timeout, which must not cost the function its chance to undo.
+  if (report.failed().is_time_over() && status.journal().stop().reason() == v1::REASON_TOTAL_TIMEOUT &&
+      status.journal().stop().first_number() == 0) {
+    requeue_task(on, id, status, v1::REASON_RESUMED);
+    return true;
+  }
+  // As for any task, a result still counts after a cancel, but not after a timeout or as one round of several.
+  const bool is_void =
+      report.has_completed() &&
+      (status.journal().stop().state() == v1::TASK_STATE_FAILED ||
+       (status.has_rules() && require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_repeat()));
+  if (!is_void && !report.has_canceled()) return false;
+  finish_task(on, id, status, ending_of_undo(status));
+  return true;
+}
+
 void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
+  if (end_undoing(on, id, status, report)) return;
   if (report.has_failed()) return end_failed(on, id, status, report.failed());
   // A result that comes after the timeout does not count: the handler may have cut its work short.
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
@@ -214,6 +222,23 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
 }
 
 }  // namespace
+
+error stale_report(const v1::TaskReport& report, worker_id worker, const v1::TaskStatus& status) {
+  std::string holder = "attempt " + std::to_string(status.attempt());
+  if (status.worker_id() != 0) holder += " on " + to_string(worker_id{status.worker_id()});
+  return {errc::failed_precondition,
+          "the task is " + to_string(status.state()) + " (" + holder + "), not held by attempt " +
+              std::to_string(report.attempt()) + " on " + to_string(worker),
+          "attempt"};
+}
+
+v1::TaskError kept_error(const v1::TaskError& reported, std::uint32_t attempt_number) {
+  v1::TaskError kept;
+  kept.set_type(std::string{cut_text(reported.type(), error_type_bytes_max)});
+  kept.set_traceback(std::string{cut_traceback(reported.traceback())});
+  kept.set_attempt(attempt_number);
+  return kept;
+}
 
 void start_task(context& on, task_id id, v1::TaskStatus& status) {
   const std::int64_t due = status.due_unix_ms();
@@ -255,6 +280,7 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   const bool is_ending = report.has_canceled() || report.has_returned();
   // Whatever a handler says of its work, it has started it.
   if (status.state() == v1::TASK_STATE_LEASED && !is_ending) start_task(on, id, status);
+  if (report.has_journal()) note_report(on, id, status, report);
   switch (report.body_case()) {
     case body_case::kStarted:
       break;

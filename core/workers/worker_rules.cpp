@@ -3,6 +3,7 @@
 #include "base/wording.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/machine/rules.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/isolation.hpp"
@@ -235,7 +236,7 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
       kept.set_task_id(task.value);
       kept.set_attempt(status->attempt());
       // The request to stop it may have been sent while the worker had no connection.
-      if (is_stopping(*status))
+      if (is_stopping(*status) || is_cancel_pending(*status))
         revoke(on, task, *status, is_timed_out(*status) ? status->timeout_reason() : status->reason());
     } else if (take_away(on, id, task, !is_same_process, leases.size() == 1)) {
       outcome.set_count(outcome.count() + 1);

@@ -233,6 +233,12 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
     if (!id) return id.failure();
     request.set_array_id(id->value);
   }
+  if (!options.parent.empty()) {
+    const auto id = read_task_id(options.parent, "--parent");
+    if (!id) return id.failure();
+    request.set_parent_task_id(id->value);
+  }
+  request.set_waits_for_approval(options.needs_approval);
   if (const auto life = set_life(options.life, request); !life) return life.failure();
   request.set_type(options.type);
   request.set_queue(options.queue);

@@ -51,6 +51,8 @@ struct list_tasks_options {
   std::string queue;
   std::string plan;
   std::string array;
+  std::string parent;
+  bool needs_approval = false;
   std::string worker;
   std::string title_contains;
   std::string stage;
@@ -83,6 +85,7 @@ struct change_tasks_options {
   std::vector<std::string> ids;
   std::string message;
   std::string grace;
+  bool is_immediate = false;
   std::string revision;
   task_filter_options filter;  // if there are no ids
   bool is_dry_run = false;

@@ -58,6 +58,8 @@ v1::BulkChange change_of(v1::BulkChange::Action action) {
 int cancel_tasks(session& context, const change_tasks_options& options) {
   const auto grace_ms = parse_duration_option(options.grace, "--grace");
   if (!grace_ms) return fail(context, grace_ms.failure());
+  if (options.is_immediate && options.ids.empty())
+    return fail_usage("--now needs task ids; with a filter, use --grace 1ms", {});
   if (options.ids.empty()) {
     v1::BulkChange change = change_of(v1::BulkChange::ACTION_CANCEL);
     change.set_message(options.message);
@@ -65,6 +67,7 @@ int cancel_tasks(session& context, const change_tasks_options& options) {
     return change_found(context, options, std::move(change));
   }
   return change_each(context, options, [&](client& connection, task_id id) {
+    if (options.is_immediate) return connection.cancel_task_now(id, options.message, options.revision);
     return connection.cancel_task(id, options.message, milliseconds{*grace_ms}, options.revision);
   });
 }

@@ -1,3 +1,4 @@
+#include "apps/hivectl/journal/journal_commands.hpp"
 #include "apps/hivectl/tasks/task_sets.hpp"
 
 namespace hive::hivectl {
@@ -110,6 +111,8 @@ void add_list(CLI::App& tasks, session& context) {
   command->add_option("--queue", options->queue, "Only tasks in this queue");
   command->add_option("--plan", options->plan, "Only steps of this plan");
   command->add_option("--array", options->array, "Only the started items of this array");
+  command->add_option("--parent", options->parent, "Only the children of this durable function");
+  command->add_flag("--needs-approval", options->needs_approval, "Only functions and steps that wait for an approval");
   command->add_option("--worker", options->worker, "Only tasks currently assigned to this worker (id or name)");
   command->add_option("--title-contains", options->title_contains, "Only tasks whose title contains this text");
   command->add_option("--stage", options->stage, "Only tasks with this stage");
@@ -159,8 +162,11 @@ void add_cancel(CLI::App& tasks, session& context) {
       tasks, context, "cancel",
       "Cancel tasks. Waiting tasks are canceled at once, running ones when their handler stops.", cancel_tasks);
   command->add_option("--message", options->message, "Reason, stored with the task");
-  command->add_option("--grace", options->grace,
-                      "Time that a running handler gets to stop (default: tasks.cancel_grace_ms)");
+  auto* grace = command->add_option("--grace", options->grace,
+                                    "Time that a running handler gets to stop (default: tasks.cancel_grace_ms), or a "
+                                    "durable function to undo its work (default: 5m)");
+  command->add_flag("--now", options->is_immediate, "Give a durable function no time to undo its work")
+      ->excludes(grace);
 }
 
 /// What waits has not ended.
@@ -259,6 +265,7 @@ void add_task_commands(CLI::App& app, session& context) {
   add_logs(*tasks, context);
   add_wait(*tasks, context);
   add_for_one(*tasks, context, "explain", "Explain why a task is waiting or how it ended.", explain_task);
+  add_journal_commands(*tasks, context);
   auto* const purge =
       add_change(*tasks, context, "purge", "Delete finished tasks before their retention period ends.", purge_tasks)
           .first;

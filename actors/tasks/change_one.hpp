@@ -1,0 +1,29 @@
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "actors/front/ledger_facade.hpp"
+#include "actors/tasks/task_manager.hpp"
+
+namespace hive {
+
+/// One command whose outcome has what the caller gets. `fill` writes its body, `take` moves the answer out of it.
+template <class Response, class Request, class Fill, class Take>
+caf::result<Response> change_one(task_manager_state& state, const Request& request, bool is_ending_work,
+                                 const Fill& fill, const Take& take) {
+  auto change = change_asked_by({state.self, *state.context, request});
+  fill(change->commands.front());
+  if (auto admitted = admit(*state.context, *change, request.ByteSizeLong(), is_ending_work); !admitted)
+    return refuse(*state.context, state.name, admitted.failure());
+  change->respond = [take](std::vector<v1::Outcome>&& outcomes) {
+    auto& outcome = outcomes.front();
+    if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
+    Response response;
+    take(outcome, response);
+    return caf::make_message(std::move(response));
+  };
+  return delegate_to<Response>(state.self, state.writer, std::move(change));
+}
+
+}  // namespace hive

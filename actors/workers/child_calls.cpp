@@ -1,0 +1,54 @@
+#include "actors/workers/child_calls.hpp"
+
+#include <string>
+#include <utility>
+
+#include "actors/plans/plan_intake.hpp"
+#include "base/edition.hpp"
+#include "core/queries/queries.hpp"
+#include "core/validation/spec_rules.hpp"
+
+namespace hive {
+namespace {
+
+/// The plan is created by the command that records the call.
+constexpr int called_steps_max = 1'000;
+
+result<void> prepare_child_task(const service_context& context, v1::TaskSpec& spec) {
+  const v1::RetryPolicy asked = spec.retry();
+  if (auto normal = core::normalize_spec(spec, context.limits, "call.task."); !normal) return normal;
+  if (context.has_queue_defaults) core::take_queue_defaults(*context.store->read(), asked, spec);
+  return {};
+}
+
+result<void> prepare_child_plan(const service_context& context, v1::JournalRecord::Call& call, v1::CreatePlan& create) {
+  v1::CreatePlanRequest request;
+  request.mutable_parent_spec()->Swap(call.mutable_task());
+  request.mutable_document()->Swap(call.mutable_plan());
+  if (request.document().steps_size() > called_steps_max) {
+    return error{errc::invalid_argument,
+                 "a called plan has at most " + std::to_string(called_steps_max) + " steps; use an array or sub-plans",
+                 "call.plan.steps"};
+  }
+  const edition_scope of_journals{edition::second};
+  auto prepared = prepare_plan(std::move(request), context.limits, context.store->read().get());
+  if (!prepared) return prepared.failure();
+  *create.mutable_begin() = std::move(prepared->begin);
+  for (v1::PlannedStep& step : prepared->steps) *create.add_steps() = std::move(step);
+  return {};
+}
+
+}  // namespace
+
+void prepare_child(const service_context& context, v1::Command& command) {
+  v1::JournalRecord::Call& call = *command.mutable_report()->mutable_record()->mutable_call();
+  if (!call.definition().empty()) return;  // the rules read it, in the same command
+  const result<void> prepared = call.has_plan() ? prepare_child_plan(context, call, *command.mutable_child_plan())
+                                                : prepare_child_task(context, *call.mutable_task());
+  if (prepared) return;
+  command.clear_child_plan();
+  call.clear_task();
+  *command.mutable_child_refusal() = to_status(prepared.failure());
+}
+
+}  // namespace hive

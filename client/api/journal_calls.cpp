@@ -1,0 +1,40 @@
+#include <utility>
+
+#include "client/calls/single_call.hpp"
+#include "client/client.hpp"
+#include "client/network/runtime.hpp"
+
+namespace hive {
+
+async_client::future<v1::GetJournalResponse> async_client::journal(v1::GetJournalRequest request) {
+  return ask<v1::GetJournalResponse>(*channel_, front::task_manager, std::move(request));
+}
+async_client::future<v1::SignalTaskResponse> async_client::signal(v1::SignalTaskRequest request) {
+  if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
+  return ask<v1::SignalTaskResponse>(*channel_, front::task_manager, std::move(request));
+}
+async_client::future<v1::ApproveTaskResponse> async_client::approve(v1::ApproveTaskRequest request) {
+  return ask<v1::ApproveTaskResponse>(*channel_, front::task_manager, std::move(request), repeat::never);
+}
+async_client::future<v1::RerunTaskResponse> async_client::rerun(v1::RerunTaskRequest request) {
+  if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
+  return ask<v1::RerunTaskResponse>(*channel_, front::task_manager, std::move(request));
+}
+
+result<task_change> client::cancel_task_now(task_id id, std::string message, std::string expected_revision) {
+  return async().cancel_task_now(id, std::move(message), std::move(expected_revision)).get();
+}
+result<v1::GetJournalResponse> client::journal(v1::GetJournalRequest request) {
+  return async().journal(std::move(request)).get();
+}
+result<v1::SignalTaskResponse> client::signal(v1::SignalTaskRequest request) {
+  return async().signal(std::move(request)).get();
+}
+result<v1::ApproveTaskResponse> client::approve(v1::ApproveTaskRequest request) {
+  return async().approve(std::move(request)).get();
+}
+result<v1::RerunTaskResponse> client::rerun(v1::RerunTaskRequest request) {
+  return async().rerun(std::move(request)).get();
+}
+
+}  // namespace hive

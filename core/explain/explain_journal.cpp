@@ -1,0 +1,95 @@
+#include "core/explain/explain_journal.hpp"
+
+#include <string>
+#include <vector>
+
+#include "base/time_text.hpp"
+#include "core/records/journal_reader.hpp"
+#include "core/records/record_reader.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr std::size_t awaited_named_max = 10;
+
+std::string describe_wait(const table_reader& tables, task_id id, const v1::JournalEntry& entry, std::int64_t now) {
+  const std::int64_t due = entry.due_unix_ms();
+  const std::string until = due == 0 ? "" : " until " + format_time(due) + " (" + format_wait(due, now) + ")";
+  const std::string start = describe_key(entry.key()) + " since " + format_time(entry.opened_unix_ms()) + until;
+  switch (entry.key().kind()) {
+    case v1::JournalKey::KIND_STEP:
+      return "the next try of " + start + "; try " + std::to_string(entry.tries()) + " failed: " + entry.message();
+    case v1::JournalKey::KIND_SIGNAL:
+      return start + "; send it with hivectl task signal " + to_string(id) + " " + entry.key().name();
+    case v1::JournalKey::KIND_APPROVAL: {
+      std::string who;
+      for (const std::string& approver : entry.approvers()) who += (who.empty() ? " from " : ", ") + approver;
+      return start + who + (entry.prompt().empty() ? "" : ": " + entry.prompt()) +
+             "; answer it with hivectl task approve " + to_string(id) + " " + entry.key().name();
+    }
+    case v1::JournalKey::KIND_CALL: {
+      const auto child = views::read_status(tables, entry.child_task_id());
+      return start + "; its child " + to_string(task_id{entry.child_task_id()}) + " is " +
+             (child ? views::name_of(child->state()) : "gone");
+    }
+    default:
+      return start;
+  }
+}
+
+void explain_suspension(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now,
+                        v1::ExplainTaskResponse& answer) {
+  const journal_id journal = journal_of(id.value, status);
+  std::vector<v1::JournalEntry> named;
+  std::size_t count = 0;
+  scan_index(tables, journal, journal_part::open, {}, [&](std::string_view at, std::string_view mark) {
+    if (read_u32(mark, 0) == status.attempt() && ++count <= awaited_named_max)
+      named.push_back(require_entry(tables, journal, unpack_key(at)));
+    return true;
+  });
+  const char* const separator = status.journal().needed() == 1 ? " or " : " and ";
+  std::string names;
+  answer.clear_details();
+  for (const v1::JournalEntry& entry : named) {
+    names += (names.empty() ? "" : separator) + describe_key(entry.key());
+    answer.add_details("It waits for " + describe_wait(tables, id, entry, now) + ".");
+    if (entry.due_unix_ms() != 0 && (answer.due_unix_ms() == 0 || entry.due_unix_ms() < answer.due_unix_ms()))
+      answer.set_due_unix_ms(entry.due_unix_ms());
+  }
+  constexpr std::size_t in_summary_max = 3;
+  if (count > in_summary_max)
+    names = (status.journal().needed() == 1 ? "one of " : "") + std::to_string(count) + " entries of its journal";
+  answer.set_summary("Suspended since " + format_time(status.journal().suspended_unix_ms()) + ", waiting for " + names +
+                     ".");
+}
+
+}  // namespace
+
+void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
+                     v1::ExplainTaskResponse& answer) {
+  const v1::JournalStatus& summary = status.journal();
+  if (status.reason() == v1::REASON_SUSPENDED) explain_suspension(tables, id, status, now_unix_ms, answer);
+  if (summary.has_copy()) {
+    answer.set_summary("Starts when the journal of the earlier task has been copied.");
+    answer.clear_details();
+  }
+  if (summary.has_stop()) {
+    const std::int64_t due = summary.stop().due_unix_ms();
+    answer.add_details("It was asked to stop (" + views::name_of(summary.stop().reason()) +
+                       "), and may undo its work until " + format_time(due) + " (" + format_wait(due, now_unix_ms) +
+                       "). hivectl task cancel --now ends it at once.");
+  }
+  if (summary.untaken_signals() != 0)
+    answer.add_details("Signals that it has not taken: " + std::to_string(summary.untaken_signals()) + ".");
+  if (summary.is_large()) answer.add_details("Its journal is more than half full; the function should call restart.");
+  if (summary.entries() != 0 && !status.is_plan_parent()) {
+    answer.add_details("Entries in its journal: " + std::to_string(summary.entries()) +
+                       "; list them with hivectl task journal " + to_string(id) + ".");
+  }
+  if (summary.rerun_of_task_id() != 0)
+    answer.add_details("It is a rerun of " + to_string(task_id{summary.rerun_of_task_id()}) + ".");
+  if (status.has_parent())
+    answer.add_details("It was started by " + to_string(task_id{status.parent().task_id()}) + ".");
+}
+
+}  // namespace hive::core

@@ -1,0 +1,15 @@
+#pragma once
+
+#include <cstdint>
+
+#include "base/ids.hpp"
+#include "core/tables/table.hpp"
+#include "hive/v1/api.pb.h"
+
+namespace hive::core {
+
+/// Adds what a task's journal and its parent say to its explanation. Writes the summary of a suspended task.
+void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
+                     v1::ExplainTaskResponse& answer);
+
+}  // namespace hive::core

@@ -1,0 +1,14 @@
+#pragma once
+
+#include "core/journal/journal_rows.hpp"
+
+/// Internal to core: the entries of calls.
+namespace hive::core {
+
+/// Starts the child that the command's record asks for, and writes `entry`, which is new. Does not store.
+void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry);
+
+/// A child that a call has started has ended. Closes the call, if its parent still waits for it, and stores the parent.
+void end_call(context& on, task_id child, const v1::TaskStatus& ended);
+
+}  // namespace hive::core

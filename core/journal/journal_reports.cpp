@@ -1,0 +1,192 @@
+// The reports of durable functions: records, suspensions and restarts.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "core/admission/lingering.hpp"
+#include "core/journal/records.hpp"
+#include "core/machine/rules.hpp"
+#include "core/plans/plan_record.hpp"
+#include "core/steps/places.hpp"
+#include "core/tasks/attempt_failure.hpp"
+#include "core/tasks/stopping.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+/// Whether the attempt has to stop at once, so that the journal takes nothing more from it.
+bool is_cut_off(const v1::TaskStatus& status) {
+  return is_timed_out(status) || (status.cancel_requested() && is_active_function(status));
+}
+
+std::optional<error> check_suspension(const context& on, task_id id, const v1::TaskStatus& status,
+                                      const v1::JournalSuspension& suspension) {
+  if (static_cast<std::uint32_t>(suspension.awaited_size()) > journal_entries_max)
+    return invalid("suspended.awaited", "has more than " + std::to_string(journal_entries_max) + " entries");
+  std::uint32_t new_signals = 0;
+  for (int i = 0; i < suspension.awaited_size(); ++i) {
+    const v1::JournalKey& awaited = suspension.awaited(i);
+    const std::string path = "suspended.awaited" + index_path(i);
+    if (auto failure = check_journal_key(awaited, path + ".")) return failure;
+    if (on.tables.get(table::journal, entry_row(journal_of(id.value, status), awaited))) continue;
+    if (awaited.kind() != v1::JournalKey::KIND_SIGNAL)
+      return invalid_field(path, describe_key(awaited) + " is not in the journal: record it first");
+    ++new_signals;
+  }
+  return check_journal_room(status, new_signals, 0);
+}
+
+std::optional<error> check_journal_report(const context& on, task_id id, const v1::TaskStatus& status,
+                                          const v1::TaskReport& report) {
+  if (report.has_suspended()) return check_suspension(on, id, status, report.suspended());
+  if (report.has_restarted()) {
+    if (auto failure = check_entry_value(on, report.restarted().payload(), "restarted.payload")) return failure;
+    const auto checked =
+        check_text(report.restarted().content_type(), on.state.limits.name_bytes_max, "restarted.content_type");
+    return checked ? std::nullopt : std::optional{checked.failure()};
+  }
+  if (is_cut_off(status)) return error{errc::failed_precondition, "the attempt was asked to stop", "attempt"};
+  return check_record(on, id, status, report.record());
+}
+
+/// Marks the awaited entries that are not ready, and returns how many of them the task needs.
+std::uint32_t await_entries(const open_journal& journal, const v1::JournalSuspension& suspension) {
+  std::vector<const v1::JournalKey*> missing;
+  for (const v1::JournalKey& awaited : suspension.awaited()) {
+    const bool is_open =
+        journal.on.tables.get(table::journal_index, index_row(journal.name(), journal_part::open, awaited)).has_value();
+    const bool is_ready =
+        is_open ? awaited.kind() == v1::JournalKey::KIND_STEP && journal.require(awaited).due_unix_ms() == 0
+                : journal.on.tables.get(table::journal, entry_row(journal.name(), awaited)).has_value();
+    if (is_ready && !suspension.needs_all()) return 0;
+    if (!is_ready) missing.push_back(&awaited);
+  }
+  std::uint32_t needed = 0;
+  for (const v1::JournalKey* awaited : missing) {
+    if (awaited->kind() == v1::JournalKey::KIND_SIGNAL && !journal.find(*awaited))
+      write_entry(journal, new_entry(journal.on, *awaited), nullptr);
+    if (mark_awaited(journal, *awaited)) ++needed;
+  }
+  return suspension.needs_all() ? needed : std::min(needed, 1U);
+}
+
+/// Ends the attempt. It is no failure, and does not show among the past attempts.
+void block(const open_journal& journal) {
+  journal.status.set_workers_lost(0);
+  journal.status.set_returns(0);
+  transition(journal.on, journal.id, journal.status, v1::TASK_STATE_BLOCKED, v1::REASON_SUSPENDED);
+  journal.summary().set_suspended_unix_ms(journal.on.now);
+}
+
+/// [stores] A suspended step gives its place to another one.
+void store_suspended(const open_journal& journal) {
+  context& on = journal.on;
+  if (!is_suspended(journal.status) || !journal.status.has_place()) return store_status(on, journal.id, journal.status);
+  plan_record plan = load_plan(on, plan_id{journal.status.plan_id()}).value();
+  leave_place(plan, journal.status);
+  store_status(on, journal.id, journal.status);
+  settle(on, plan);
+  store_plan(on, plan);
+}
+
+void suspend(const open_journal& journal, const v1::JournalSuspension& suspension) {
+  const std::uint32_t needed = await_entries(journal, suspension);
+  block(journal);
+  journal.summary().set_needed(needed);
+  emit_task(journal.on, "task.suspended", journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
+  if (needed == 0) {
+    wake(journal);
+  } else if (is_cancel_pending(journal.status)) {
+    cancel_open_entries(journal);
+  }
+  store_suspended(journal);
+}
+
+void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
+  context& on = journal.on;
+  v1::TaskSpec spec = require_spec_without_payload(on, journal.id);
+  spec.set_payload(restarted.payload());
+  if (!restarted.content_type().empty()) spec.set_content_type(restarted.content_type());
+  if (on.tables.get(table::task_spec, key{}.u64(journal.id.value))) {
+    replace_spec(on, journal.id, spec);
+  } else {
+    insert_spec(on, journal.id, spec);  // an item has shared its array's spec so far
+  }
+  journal.status.set_failures(0);
+  block(journal);
+  renew_journal(on, journal.id, journal.status);
+  emit_task(on, "task.restarted", journal.id, journal.status);
+  wake(journal);
+  store_status(on, journal.id, journal.status);
+}
+
+/// [stores] Applies a suspension or a restart.
+void end_attempt(const open_journal& journal, const v1::TaskReport& report) {
+  context& on = journal.on;
+  v1::TaskStatus& status = journal.status;
+  if (is_timed_out(status)) return end_timed_out(on, journal.id, status, /*is_grace_over=*/false);
+  if (status.cancel_requested()) {
+    const stored_text text = reason_text_of(status);
+    return finish_task(on, journal.id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), text});
+  }
+  if (report.has_suspended()) {
+    suspend(journal, report.suspended());
+  } else if (is_undoing(status)) {
+    return finish_task(on, journal.id, status, ending_of_undo(status));
+  } else {
+    restart(journal, report.restarted());
+  }
+  admit_task(on, journal.id, status);
+}
+
+}  // namespace
+
+void note_report(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
+  if (!status.has_journal()) return;
+  const open_journal journal{on, id, status};
+  for (const v1::JournalKey& last : report.journal().taken_signals()) mark_taken(journal, last);
+  if (report.has_failed()) journal.summary().set_failed_number(report.journal().failed_number());
+}
+
+v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
+  const v1::TaskReport& report = command.report();
+  const worker_id worker{command.reporting_worker_id()};
+  if (!report.has_record() && !report.has_suspended() && !report.has_restarted())
+    return apply_report(on, worker, report);
+  if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
+  const task_id id{report.task_id()};
+  auto status = load_visible_status(on, id);
+  if (!status || !is_held(status->state()) || status->worker_id() != worker.value ||
+      status->attempt() != report.attempt()) {
+    // A client has ended the attempt already, so the report only says that the worker has stopped it.
+    if (!report.has_record() && end_lingering(on, worker, id, report.attempt()))
+      return accept(id, status.value_or(v1::TaskStatus{}));
+    return refuse(status ? stale_report(report, worker, *status) : no_such_task(id));
+  }
+  if (const auto failure = check_journal_report(on, id, *status, report)) return refuse(*failure);
+
+  if (status->state() == v1::TASK_STATE_LEASED) start_task(on, id, *status);
+  const open_journal journal{on, id, *status};
+  if (status->cancel_requested() && !is_cut_off(*status)) adopt_cancel(journal);
+  journal.summary().set_is_active(true);
+  note_report(on, id, *status, report);
+  if (!report.has_record()) {
+    end_attempt(journal, report);
+    return accept(id, *status);
+  }
+  v1::JournalAnswer answer;
+  add_record(journal, command, answer);
+  store_status(on, id, *status);
+  v1::Outcome outcome = accept(id, *status);
+  outcome.mutable_journal()->Swap(&answer);
+  return outcome;
+}
+
+void assign_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskAssignment& message) {
+  v1::GetJournalRequest first;
+  first.set_task_id(id.value);
+  *message.mutable_journal() = read_journal_page(on.tables, status, first, on.now).value();
+}
+
+}  // namespace hive::core

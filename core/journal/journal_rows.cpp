@@ -1,0 +1,181 @@
+#include "core/journal/journal_rows.hpp"
+
+#include <array>
+
+#include "core/files/file_uses.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+bool is_approval(const v1::JournalEntry& entry) { return entry.key().kind() == v1::JournalKey::KIND_APPROVAL; }
+
+/// `sign` is 1 for an entry that comes, and -1 for one that goes.
+void count_entry(v1::JournalStatus& summary, const v1::JournalEntry& entry, int sign) {
+  const auto one = static_cast<std::uint32_t>(sign);
+  summary.set_entries(summary.entries() + one);
+  summary.set_bytes(sign > 0 ? summary.bytes() + size_of(entry) : summary.bytes() - size_of(entry));
+  if (is_closed(entry)) return;
+  summary.set_open_entries(summary.open_entries() + one);
+  if (is_approval(entry)) summary.set_open_approvals(summary.open_approvals() + one);
+}
+
+void warn_if_large(const open_journal& journal) {
+  v1::JournalStatus& summary = journal.summary();
+  if (summary.is_large() || (summary.entries() < journal_entries_max / 2 && summary.bytes() < journal_bytes_max / 2))
+    return;
+  summary.set_is_large(true);
+  emit_task(journal.on, "task.journal_large", journal.id, journal.status,
+            {.message = hive_text(journal.on, "the journal is half full: restart the function before it fills up")});
+}
+
+}  // namespace
+
+std::optional<error> check_entry_name(std::string_view name, const std::string& field) {
+  if (const auto checked = check_name(name, entry_name_bytes_max, field); !checked) return checked.failure();
+  if (name.find('#') == std::string_view::npos) return std::nullopt;
+  return invalid(field, "must not contain '#', which separates a name from its count");
+}
+
+std::optional<error> check_entry_value(const context& on, const std::string& value, const std::string& field) {
+  const std::uint64_t bytes_max = on.state.limits.payload_bytes_max;
+  if (value.size() <= bytes_max) return std::nullopt;
+  return invalid(field, "has " + std::to_string(value.size()) + " bytes, but at most " + std::to_string(bytes_max) +
+                            " are allowed; pass a file instead");
+}
+
+std::optional<error> check_journal_room(const v1::TaskStatus& status, std::uint32_t entries, std::uint64_t bytes) {
+  const v1::JournalStatus& summary = status.journal();
+  const bool is_too_long = entries != 0 && summary.entries() + entries > journal_entries_max;
+  if (!is_too_long && (bytes == 0 || summary.bytes() + bytes <= journal_bytes_max)) return std::nullopt;
+  const std::string limit = is_too_long ? std::to_string(journal_entries_max) + " entries"
+                                        : std::to_string(journal_bytes_max >> 20U) + " MiB";
+  return error{errc::resource_exhausted,
+               "the journal has reached its limit of " + limit + ": the function must call restart before that",
+               "journal"};
+}
+
+v1::JournalEntry new_entry(const context& on, const v1::JournalKey& name) {
+  v1::JournalEntry entry;
+  *entry.mutable_key() = make_journal_key(name.kind(), name.name(), name.count());
+  entry.set_opened_unix_ms(on.now);
+  return entry;
+}
+
+void set_message(const context& on, v1::JournalEntry& entry, const stored_text& text) {
+  const stored_text kept = text.cut(on.state.limits.reason_text_bytes_max);
+  entry.set_message(kept.whole());
+  entry.clear_message_wording();
+  if (kept.code()) *entry.mutable_message_wording() = kept.mark();
+}
+
+void write_entry(const open_journal& journal, const v1::JournalEntry& entry, const v1::JournalEntry* before) {
+  context& on = journal.on;
+  const journal_id name = journal.name();
+  if (before != nullptr) {
+    count_entry(journal.summary(), *before, -1);
+    if (before->due_unix_ms() != 0) on.tables.erase(table::journal_index, due_row(name, *before));
+    on.tables.erase(table::journal_index, index_row(name, journal_part::open, entry.key()));
+  }
+  count_entry(journal.summary(), entry, 1);
+  put_message(on, table::journal, entry_row(name, entry.key()), entry);
+  hold_files_named_in(on, task_owner(journal.id), entry.value());
+  if (is_closed(entry)) {
+    on.tables.put(table::journal_index, number_row(name, entry.number()),
+                  key{}.u8(static_cast<std::uint8_t>(entry.outcome())).bytes(pack_key(entry.key())));
+  } else {
+    on.tables.put(table::journal_index, index_row(name, journal_part::open, entry.key()), key{}.u32(0));
+    if (entry.due_unix_ms() != 0) {
+      on.tables.put(table::journal_index, due_row(name, entry), {});
+      arm_timer(on, entry.due_unix_ms(), timer_kind::journal_due, journal.id.value);
+    }
+  }
+  warn_if_large(journal);
+}
+
+void erase_entry(const open_journal& journal, const v1::JournalEntry& entry) {
+  table_transaction& tables = journal.on.tables;
+  const journal_id name = journal.name();
+  count_entry(journal.summary(), entry, -1);
+  tables.erase(table::journal, entry_row(name, entry.key()));
+  if (is_closed(entry)) {
+    tables.erase(table::journal_index, number_row(name, entry.number()));
+    return;
+  }
+  tables.erase(table::journal_index, index_row(name, journal_part::open, entry.key()));
+  if (entry.due_unix_ms() != 0) tables.erase(table::journal_index, due_row(name, entry));
+}
+
+void emit_recorded(const open_journal& journal, const v1::JournalEntry& entry) {
+  constexpr std::array outcomes{"open", "completed", "failed", "timed_out", "canceled"};
+  // Programs read this message, so it is not hive's wording, and never changes.
+  const std::string text = describe_key(entry.key()) + " " + outcomes.at(static_cast<std::size_t>(entry.outcome()));
+  emit_task(journal.on, "task.recorded", journal.id, journal.status,
+            {.message = user_text(text), .due_unix_ms = is_closed(entry) ? 0 : entry.due_unix_ms()});
+}
+
+void close_entry(const open_journal& journal, v1::JournalEntry& entry, v1::JournalEntry::Outcome outcome,
+                 const v1::JournalEntry* before) {
+  v1::JournalStatus& summary = journal.summary();
+  const bool was_awaited = before != nullptr && is_awaited(journal, entry.key());
+  summary.set_last_number(summary.last_number() + 1);
+  entry.set_number(summary.last_number());
+  entry.set_outcome(outcome);
+  entry.set_closed_unix_ms(journal.on.now);
+  write_entry(journal, entry, before);
+  const bool is_canceled = outcome == v1::JournalEntry::OUTCOME_CANCELED;
+  if (is_canceled || entry.key().kind() != v1::JournalKey::KIND_SIGNAL) emit_recorded(journal, entry);
+  if (is_canceled && is_cancel_pending(journal.status)) {
+    summary.mutable_stop()->set_first_number(entry.number());
+    cancel_open_entries(journal);
+  }
+  if (was_awaited) count_arrival(journal);
+}
+
+void close_stored(const open_journal& journal, const v1::JournalEntry& before, v1::JournalEntry::Outcome outcome) {
+  v1::JournalEntry entry = before;
+  close_entry(journal, entry, outcome, &before);
+}
+
+bool mark_awaited(const open_journal& journal, const v1::JournalKey& entry) {
+  const key row = index_row(journal.name(), journal_part::open, entry);
+  const key mark = key{}.u32(journal.status.attempt());
+  if (journal.on.tables.get(table::journal_index, row) == mark.view()) return false;
+  journal.on.tables.put(table::journal_index, row, mark);
+  return true;
+}
+
+bool is_awaited(const open_journal& journal, const v1::JournalKey& entry) {
+  if (!is_suspended(journal.status)) return false;
+  const auto mark = journal.on.tables.get(table::journal_index, index_row(journal.name(), journal_part::open, entry));
+  return mark && read_u32(*mark, 0) == journal.status.attempt();
+}
+
+void count_arrival(const open_journal& journal) {
+  if (!is_suspended(journal.status)) return;  // another entry of this command has woken it
+  journal.summary().set_needed(journal.summary().needed() - 1);
+  if (journal.summary().needed() == 0) wake(journal);
+}
+
+void wake(const open_journal& journal) {
+  v1::TaskStatus& status = journal.status;
+  journal.summary().set_wakings(journal.summary().wakings() + 1);
+  journal.summary().set_is_waking(true);
+  const std::uint32_t progress_ppm = status.progress_ppm();
+  const std::string progress_message = status.progress_message();
+  enter_ready(journal.on, journal.id, status, v1::REASON_RESUMED, {}, nullptr);
+  status.set_progress_ppm(progress_ppm);
+  status.set_progress_message(progress_message);
+  if (status.state() == v1::TASK_STATE_QUEUED) emit_task(journal.on, "task.queued", journal.id, status);
+}
+
+std::vector<v1::JournalKey> read_open_keys(const open_journal& journal) {
+  std::vector<v1::JournalKey> keys;
+  scan_index(journal.on.tables, journal.name(), journal_part::open, {}, [&](std::string_view at, std::string_view) {
+    keys.push_back(unpack_key(at));
+    return true;
+  });
+  return keys;
+}
+
+}  // namespace hive::core

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/journal/journal.hpp"
+#include "core/records/journal_reader.hpp"
+
+/// Internal to core/journal: the only code that writes entries and their index.
+namespace hive::core {
+
+/// The journal of one task during one command. Nothing here stores `status` unless it says so.
+struct open_journal {
+  context& on;
+  task_id id;
+  v1::TaskStatus& status;
+
+  [[nodiscard]] journal_id name() const { return journal_of(id.value, status); }
+  [[nodiscard]] v1::JournalStatus& summary() const { return *status.mutable_journal(); }
+  [[nodiscard]] std::optional<v1::JournalEntry> find(const v1::JournalKey& entry) const {
+    return read_entry(on.tables, name(), entry);
+  }
+  [[nodiscard]] v1::JournalEntry require(const v1::JournalKey& entry) const {
+    return require_entry(on.tables, name(), entry);
+  }
+};
+
+/// invalid_argument unless `name` can name an entry.
+std::optional<error> check_entry_name(std::string_view name, const std::string& field);
+/// invalid_argument if `value` is larger than a payload may be.
+std::optional<error> check_entry_value(const context& on, const std::string& value, const std::string& field);
+/// resource_exhausted if the journal has no room for so many more entries and bytes.
+std::optional<error> check_journal_room(const v1::TaskStatus& status, std::uint32_t entries, std::uint64_t bytes);
+
+/// An open entry that has not been written yet.
+v1::JournalEntry new_entry(const context& on, const v1::JournalKey& name);
+void set_message(const context& on, v1::JournalEntry& entry, const stored_text& text);
+
+/// Writes an entry, open or closed, and its index rows. `before` is the open entry that it replaces, if there is one.
+void write_entry(const open_journal& journal, const v1::JournalEntry& entry, const v1::JournalEntry* before);
+void erase_entry(const open_journal& journal, const v1::JournalEntry& entry);
+
+/// Gives `entry` its outcome and the next number, and writes it. Wakes the task if this is what it needed. The first
+/// entry that is canceled also cancels all others. `before` is as for write_entry.
+void close_entry(const open_journal& journal, v1::JournalEntry& entry, v1::JournalEntry::Outcome outcome,
+                 const v1::JournalEntry* before);
+/// The same for a stored open entry that gets nothing but its outcome.
+void close_stored(const open_journal& journal, const v1::JournalEntry& before, v1::JournalEntry::Outcome outcome);
+/// Emits task.recorded.
+void emit_recorded(const open_journal& journal, const v1::JournalEntry& entry);
+
+/// Notes that the task's present attempt awaits this open entry. False if it does already.
+bool mark_awaited(const open_journal& journal, const v1::JournalKey& entry);
+/// Whether the task is suspended and waits for this open entry.
+bool is_awaited(const open_journal& journal, const v1::JournalKey& entry);
+/// One of the awaited entries is ready. Wakes the task if it needs no more.
+void count_arrival(const open_journal& journal);
+/// Queues a task that is waiting, with the reason `resumed`. A plan may be held.
+void wake(const open_journal& journal);
+
+std::vector<v1::JournalKey> read_open_keys(const open_journal& journal);
+
+// core/journal/signals.cpp
+/// Adds a closed signal, which has its name, value and sender, as the next one of that name.
+void deliver_signal(const open_journal& journal, v1::JournalEntry& signal);
+/// Notes that a closed signal is there, and whether the function still has to take it.
+void index_signal(const open_journal& journal, const v1::JournalEntry& signal, bool is_untaken);
+/// The function has received the signals of this name up to `last`.
+void mark_taken(const open_journal& journal, const v1::JournalKey& last);
+
+// core/journal/undoing.cpp
+/// Applies a pending cancel to an open entry. A call closes later, when its child has ended.
+void cancel_entry(const open_journal& journal, const v1::JournalEntry& entry);
+/// The same for all open entries, except for signals that the function is not waiting for.
+void cancel_open_entries(const open_journal& journal);
+/// Turns a cancel that came before the function's first entry into one that lets it undo its work.
+void adopt_cancel(const open_journal& journal);
+
+// core/journal/journal_life.cpp
+/// Timer journal_purge.
+void on_purge_timer(context& on, task_id id);
+
+// core/journal/task_rerun.cpp
+/// Copies the next batch of a rerun's entries, and arms a timer for the rest. [stores]
+void continue_copy(const open_journal& journal);
+
+}  // namespace hive::core

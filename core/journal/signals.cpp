@@ -1,0 +1,177 @@
+#include "core/journal/signals.hpp"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/json_scanner.hpp"
+#include "core/journal/journal_rows.hpp"
+#include "core/machine/rules.hpp"
+#include "core/tasks/uniqueness.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+key sent_row(const open_journal& journal, std::string_view name) {
+  return index_prefix(journal.name(), journal_part::sent).bytes(name);
+}
+
+std::uint32_t read_sent(const open_journal& journal, std::string_view name) {
+  const auto row = journal.on.tables.get(table::journal_index, sent_row(journal, name));
+  return row ? read_u32(*row, 0) : 0;
+}
+
+key signal_key_row(journal_id journal, std::uint32_t generations_ahead, std::string_view name) {
+  return index_prefix({journal.task, journal.generation + generations_ahead}, journal_part::signal_key).bytes(name);
+}
+
+/// The count of the signal that was sent with this idempotency key, to this journal or the one before.
+std::optional<std::uint32_t> find_sent(const open_journal& journal, const std::string& idempotency_key) {
+  if (idempotency_key.empty()) return std::nullopt;
+  for (const std::uint32_t ahead : {1U, 0U}) {
+    const auto row =
+        journal.on.tables.get(table::journal_index, signal_key_row(journal.name(), ahead, idempotency_key));
+    if (row) return read_u32(*row, 0);
+  }
+  return std::nullopt;
+}
+
+std::optional<error> check_signal(const context& on, const v1::SignalTaskRequest& command) {
+  if ((command.task_id() == 0) == command.unique_key().empty())
+    return invalid_field("task_id", "give either a task or a unique key");
+  if (auto failure = check_entry_name(command.name(), "name")) return failure;
+  if (auto failure = check_entry_value(on, command.value(), "value")) return failure;
+  for (const result<void>& checked : {check_text(command.idempotency_key(), entry_name_bytes_max, "idempotency_key"),
+                                      check_text(command.unique_key(), on.state.limits.name_bytes_max, "unique_key")}) {
+    if (!checked) return checked.failure();
+  }
+  if (command.value().empty()) return std::nullopt;
+  const auto checked = check_json(command.value());
+  return checked ? std::nullopt : std::optional{invalid("value", checked.failure().message)};
+}
+
+result<task_id> find_receiver(const context& on, const v1::SignalTaskRequest& command) {
+  if (command.task_id() != 0) return task_id{command.task_id()};
+  if (const auto holder = find_unique_holder(on, command.unique_key())) return *holder;
+  return error{errc::not_found, "no task holds the unique key " + in_quotes(command.unique_key()), "unique_key"};
+}
+
+std::optional<error> check_receiver(const v1::TaskStatus& status, const v1::SignalTaskRequest& command) {
+  if (is_final(status.state()))
+    return error{errc::failed_precondition, "the task is " + to_string(status.state()) + " and takes no signals", {}};
+  if (status.is_array()) return error{errc::failed_precondition, "the task is an array: signal one of its items", {}};
+  const v1::JournalStatus& summary = status.journal();
+  if (summary.has_copy()) return error{errc::unavailable, "the task's journal is still being copied: try again", {}};
+  if (summary.untaken_signals() >= untaken_signals_max ||
+      summary.untaken_bytes() + command.value().size() > untaken_bytes_max) {
+    return error{errc::resource_exhausted,
+                 "the task has too many signals that it has not taken; the limit is " +
+                     std::to_string(untaken_signals_max) + " signals or " + std::to_string(untaken_bytes_max >> 20U) +
+                     " MiB",
+                 "journal"};
+  }
+  return check_journal_room(status, 1, command.name().size() + command.value().size());
+}
+
+}  // namespace
+
+void index_signal(const open_journal& journal, const v1::JournalEntry& signal, bool is_untaken) {
+  table_transaction& tables = journal.on.tables;
+  if (signal.key().count() > read_sent(journal, signal.key().name()))
+    tables.put(table::journal_index, sent_row(journal, signal.key().name()), key{}.u32(signal.key().count()));
+  if (!is_untaken) return;
+  tables.put(table::journal_index, index_row(journal.name(), journal_part::untaken, signal.key()),
+             key{}.u32(signal.number()).u64(signal.value().size()));
+  v1::JournalStatus& summary = journal.summary();
+  summary.set_untaken_signals(summary.untaken_signals() + 1);
+  summary.set_untaken_bytes(summary.untaken_bytes() + signal.value().size());
+}
+
+void deliver_signal(const open_journal& journal, v1::JournalEntry& signal) {
+  v1::JournalKey& name = *signal.mutable_key();
+  name.set_count(read_sent(journal, name.name()) + 1);
+  auto before = journal.find(name);
+  while (before && is_closed(*before)) {  // a cancel has closed that wait
+    name.set_count(name.count() + 1);
+    before = journal.find(name);
+  }
+  if (before) signal.set_opened_unix_ms(before->opened_unix_ms());
+  close_entry(journal, signal, v1::JournalEntry::OUTCOME_COMPLETED, before ? &*before : nullptr);
+  index_signal(journal, signal, /*is_untaken=*/true);
+}
+
+void mark_taken(const open_journal& journal, const v1::JournalKey& last) {
+  v1::JournalStatus& summary = journal.summary();
+  if (summary.untaken_signals() == 0 || last.name().size() > entry_name_bytes_max) return;
+  std::vector<v1::JournalKey> taken;
+  const key first = pack_key(make_journal_key(v1::JournalKey::KIND_SIGNAL, last.name(), 0));
+  scan_index(journal.on.tables, journal.name(), journal_part::untaken, first,
+             [&](std::string_view at, std::string_view value) {
+               v1::JournalKey one = unpack_key(at);
+               if (one.name() != last.name() || one.count() > last.count()) return false;
+               taken.push_back(std::move(one));
+               summary.set_untaken_signals(summary.untaken_signals() - 1);
+               summary.set_untaken_bytes(summary.untaken_bytes() - read_u64(value, 4));
+               return true;
+             });
+  for (const v1::JournalKey& one : taken)
+    journal.on.tables.erase(table::journal_index, index_row(journal.name(), journal_part::untaken, one));
+}
+
+std::optional<v1::JournalEntry> find_signal(const context& on, task_id holder, const v1::TaskStatus& status,
+                                            std::string_view name, std::uint32_t count) {
+  auto entry = read_entry(on.tables, journal_of(holder.value, status),
+                          make_journal_key(v1::JournalKey::KIND_SIGNAL, name, count));
+  if (entry && entry->outcome() != v1::JournalEntry::OUTCOME_COMPLETED) entry.reset();
+  return entry;
+}
+
+std::optional<v1::JournalEntry> take_signal(context& on, task_id holder, std::string_view name) {
+  auto status = load_status(on, holder);
+  if (!status || status->journal().untaken_signals() == 0) return std::nullopt;
+  const open_journal journal{on, holder, *status};
+  v1::JournalKey oldest;
+  scan_index(on.tables, journal.name(), journal_part::untaken,
+             pack_key(make_journal_key(v1::JournalKey::KIND_SIGNAL, name, 0)),
+             [&](std::string_view at, std::string_view) {
+               oldest = unpack_key(at);
+               return false;
+             });
+  if (oldest.name() != name) return std::nullopt;
+  mark_taken(journal, oldest);
+  store_status(on, holder, *status);
+  return journal.require(oldest);
+}
+
+v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command) {
+  if (const auto failure = check_signal(on, command)) return refuse(*failure);
+  const result<task_id> id = find_receiver(on, command);
+  if (!id) return refuse(id.failure());
+  auto status = load_visible_status(on, *id);
+  if (!status) return refuse(no_such_task(*id));
+  const open_journal journal{on, *id, *status};
+  if (const auto count = find_sent(journal, command.idempotency_key())) {
+    v1::Outcome outcome = accept(*id, *status);
+    outcome.set_count(*count);
+    outcome.set_is_replay(true);
+    return outcome;
+  }
+  if (const auto failure = check_receiver(*status, command)) return refuse(*failure);
+
+  v1::JournalEntry signal = new_entry(on, make_journal_key(v1::JournalKey::KIND_SIGNAL, command.name(), 0));
+  signal.set_value(command.value());
+  signal.set_by(std::string{on.by});
+  emit_task(on, "task.signaled", *id, *status, {.message = user_text(command.name())});
+  deliver_signal(journal, signal);
+  if (!command.idempotency_key().empty()) {
+    on.tables.put(table::journal_index, signal_key_row(journal.name(), 1, command.idempotency_key()),
+                  key{}.u32(signal.key().count()));
+  }
+  store_status(on, *id, *status);
+  v1::Outcome outcome = accept(*id, *status);
+  outcome.set_count(signal.key().count());
+  return outcome;
+}
+
+}  // namespace hive::core

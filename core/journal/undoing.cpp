@@ -1,0 +1,136 @@
+// Cancels and total timeouts of durable functions, which may undo their work before they end.
+#include <vector>
+
+#include "core/children/children.hpp"
+#include "core/journal/journal_rows.hpp"
+#include "core/plans/plan_record.hpp"
+#include "core/steps/places.hpp"
+#include "core/tasks/stopping.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr std::int64_t undo_grace_ms = 300'000;
+
+void set_stop(const open_journal& journal, const ending& how) {
+  v1::JournalStatus::Stop& stop = *journal.summary().mutable_stop();
+  stop.set_state(how.state);
+  stop.set_reason(how.reason);
+  const stored_text text = how.text.cut(journal.on.state.limits.reason_text_bytes_max);
+  stop.set_text(text.whole());
+  if (text.code()) *stop.mutable_text_wording() = text.mark();
+}
+
+void end_grace_at(const open_journal& journal, std::int64_t due_unix_ms) {
+  journal.summary().mutable_stop()->set_due_unix_ms(due_unix_ms);
+  arm_timer(journal.on, due_unix_ms, timer_kind::journal_due, journal.id.value);
+}
+
+/// Makes a task that is neither held nor suspended run as soon as it can.
+void hurry(const open_journal& journal) {
+  v1::TaskStatus& status = journal.status;
+  if (status.state() == v1::TASK_STATE_QUEUED) return;
+  if (status.plan_id() != 0 && status.state() == v1::TASK_STATE_BLOCKED) {
+    const key row = step_key(plan_id{status.plan_id()}, status.step_index());
+    journal.on.tables.erase(status.reason() == v1::REASON_PLAN_PAUSED ? table::plan_parked : table::plan_waiting, row);
+  }
+  wake(journal);
+}
+
+}  // namespace
+
+ending ending_of_undo(const v1::TaskStatus& status) {
+  const v1::JournalStatus::Stop& stop = status.journal().stop();
+  return {stop.state(), stop.reason(), {stop.text(), stop.has_text_wording() ? &stop.text_wording() : nullptr}};
+}
+
+void cancel_entry(const open_journal& journal, const v1::JournalEntry& entry) {
+  if (entry.child_task_id() != 0 && !entry.is_detached()) return;
+  close_stored(journal, entry, v1::JournalEntry::OUTCOME_CANCELED);
+}
+
+void cancel_open_entries(const open_journal& journal) {
+  if (journal.status.has_children()) cancel_children(journal.on, journal.id);
+  // Decided first, because waking the task ends what it awaits.
+  std::vector<v1::JournalKey> keys = read_open_keys(journal);
+  const bool is_pending = is_cancel_pending(journal.status);
+  std::erase_if(keys, [&](const v1::JournalKey& one) {
+    // Until the function is sure to meet the cancel, an entry that it ignores must not use it up.
+    return (is_pending || one.kind() == v1::JournalKey::KIND_SIGNAL) && !is_awaited(journal, one);
+  });
+  for (const v1::JournalKey& one : keys) {
+    const v1::JournalEntry entry = journal.require(one);
+    if (!is_closed(entry)) cancel_entry(journal, entry);
+  }
+}
+
+void adopt_cancel(const open_journal& journal) {
+  v1::TaskStatus& status = journal.status;
+  set_stop(journal, {v1::TASK_STATE_CANCELED, status.cancel_reason(), reason_text_of(status)});
+  end_grace_at(journal, status.due_unix_ms());
+  status.set_cancel_requested(false);
+  status.clear_cancel_reason();
+  status.clear_due_unix_ms();
+  status.set_reason(v1::REASON_EXECUTING);
+  set_reason_text(status, {});
+}
+
+bool begin_undo(context& on, task_id id, v1::TaskStatus& status, const ending& how, std::int64_t grace_ms) {
+  if (!is_active_function(status) || status.is_plan_parent() || status.cancel_requested()) return false;
+  const open_journal journal{on, id, status};
+  const std::int64_t due = due_after(on.now, grace_ms > 0 ? grace_ms : undo_grace_ms);
+  if (is_undoing(status)) {
+    if (grace_ms > 0 && due < status.journal().stop().due_unix_ms()) {
+      end_grace_at(journal, due);
+      store_status(on, id, status);
+    }
+    return true;
+  }
+  set_stop(journal, how);
+  end_grace_at(journal, due);
+  status.clear_not_before_unix_ms();
+  emit_task(on, how.state == v1::TASK_STATE_FAILED ? "task.timed_out" : "task.cancel_requested", id, status,
+            {.message = ending_of_undo(status).text, .due_unix_ms = due});
+  if (is_held(status.state())) {
+    revoke(on, id, status, v1::REASON_CANCEL_REQUESTED);
+  } else if (is_suspended(status)) {
+    cancel_open_entries(journal);
+  } else {
+    hurry(journal);
+  }
+  store_status(on, id, status);
+  return true;
+}
+
+bool undo_step(context& on, plan_record& plan, v1::TaskStatus& status) {
+  if (!is_active_function(status) || plan.status.is_cut_short()) return false;
+  const bool is_failing = plan.status.state() == v1::PLAN_STATE_FAILING;
+  if (is_failing && is_held(status.state())) return false;  // fail_fast lets running steps finish
+  return begin_undo(on, step_task(plan, status.step_index()), status,
+                    {v1::TASK_STATE_CANCELED, is_failing ? v1::REASON_PLAN_FAILED : cancel_reason_of(plan),
+                     reason_text_of(plan.status)});
+}
+
+bool undo_item(context& on, task_id id, v1::TaskStatus& status, const v1::Array& array) {
+  if (!is_active_function(status) || (is_held(status.state()) && array.sweep() != v1::Array::SWEEP_CANCEL))
+    return false;
+  return begin_undo(on, id, status, {v1::TASK_STATE_CANCELED, array.ending().reason()}, array.cancel_grace_ms());
+}
+
+bool admit_function(context& on, task_id id, v1::TaskStatus& status) {
+  plan_record plan = load_plan(on, plan_id{status.plan_id()}).value();
+  if (!may_still_run(plan, status)) {
+    if (undo_step(on, plan, status)) return true;
+    finish_task(on, id, status, {v1::TASK_STATE_CANCELED, cancel_reason_of(plan)});
+    return false;
+  }
+  const bool needs_place = status.state() == v1::TASK_STATE_QUEUED && plan.spec.max_parallel() != 0 &&
+                           !status.has_place() && !is_undoing(status);
+  if (!needs_place) return true;
+  if (!take_place(on, plan, status.step_index(), status)) return false;
+  store_status(on, id, status);
+  store_plan(on, plan);
+  return true;
+}
+
+}  // namespace hive::core

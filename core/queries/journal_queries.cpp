@@ -1,0 +1,70 @@
+#include "core/queries/journal_queries.hpp"
+
+#include <utility>
+
+#include "core/records/journal_reader.hpp"
+#include "core/records/record_reader.hpp"
+
+namespace hive::core {
+namespace {
+
+bool has_row_from(const table_reader& tables, table where, std::string_view from) {
+  bool has_row = false;
+  tables.scan(where, from, [&has_row](std::string_view, std::string_view) {
+    has_row = true;
+    return false;
+  });
+  return has_row;
+}
+
+/// Timers are never disarmed, so most of them end nothing.
+bool ends_a_wait(const table_reader& tables, timer_kind kind, std::uint64_t id, std::int64_t due_unix_ms) {
+  if (kind != timer_kind::ready && kind != timer_kind::journal_due && kind != timer_kind::total_timeout &&
+      kind != timer_kind::plan_deadline)
+    return false;
+  const auto status = views::read_status(tables, id);
+  if (!status || views::is_final_state(status->state())) return false;
+  if (kind == timer_kind::ready) return status->due_unix_ms() == due_unix_ms;
+  if (kind != timer_kind::journal_due) return true;
+  bool is_due = status->journal().stop().due_unix_ms() == due_unix_ms;
+  scan_index(tables, journal_of(id, *status), journal_part::due, {}, [&](std::string_view at, std::string_view) {
+    is_due = is_due || static_cast<std::int64_t>(read_u64(at, 0)) <= due_unix_ms;
+    return false;
+  });
+  return is_due;
+}
+
+}  // namespace
+
+result<v1::GetJournalResponse> get_journal(const table_reader& tables, const v1::GetJournalRequest& request,
+                                           std::int64_t now_unix_ms) {
+  const auto status = views::read_status(tables, request.task_id());
+  if (!status || !views::is_visible_task(tables, request.task_id(), *status))
+    return views::no_such_task(task_id{request.task_id()});
+  auto page = read_journal_page(tables, *status, request, now_unix_ms);
+  if (!page) return page.failure();
+  v1::GetJournalResponse response;
+  *response.mutable_journal() = *std::move(page);
+  response.set_state(status->state());
+  return response;
+}
+
+bool has_journal_news(const table_reader& tables, const v1::GetJournalRequest& request) {
+  const auto status = views::read_status(tables, request.task_id());
+  return !status || views::is_final_state(status->state()) || is_cancel_pending(*status) ||
+         status->journal().last_number() > request.after();
+}
+
+std::optional<std::int64_t> find_idle_wait_end(const table_reader& tables) {
+  // Plans and arrays run without a worker, under the id 0.
+  if (has_row_from(tables, table::ready, {}) || has_row_from(tables, table::lease, key{}.u64(1))) return std::nullopt;
+  std::optional<std::int64_t> end;
+  tables.scan(table::timer, {}, [&](std::string_view at, std::string_view) {
+    const auto due = static_cast<std::int64_t>(read_u64(at, 0));
+    if (ends_a_wait(tables, static_cast<timer_kind>(read_number(at, 8, 1)), read_u64(at, 9), due)) end = due;
+    return !end;
+  });
+  return end;
+}
+
+}  // namespace hive::core

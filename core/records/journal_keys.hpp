@@ -1,0 +1,76 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "core/tables/keys.hpp"
+#include "hive/v1/journal.pb.h"
+
+/// The keys of table::journal and table::journal_index.
+namespace hive::core {
+
+// These limits are part of the rules: changing one needs a new rules level.
+inline constexpr std::size_t entry_name_bytes_max = 128;
+inline constexpr std::uint32_t journal_entries_max = 100'000;
+inline constexpr std::uint64_t journal_bytes_max = 256ULL << 20;
+inline constexpr std::uint32_t untaken_signals_max = 10'000;
+inline constexpr std::uint64_t untaken_bytes_max = 32ULL << 20;
+
+/// A task has one journal at a time. Those of earlier generations are on their way out.
+struct journal_id {
+  std::uint64_t task = 0;
+  std::uint32_t generation = 0;
+};
+inline journal_id journal_of(std::uint64_t task, const v1::TaskStatus& status) {
+  return {task, status.journal().generation()};
+}
+inline key journal_prefix(journal_id journal) { return key{}.u64(journal.task).u32(journal.generation); }
+inline constexpr std::size_t journal_prefix_bytes = 12;
+
+/// The parts of table::journal_index. Each key is the journal's prefix, this letter, and what the comment says.
+enum class journal_part : std::uint8_t {
+  signal_key = 'k',  // idempotency key -> the signal's count; stored under the NEXT generation, to outlive a restart
+  number = 'n',      // number -> outcome | packed key; exactly the closed entries
+  open = 'o',        // packed key -> the attempt that awaited it last, or 0; exactly the open entries
+  sent = 's',        // name -> the count of the last signal that was sent
+  due = 't',         // due time | packed key -> ""; exactly the open entries that have a due time
+  untaken = 'u',     // packed key -> number | size of the value; signals that the function has not received
+};
+inline key index_prefix(journal_id journal, journal_part part) {
+  return journal_prefix(journal).u8(static_cast<std::uint8_t>(part));
+}
+
+inline v1::JournalKey make_journal_key(v1::JournalKey::Kind kind, std::string_view name, std::uint32_t count) {
+  v1::JournalKey made;
+  made.set_kind(kind);
+  made.set_name(std::string{name});
+  made.set_count(count);
+  return made;
+}
+
+/// kind | name | 0 | count. Names have no control characters, so the entries of a name are adjacent and in order.
+inline key pack_key(const v1::JournalKey& entry) {
+  return key{}.u8(static_cast<std::uint8_t>(entry.kind())).bytes(entry.name()).u8(0).u32(entry.count());
+}
+inline v1::JournalKey unpack_key(std::string_view packed) {
+  constexpr std::size_t fixed_bytes = 6;
+  if (packed.size() < fixed_bytes) return {};
+  return make_journal_key(static_cast<v1::JournalKey::Kind>(read_number(packed, 0, 1)),
+                          packed.substr(1, packed.size() - fixed_bytes), read_u32(packed, packed.size() - 4));
+}
+
+inline key entry_row(journal_id journal, const v1::JournalKey& entry) {
+  return journal_prefix(journal).bytes(pack_key(entry));
+}
+inline key index_row(journal_id journal, journal_part part, const v1::JournalKey& entry) {
+  return index_prefix(journal, part).bytes(pack_key(entry));
+}
+inline key number_row(journal_id journal, std::uint32_t number) {
+  return index_prefix(journal, journal_part::number).u32(number);
+}
+inline key due_row(journal_id journal, const v1::JournalEntry& entry) {
+  return index_prefix(journal, journal_part::due).time(entry.due_unix_ms()).bytes(pack_key(entry.key()));
+}
+
+}  // namespace hive::core

@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "core/records/journal_keys.hpp"
+#include "core/records/stored_text.hpp"
+#include "core/tables/table.hpp"
+
+/// Reading journals, for rules, queries and the checker.
+namespace hive::core {
+
+/// A page or an answer ends with the entry that reaches this size.
+inline constexpr std::uint64_t journal_page_bytes = 256 << 10;
+/// What an entry is taken to need in a message, besides size_of().
+inline constexpr std::uint64_t entry_overhead_bytes = 64;
+
+inline bool is_closed(const v1::JournalEntry& entry) { return entry.number() != 0; }
+/// The task was canceled, and no entry has told its function yet.
+inline bool is_cancel_pending(const v1::TaskStatus& status) {
+  return status.journal().has_stop() && status.journal().stop().first_number() == 0;
+}
+
+stored_text message_of(const v1::JournalEntry& entry);
+/// What the entry counts towards the journal's size. It does not depend on hive's wording.
+std::uint64_t size_of(const v1::JournalEntry& entry);
+
+/// "step".
+std::string kind_word(v1::JournalKey::Kind kind);
+/// "plan" for the first of its name, then "plan#2".
+std::string counted_name(const v1::JournalKey& entry);
+/// "step plan#2".
+std::string describe_key(const v1::JournalKey& entry);
+
+std::optional<v1::JournalEntry> read_entry(const table_reader& tables, journal_id journal, const v1::JournalKey& entry);
+/// Of an entry that an index names: throws table_error(data_loss) if it is missing.
+v1::JournalEntry require_entry(const table_reader& tables, journal_id journal, const v1::JournalKey& entry);
+
+/// Visits the rows of one part of the index whose keys, without the part's prefix, are at least `from`.
+void scan_index(const table_reader& tables, journal_id journal, journal_part part, std::string_view from,
+                const scan_visitor& visit);
+
+struct closed_entry {
+  std::uint32_t number = 0;
+  v1::JournalEntry::Outcome outcome = v1::JournalEntry::OUTCOME_UNSPECIFIED;
+  v1::JournalKey key;
+};
+/// Visits the closed entries after a number, in order, until `visit` returns false. Reads only the index.
+void scan_closed(const table_reader& tables, journal_id journal, std::uint32_t after,
+                 const std::function<bool(const closed_entry&)>& visit);
+
+/// A page of the journal of the task that `request` names and that has this status.
+result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::TaskStatus& status,
+                                          const v1::GetJournalRequest& request, std::int64_t now_unix_ms);
+
+}  // namespace hive::core

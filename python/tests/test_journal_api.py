@@ -1,0 +1,110 @@
+"""The journal's HTTP protocol, as a worker in another language would speak it, and hivectl's commands for it."""
+
+import json
+import time
+from contextlib import closing
+
+import outgoing_peers
+import pytest
+from api_document import Connection
+from journal_session import Session, key
+
+from hive_orchestration.testing import Server
+
+
+@pytest.fixture(scope="module")
+def node():
+    with Server(["--set", "workers.grace_ms=120000"]) as server:
+        yield server
+
+
+@pytest.fixture
+def api(node):
+    with closing(Connection(node.url)) as connection:
+        yield connection
+
+
+def hivectl(node, *arguments, status=0):
+    done = outgoing_peers.hivectl(node, *arguments)
+    assert done.returncode == status, done.stderr
+    return done.stdout + done.stderr
+
+
+def test_a_function_records_waits_and_calls_over_http(api):
+    worker = Session(api, "order")
+    task = worker.begin()
+    step = worker.record(key("step", "charge"), step={"outcome": "completed", "value": {"cents": 1250}})["entry"]
+    assert (step["number"], step["value"]) == (1, {"cents": 1250})
+    child = worker.record(key("call", "ship"), call={"task": {"type": "ship"}})["entry"]["child_task_id"]
+    plan = {"steps": [{"name": "nothing", "task": {}}]}
+    assert worker.record(key("call", "plan"), call={"plan": plan})["entry"]["outcome"] == "completed"
+    refused = worker.record(key("call", "bad"), call={"task": {"type": ""}})["entry"]
+    assert refused["outcome"] == "failed"
+    assert "call.task.type" in refused["message"]
+    worker.report(suspended={"awaited": [key("call", "ship"), key("signal", "packed")], "needs_all": True})
+    assert api.ask("GetTasks", task_id=task)["status"]["reason"] == "suspended"
+    api.ask("SignalTask", {"value": ["box", 1]}, task_id=task, name="packed")
+    api.ask("UpdateTaskStatuses", {"state": "running"}, task_id=child)
+    api.ask("UpdateTaskStatuses", {"state": "completed", "result": "sent"}, task_id=child)
+    entries = worker.claim()["journal"]["entries"]
+    assert [(one["key"]["name"], one["value"]) for one in entries[3:]] == [("packed", ["box", 1]), ("ship", "sent")]
+    assert api.ask("Check")["violations"] == []
+
+
+def test_a_read_of_the_journal_waits_for_the_next_entry(api):
+    worker = Session(api, "nap")
+    task = worker.begin()
+    worker.record(key("sleep", "nap"), wait={"duration_ms": 200})
+    page = api.ask("GetJournal", task_id=task, wait_ms=1000)["journal"]
+    assert [one["outcome"] for one in page["entries"]] == ["completed"]
+    assert api.ask("GetJournal", task_id=task, after=1, wait_ms=20)["journal"]["entries"] == []
+    assert api.ask("GetJournal", task_id=task, wait_ms=1001, status=400)["field"] == "wait_ms"
+
+
+def test_hivectl_shows_signals_approves_cancels_and_reruns(node, api):
+    worker = Session(api, "release")
+    task = worker.begin(unique={"key": "release-1"})
+    worker.record(key("step", "build"), step={"outcome": "completed", "value": "v1"})
+    worker.record(key("approval", "ship"), wait={"prompt": "Ship v1?"})
+    child = worker.record(key("call", "notify"), call={"task": {"type": "notify"}})["entry"]["child_task_id"]
+    worker.report(suspended={"awaited": [key("approval", "ship")]})
+    assert "Ship v1?" in hivectl(node, "task", "explain", task)
+    assert task in hivectl(node, "task", "list", "--needs-approval")
+    children = json.loads(hivectl(node, "-o", "json", "task", "list", "--parent", task))["tasks"]
+    assert [one["id"] for one in children] == [child]
+
+    assert "steer sent" in hivectl(node, "task", "signal", task, "steer", '"left"', "--idempotency-key", "k")
+    again = hivectl(node, "task", "signal", "--by-unique-key", "release-1", "steer", "--idempotency-key", "k")
+    assert "already" in again
+    assert "not valid JSON" in hivectl(node, "task", "signal", task, "steer", "left", status=11)
+    answer = ["--reject", "--message", "not yet", "--data", "[1]", "--as", "the release team"]
+    assert "ship rejected" in hivectl(node, "task", "approve", task, *answer)
+    entries = json.loads(hivectl(node, "-o", "json", "task", "journal", task))["journal"]["entries"]
+    said = entries[2]["value"]
+    assert (said["approved"], said["message"], said["data"]) == (False, "not yet", [1])
+    assert said["answered_as"] == "the release team"
+    assert '"v1"' in hivectl(node, "task", "journal", task)
+
+    assert "canceled" in hivectl(node, "task", "cancel", "--now", task)
+    assert "takes no signals" in hivectl(node, "task", "signal", task, "steer", status=14)
+    kept = hivectl(node, "task", "rerun", task, "--from", "notify", "--keep-approvals", "--dry-run")
+    assert kept.split("\n")[1:4] == ["  step build", "  signal steer", "  approval ship"]
+    rerun = ["task", "rerun", task, "--from", "steer", "--idempotency-key", "again"]
+    assert hivectl(node, *rerun) == hivectl(node, *rerun)
+    assert [one["key"]["name"] for one in worker.claim()["journal"]["entries"]] == ["build"]
+
+
+def test_a_node_for_tests_skips_a_sleep_and_keeps_what_has_finished():
+    settings = ["--set", "testing.skip_time=true", "--set", "workers.grace_ms=120000"]
+    with Server(settings) as server, closing(Connection(server.url)) as api:
+        worker = Session(api, "sleeper")
+        finished = worker.begin()
+        worker.report(completed={})
+        worker.begin()
+        days = 30
+        worker.record(key("sleep", "month"), wait={"duration_ms": days * 86_400_000})
+        worker.report(suspended={"awaited": [key("sleep", "month")]})
+        (entry,) = worker.claim()["journal"]["entries"]
+        assert entry["outcome"] == "completed"
+        assert entry["closed_at"] > time.strftime("%Y-%m-%d", time.gmtime(time.time() + (days - 1) * 86_400))
+        assert api.ask("GetTasks", task_id=finished)["status"]["state"] == "completed"
