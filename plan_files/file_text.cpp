@@ -15,7 +15,6 @@
 #include "plan_files/yaml/yaml_reader.hpp"
 
 namespace hive::plan_files {
-namespace {
 
 result<std::string> read_file_text(const std::string& path) {
   std::string text;
@@ -43,7 +42,7 @@ result<std::string> read_file_text(const std::string& path) {
   return decoded;
 }
 
-std::string stem_of(const std::string& path) {
+std::string plan_name_of(const std::string& path) {
   if (path == "-") return "stdin";
   std::string name = path.substr(path.find_last_of('/') + 1);
   const std::size_t dot = name.find_last_of('.');
@@ -59,13 +58,11 @@ std::string stem_of(const std::string& path) {
   return std::string{cut_utf8(name, core::core_limits{}.name_bytes_max)};
 }
 
-}  // namespace
-
 result<packed_plan> read_named_file(const std::string& path, const text_reader& read) {
   const result<std::string> text = read_file_text(path);
   if (!text) return text.failure();
   result<packed_plan> plan = read(*text, path == "-" ? "stdin" : path);
-  if (plan && plan->head().name().empty()) plan->head().set_name(stem_of(path));
+  if (plan && plan->head().name().empty()) plan->head().set_name(plan_name_of(path));
   return plan;
 }
 

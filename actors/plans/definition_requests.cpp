@@ -1,28 +1,164 @@
 #include "actors/plans/definition_requests.hpp"
 
-namespace hive {
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
 
-caf::result<v1::SubmitPlanFileResponse> submit_plan_file(plan_supervisor_state&, v1::SubmitPlanFileRequest&) {
-  return make_error(error{errc::internal, "not available", {}});
+#include "actors/context/cluster_view.hpp"
+#include "actors/front/front_actor.hpp"
+#include "actors/front/ledger_facade.hpp"
+#include "actors/plans/definition_preparation.hpp"
+#include "core/queries/definition_queries.hpp"
+#include "core/records/record_reader.hpp"
+
+namespace hive {
+namespace {
+
+/// Runs `prepare(context, request)` in the background, and then `proceed(prepared, who, promise)` in the supervisor.
+template <class Response, class Request, class Prepare, class Proceed>
+caf::result<Response> prepare_then(plan_supervisor_state& state, Request& request, Prepare prepare, Proceed proceed) {
+  const service_context& context = *state.context;
+  if (context.cluster && !context.cluster->leadership().is_leader())  // its definitions may be stale
+    return refuse(context, state.name, {errc::not_leader, "this node does not lead the cluster", {}});
+  if (state.jobs.is_full())
+    return refuse(context, state.name,
+                  {errc::resource_exhausted, "too many plans are being read: try again later", {}});
+  // The ticket makes a stopping node wait for the job.
+  const auto admitted = std::make_shared<ledger_request>();
+  admitted->commands.emplace_back();
+  if (auto taken = admit(context, *admitted, request.ByteSizeLong()); !taken)
+    return refuse(context, state.name, taken.failure());
+  std::string who = askers(state.self, context, request).of();
+  auto promise = state.self->template make_response_promise<Response>();
+  const auto outcome = std::make_shared<std::optional<decltype(prepare(context, request))>>();
+  auto work = [outcome, prepare, node = state.context, asked = std::move(request)] {
+    outcome->emplace(prepare(*node, asked));
+  };
+  auto then = [&state, outcome, proceed, promise, admitted, who = std::move(who)](caf::error failure) mutable {
+    if (!failure && !**outcome) failure = refuse(*state.context, state.name, (*outcome)->failure());
+    if (failure) {
+      promise.deliver(std::move(failure));
+    } else {
+      proceed(std::move(***outcome), who, promise);
+    }
+  };
+  state.jobs.add(state, {std::move(work), std::move(then)});
+  return promise;
 }
-caf::result<v1::DefinePlanResponse> define_plan(plan_supervisor_state&, v1::DefinePlanRequest&) {
-  return make_error(error{errc::internal, "not available", {}});
+
+void add_created_plan(plan_supervisor_state&, const v1::CreatePlanResponse&, v1::SubmitPlanFileResponse&) {}
+
+/// A replayed plan may run an older version than the one that was read.
+void add_created_plan(plan_supervisor_state& state, const v1::CreatePlanResponse& plan,
+                      v1::RunDefinitionResponse& response) {
+  *response.mutable_warnings() = plan.warnings();
+  if (!plan.is_replay()) return;
+  if (const auto spec = core::views::read_plan(*state.context->store->read(), plan.plan_id()))
+    response.set_version(spec->definition_version());
 }
-caf::result<v1::GetDefinitionResponse> get_definition(plan_supervisor_state&, v1::GetDefinitionRequest&) {
-  return make_error(error{errc::internal, "not available", {}});
+
+template <class Response, class Request, class Prepare>
+caf::result<Response> prepare_and_submit(plan_supervisor_state& state, Request& request, Prepare prepare) {
+  const auto proceed = [&state](prepared_submission<Response>&& prepared, const std::string& who,
+                                caf::typed_response_promise<Response> promise) {
+    if (!prepared.plan.has_document()) {
+      promise.deliver(std::move(prepared.response));
+      return;
+    }
+    state.start_intake(
+        std::move(prepared.plan), who, std::move(prepared.origin),
+        [&state, promise, response = std::move(prepared.response)](v1::CreatePlanResponse&& plan) mutable {
+          response.set_plan_id(plan.plan_id());
+          response.set_step_count(plan.step_count());
+          response.set_is_replay(plan.is_replay());
+          add_created_plan(state, plan, response);
+          promise.deliver(std::move(response));
+        },
+        [promise](caf::error failure) mutable { promise.deliver(std::move(failure)); });
+  };
+  return prepare_then<Response>(state, request, prepare, proceed);
 }
-caf::result<v1::ListDefinitionsResponse> list_definitions(plan_supervisor_state&, v1::ListDefinitionsRequest&) {
-  return make_error(error{errc::internal, "not available", {}});
+
+void store_definition(plan_supervisor_state& state, prepared_definition&& prepared, const std::string& who,
+                      caf::typed_response_promise<v1::DefinePlanResponse> promise) {
+  auto change = std::make_shared<ledger_request>();
+  v1::Command& command = change->commands.emplace_back();
+  command.set_by(who);
+  *command.mutable_define_plan() = std::move(prepared.command);
+  if (auto admitted = admit(*state.context, *change, command.define_plan().document().ByteSizeLong()); !admitted) {
+    promise.deliver(refuse(*state.context, state.name, admitted.failure()));
+    return;
+  }
+  when_answered(
+      state.self, state.self->request(state.writer, caf::infinite, std::move(change)),
+      [promise, response = std::move(prepared.response)](ledger_reply_ptr& reply) mutable {
+        v1::Outcome& outcome = reply->outcomes.front();
+        if (!is_ok(outcome.status())) {
+          promise.deliver(make_error(to_error(outcome.status())));
+          return;
+        }
+        response.mutable_definition()->Swap(outcome.mutable_definition());
+        response.set_is_unchanged(outcome.is_replay());
+        promise.deliver(std::move(response));
+      },
+      [promise](caf::error& failure) mutable { promise.deliver(std::move(failure)); });
 }
-caf::result<v1::DeleteDefinitionResponse> delete_definition(plan_supervisor_state&, v1::DeleteDefinitionRequest&) {
-  return make_error(error{errc::internal, "not available", {}});
+
+}  // namespace
+
+caf::result<v1::SubmitPlanFileResponse> submit_plan_file(plan_supervisor_state& state,
+                                                         v1::SubmitPlanFileRequest& request) {
+  return prepare_and_submit<v1::SubmitPlanFileResponse>(state, request, &prepare_plan_file);
 }
-caf::result<v1::RunDefinitionResponse> run_definition(plan_supervisor_state&, v1::RunDefinitionRequest&) {
-  return make_error(error{errc::internal, "not available", {}});
+
+caf::result<v1::RunDefinitionResponse> run_definition(plan_supervisor_state& state, v1::RunDefinitionRequest& request) {
+  return prepare_and_submit<v1::RunDefinitionResponse>(state, request, &prepare_run);
 }
-caf::result<v1::ListDefinitionRunsResponse> list_definition_runs(plan_supervisor_state&,
-                                                                 v1::ListDefinitionRunsRequest&) {
-  return make_error(error{errc::internal, "not available", {}});
+
+caf::result<v1::DefinePlanResponse> define_plan(plan_supervisor_state& state, v1::DefinePlanRequest& request) {
+  const auto proceed = [&state, is_dry_run = request.is_dry_run()](
+                           prepared_definition&& prepared, const std::string& who,
+                           caf::typed_response_promise<v1::DefinePlanResponse> promise) {
+    if (is_dry_run) {
+      promise.deliver(std::move(prepared.response));
+    } else {
+      store_definition(state, std::move(prepared), who, std::move(promise));
+    }
+  };
+  return prepare_then<v1::DefinePlanResponse>(state, request, &prepare_definition, proceed);
+}
+
+caf::result<v1::DeleteDefinitionResponse> delete_definition(plan_supervisor_state& state,
+                                                            v1::DeleteDefinitionRequest& request) {
+  auto change = change_asked_by({state.self, *state.context, request});
+  change->commands.front().mutable_delete_definition()->set_name(request.name());
+  if (auto admitted = admit(*state.context, *change, request.ByteSizeLong(), true); !admitted)
+    return refuse(*state.context, state.name, admitted.failure());
+  change->respond = [](std::vector<v1::Outcome>&& outcomes) {
+    v1::Outcome& outcome = outcomes.front();
+    if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
+    v1::DeleteDefinitionResponse response;
+    response.mutable_definition()->Swap(outcome.mutable_definition());
+    return caf::make_message(std::move(response));
+  };
+  return delegate_to<v1::DeleteDefinitionResponse>(state.self, state.writer, std::move(change));
+}
+
+caf::result<v1::GetDefinitionResponse> get_definition(plan_supervisor_state& state, v1::GetDefinitionRequest& request) {
+  return state.reads.answer(state, request, core::get_definition);
+}
+
+caf::result<v1::ListDefinitionsResponse> list_definitions(plan_supervisor_state& state,
+                                                          v1::ListDefinitionsRequest& request) {
+  return state.reads.answer(state, request, core::list_definitions);
+}
+
+caf::result<v1::ListDefinitionRunsResponse> list_definition_runs(plan_supervisor_state& state,
+                                                                 v1::ListDefinitionRunsRequest& request) {
+  const bool is_search = request.with_steps() || request.version() != 0;
+  return (is_search ? state.searches : state.reads).answer(state, request, core::list_definition_runs);
 }
 
 }  // namespace hive

@@ -163,6 +163,13 @@ void begin_staged(intake_pointer self) {
   });
 }
 
+void set_origin(const plan_origin& origin, v1::BeginPlan& begin) {
+  if (origin.definition.empty()) return;
+  begin.set_definition(origin.definition);
+  begin.set_definition_version(origin.version);
+  if (!begin.idempotency_key().empty()) begin.set_content_hash(origin.content_hash);
+}
+
 void create_whole(intake_pointer self) {
   auto& state = self->state;
   v1::Command command;
@@ -229,9 +236,11 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   return prepared;
 }
 
-plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_context_ptr context, ledger_actor writer) {
+plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_context_ptr context, ledger_actor writer,
+                                             plan_origin origin) {
   self->state.context = std::move(context);
   self->state.writer = std::move(writer);
+  self->state.origin = std::move(origin);
   return {
       guarded(self,
               [self](boxed_plan_request& request) -> caf::result<v1::CreatePlanResponse> {
@@ -246,6 +255,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                   return make_error(prepared.failure());
                 }
                 self->state.commands = std::move(*prepared);
+                set_origin(self->state.origin, self->state.commands.begin);
                 self->state.promise = self->make_response_promise<v1::CreatePlanResponse>();
                 if (self->state.context->is_stopping) {  // checking a large plan takes a while
                   finish(self, make_error(node_is_stopping()));

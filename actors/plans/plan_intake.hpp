@@ -38,11 +38,19 @@ struct plan_commands {
 result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
                                    const core::table_reader* queue_defaults);
 
+/// The definition that a plan is started from; empty for other plans.
+struct plan_origin {
+  std::string definition;
+  std::uint32_t version = 0;
+  std::uint64_t content_hash = 0;  // of the request to run it, which the idempotency key stands for
+};
+
 struct plan_intake_state {
   static inline const char* const name = "plan_intake";
   service_context_ptr context;
   ledger_actor writer;
   std::string by;  // who asked for it
+  plan_origin origin;
   plan_commands commands;
   std::uint64_t plan = 0;
   std::size_t next_step = 0;
@@ -53,6 +61,6 @@ struct plan_intake_state {
 /// Validates a plan on its own thread and writes it: in one command if it is small, else staged in parts and then
 /// committed, so that no command holds up the ledger for long. A part that is refused drops what is staged.
 plan_intake_actor::behavior_type plan_intake(plan_intake_actor::stateful_pointer<plan_intake_state> self,
-                                             service_context_ptr context, ledger_actor writer);
+                                             service_context_ptr context, ledger_actor writer, plan_origin origin);
 
 }  // namespace hive

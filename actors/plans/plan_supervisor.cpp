@@ -38,39 +38,46 @@ result<v1::CheckDependenciesResponse> check_dependencies(const core::table_reade
 // Hands a whole plan to an intake actor; `to_response` turns its answer into what the caller waits for.
 template <class Response, class Convert>
 caf::result<Response> take_in(plan_supervisor_state& state, v1::CreatePlanRequest&& request, Convert to_response) {
-  if (state.context->is_stopping) return refuse(*state.context, state.name, node_is_stopping());
-  // Held until the plan is answered, so that a node that stops waits for it.
-  auto ticket = std::make_shared<admission::ticket>(state.context->work_admission->admit(1, 0, true));
-  if (state.intakes.size() >= intakes_max || !ticket->is_admitted()) {
-    return refuse(*state.context, state.name, {errc::resource_exhausted, "too many plans are being created", {}});
-  }
-  // From here on it says who asked, whoever sent it.
   const std::string who = askers(state.self, *state.context, request).of();
-  request.clear_on_behalf_of();
-  request.add_on_behalf_of(who);
-  const bool is_large = request.document().steps_size() > inline_steps_max;
-  auto intake = is_large ? state.self->spawn<caf::detached>(plan_intake, state.context, state.writer)
-                         : state.self->spawn(plan_intake, state.context, state.writer);
   auto promise = state.self->template make_response_promise<Response>();
-  const std::uint64_t number = state.next_intake++;
-  state.intakes.emplace(number, [promise](caf::error failure) mutable { promise.deliver(std::move(failure)); });
-  when_answered(
-      state.self,
-      state.self->request(intake, caf::infinite, std::make_shared<v1::CreatePlanRequest>(std::move(request))),
-      [&state, number, promise, to_response, ticket](v1::CreatePlanResponse& response) mutable {
-        state.intakes.erase(number);
-        promise.deliver(to_response(std::move(response)));
-        ticket.reset();
-      },
-      [&state, number, promise, ticket](caf::error& failure) mutable {
-        state.intakes.erase(number);
-        promise.deliver(std::move(failure));
-        ticket.reset();
-      });
+  state.start_intake(
+      std::move(request), who, {},
+      [promise, to_response](v1::CreatePlanResponse&& plan) mutable { promise.deliver(to_response(std::move(plan))); },
+      [promise](caf::error failure) mutable { promise.deliver(std::move(failure)); });
   return promise;
 }
 
 }  // namespace
+
+void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const std::string& who, plan_origin origin,
+                                         std::function<void(v1::CreatePlanResponse&&)> on_created,
+                                         const std::function<void(caf::error)>& on_refused) {
+  if (context->is_stopping) return on_refused(refuse(*context, name, node_is_stopping()));
+  // Held until the plan is answered, so that a node that stops waits for it.
+  auto ticket = std::make_shared<admission::ticket>(context->work_admission->admit(1, 0, true));
+  if (intakes.size() >= intakes_max || !ticket->is_admitted())
+    return on_refused(refuse(*context, name, {errc::resource_exhausted, "too many plans are being created", {}}));
+  // From here on it says who asked, whoever sent it.
+  request.clear_on_behalf_of();
+  request.add_on_behalf_of(who);
+  const bool is_large = request.document().steps_size() > inline_steps_max;
+  auto intake = is_large ? self->spawn<caf::detached>(plan_intake, context, writer, std::move(origin))
+                         : self->spawn(plan_intake, context, writer, std::move(origin));
+  const std::uint64_t number = next_intake++;
+  intakes.emplace(number, on_refused);
+  when_answered(
+      self, self->request(intake, caf::infinite, std::make_shared<v1::CreatePlanRequest>(std::move(request))),
+      [this, number, on_created = std::move(on_created), ticket](v1::CreatePlanResponse& response) mutable {
+        intakes.erase(number);
+        on_created(std::move(response));
+        ticket.reset();
+      },
+      [this, number, on_refused, ticket](caf::error& failure) mutable {
+        intakes.erase(number);
+        on_refused(std::move(failure));
+        ticket.reset();
+      });
+}
 
 caf::result<v1::CreatePlanResponse> plan_supervisor_state::on_create(v1::CreatePlanRequest& request) {
   return take_in<v1::CreatePlanResponse>(*this, std::move(request),

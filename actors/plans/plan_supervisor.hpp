@@ -11,6 +11,8 @@
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
 #include "actors/front/read_pool.hpp"
+#include "actors/plans/background_jobs.hpp"
+#include "actors/plans/plan_intake.hpp"
 #include "actors/plans/plan_upload_table.hpp"
 
 namespace hive {
@@ -27,6 +29,10 @@ struct plan_supervisor_state {
   caf::result<v1::ListPlansResponse> on_list(const v1::ListPlansRequest& request);
   caf::result<v1::ControlPlanResponse> on_control(v1::ControlPlanRequest& request);
   caf::result<v1::AnswerStepResponse> on_answer(const v1::AnswerStepRequest& request);
+  /// Hands a whole plan to an intake actor. One of the callbacks is called in this actor, possibly at once.
+  void start_intake(v1::CreatePlanRequest&& request, const std::string& who, plan_origin origin,
+                    std::function<void(v1::CreatePlanResponse&&)> on_created,
+                    const std::function<void(caf::error)>& on_refused);
   /// Answers whoever still waits for a plan to be taken in: the node ends now.
   void on_exit(const caf::exit_msg& message);
   /// Drops uploads whose client went silent.
@@ -39,6 +45,7 @@ struct plan_supervisor_state {
   /// Plans that are being taken in now: how to refuse each.
   std::map<std::uint64_t, std::function<void(caf::error)>> intakes;
   std::uint64_t next_intake = 1;
+  background_jobs jobs;
   read_pool reads;
   read_pool searches{"searches", searches_waiting_max};
 };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/context/cluster_view.hpp"
 #include "actors/context/firing_weight.hpp"
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
@@ -16,7 +17,9 @@
 #include "core/cron/firings.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/definition_rows.hpp"
 #include "core/records/schedule_runs.hpp"
+#include "core/schedules/scheduled_call.hpp"
 #include "core/steps/gate_warnings.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -43,6 +46,7 @@ result<void> normalize_work(v1::ScheduleSpec& spec, v1::CreatePlan& plan, const 
     core::take_queue_defaults(tables, asked, *spec.mutable_task());
     return core::normalize_spec(*spec.mutable_task(), limits, "task.");
   }
+  if (spec.has_definition()) begin_trace(context, *plan.mutable_begin()->mutable_parent_spec());
   if (!spec.has_plan()) return {};
   if (spec.plan().steps_size() > plan_steps_max)
     return core::invalid("plan.steps",
@@ -92,7 +96,13 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
   if (!times) return core::within("spec.", times.failure());
   const auto next = times->next(now_unix_ms);
   if (!next) return core::invalid("spec.end_unix_ms", "the schedule would never fire: it ends before its first run");
-  if (!spec.has_plan()) command.clear_plan();
+  if (spec.has_definition()) {
+    const auto stored = core::read_definition(tables, spec.definition().name(), spec.definition().version());
+    const auto fits = stored ? core::check_scheduled_call(spec, *stored, context.limits, now_unix_ms)
+                             : result<void>{stored.failure()};
+    if (!fits) return core::within("spec.definition.", fits.failure());
+  }
+  if (spec.has_task()) command.clear_plan();
   command.set_next_fire_unix_ms(*next);
   command.set_next_start_unix_ms(cron::start_of(spec, *times, *next));
   command.set_is_new(request.is_new());
@@ -147,7 +157,7 @@ result<std::vector<std::int64_t>> triggered_times(const v1::TriggerScheduleReque
     return core::invalid("from_unix_ms", "must be before to_unix_ms");
   if (request.to_unix_ms() > now_unix_ms)
     return core::invalid("to_unix_ms", "must not be in the future: only past runs can be backfilled");
-  const std::size_t count_max = schedule.record.spec().has_plan() ? triggered_plans_max : triggered_tasks_max;
+  const std::size_t count_max = schedule.record.spec().has_task() ? triggered_tasks_max : triggered_plans_max;
   std::vector<std::int64_t> found;
   for (auto at = schedule.times.next(request.from_unix_ms() - 1); at && *at < request.to_unix_ms();
        at = schedule.times.next(*at)) {
@@ -212,6 +222,9 @@ caf::result<v1::SetScheduleResponse> set_schedule(plan_supervisor_state& state, 
   v1::SetSchedule& command = *change->commands.front().mutable_set_schedule();
   auto response =
       prepare(request, *state.context, *state.context->store->read(), log_now_unix_ms(*state.context), command);
+  const auto& cluster = state.context->cluster;
+  if (!response && response.failure().code == errc::not_found && cluster && !cluster->leadership().is_leader())
+    return refuse(*state.context, state.name, {errc::not_leader, "this node does not lead the cluster", {}});
   if (!response) return refuse(*state.context, state.name, response.failure());
   if (request.is_dry_run()) {
     response->mutable_schedule()->mutable_spec()->Swap(command.mutable_spec());

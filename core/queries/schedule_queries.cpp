@@ -25,7 +25,9 @@ void complete(const table_reader& tables, v1::Schedule& schedule) {
   schedule.mutable_status()->set_backfill_waiting(waiting);
   for (auto& firing : *schedule.mutable_status()->mutable_recent()) {
     const auto made = firing.task_id() == 0 ? std::nullopt : read_status(tables, firing.task_id());
-    if (made) firing.set_state(made->state());
+    if (!made) continue;
+    firing.set_state(made->state());
+    if (is_final_state(made->state())) *schedule.mutable_status()->mutable_last_finished() = firing;
   }
 }
 
@@ -39,6 +41,7 @@ result<v1::Schedule> get_schedule(const table_reader& tables, std::string_view n
   if (!work) throw table_error(errc::data_loss, "schedule " + in_quotes(name) + " has lost its task or plan");
   if (work->has_task()) schedule->mutable_spec()->mutable_task()->Swap(work->mutable_task());
   if (work->has_plan()) schedule->mutable_spec()->mutable_plan()->Swap(work->mutable_plan());
+  if (work->has_definition()) schedule->mutable_spec()->mutable_definition()->Swap(work->mutable_definition());
   complete(tables, *schedule);
   return *std::move(schedule);
 }

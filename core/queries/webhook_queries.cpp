@@ -95,6 +95,8 @@ std::span<const std::string_view> built_in_event_names() {
                                                                  "webhook.paused",
                                                                  "webhook.resumed",
                                                                  "webhook.deleted",
+                                                                 "definition.set",
+                                                                 "definition.deleted",
                                                                  "rule.failed",
                                                                  "schedule.created",
                                                                  "schedule.changed",

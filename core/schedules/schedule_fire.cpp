@@ -5,6 +5,7 @@
 #include "base/edition.hpp"
 #include "base/trace_context.hpp"
 #include "base/wording.hpp"
+#include "core/definitions/definitions.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/schedule_runs.hpp"
@@ -53,6 +54,18 @@ v1::Outcome create_scheduled_task(context& on, v1::CreateTask& create) {
   return outcome;
 }
 
+v1::Outcome create_defined_plan(context& on, const v1::ScheduledTime& time, const v1::ScheduledWork& work,
+                                expr::budget& cost) {
+  const auto call = fill_scheduled_call(work.definition(), time, cost);
+  if (!call) return refuse(call.failure());
+  auto plan = plan_of_definition(on, *call);
+  if (!plan) return refuse(plan.failure());
+  const std::string& trace = work.create_plan().begin().parent_spec().trace_parent();
+  plan->mutable_begin()->mutable_parent_spec()->set_trace_parent(trace);
+  for (v1::PlannedStep& step : *plan->mutable_steps()) step.mutable_task()->set_trace_parent(trace);
+  return apply_create_plan(on, *plan);
+}
+
 /// Makes the task or the plan, by the rules that hold for any other.
 v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledWork&& work) {
   const edition_scope of_schedule{work.expression_edition()};
@@ -64,6 +77,8 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
     const auto filled = fill_scheduled_task(*create.mutable_spec(), time, cost);
     *create.mutable_spec()->mutable_made_for() = time;
     outcome = filled ? create_scheduled_task(on, create) : refuse(filled.failure());
+  } else if (work.has_definition()) {
+    outcome = create_defined_plan(on, time, work, cost);
   } else {
     const auto filled = fill_scheduled_plan(*work.mutable_create_plan(), time, cost);
     outcome = filled ? apply_create_plan(on, work.create_plan()) : refuse(filled.failure());

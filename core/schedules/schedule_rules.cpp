@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/files/file_uses.hpp"
+#include "core/records/definition_rows.hpp"
 #include "core/schedules/backfill.hpp"
 #include "core/schedules/schedule_record.hpp"
 #include "core/schedules/schedule_work.hpp"
@@ -33,9 +34,24 @@ std::optional<error> check_set(const context& on, const v1::SetSchedule& command
   }
   if (command.spec().has_plan() != (command.plan().steps_size() > 0))
     return invalid("plan", "must have steps if and only if the schedule runs a plan");
+  if (const v1::DefinitionCall& call = command.spec().definition(); command.spec().has_definition()) {
+    const auto stored = read_definition(on.tables, call.name(), call.version());
+    if (!stored) return within("spec.definition.", stored.failure());
+  }
   if (command.next_fire_unix_ms() < 0 || command.next_start_unix_ms() < command.next_fire_unix_ms())
     return invalid("next_start_unix_ms", "is before next_fire_unix_ms");
   return std::nullopt;
+}
+
+void index_by_definition(context& on, const v1::Schedule& schedule) {
+  if (!schedule.spec().has_definition()) return;
+  const v1::DefinitionCall& call = schedule.spec().definition();
+  on.tables.put(table::definition_schedule, definition_user_key(call.name(), schedule.id()), key{}.u32(call.version()));
+}
+
+void unindex_by_definition(context& on, const v1::Schedule& schedule) {
+  if (!schedule.spec().has_definition()) return;
+  on.tables.erase(table::definition_schedule, definition_user_key(schedule.spec().definition().name(), schedule.id()));
 }
 
 bool has_fired_enough(const v1::Schedule& schedule) {
@@ -117,8 +133,11 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
     on.state.counters.add(schedules_counter, 1);
   }
   on.tables.put(table::schedule_work, key{}.u64(schedule.id()), content.work.SerializeAsString());
+  if (known) unindex_by_definition(on, *known);
+  index_by_definition(on, schedule);
   emit_schedule(on, known ? "schedule.changed" : "schedule.created", schedule);
   hold_schedule_files(on, name, command);
+  hold_files_named_in(on, named_owner(owner_kind::schedule, name), command.spec().definition().arguments());
   update_next(on, schedule, known ? known->spec() : schedule.spec(), command);
   // The new overlap policy may let backfilled runs start.
   if (first_waiting_run(on, schedule.id()).is_set()) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
@@ -137,6 +156,7 @@ v1::Outcome apply_delete_schedule(context& on, const v1::DeleteSchedule& command
   on.tables.erase(table::schedule_work, key{}.u64(schedule->id()));
   on.tables.erase(table::schedule_name, key{}.bytes(command.name()));
   release_files(on, named_owner(owner_kind::schedule, command.name()));
+  unindex_by_definition(on, *schedule);
   on.state.counters.add(schedules_counter, -1);
   emit_schedule(on, "schedule.deleted", *schedule);
   return accept(*schedule);

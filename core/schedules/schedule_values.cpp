@@ -56,4 +56,14 @@ result<void> fill_scheduled_plan(v1::CreatePlan& plan, const v1::ScheduledTime& 
   return {};
 }
 
+result<v1::DefinitionCall> fill_scheduled_call(v1::DefinitionCall call, const v1::ScheduledTime& time,
+                                               expr::budget& cost) {
+  if (call.arguments().empty()) return call;
+  schedule_scope scope{time};
+  auto arguments = expr::fill_json_template(call.arguments(), scope, cost);
+  if (!arguments) return in_field(arguments.failure(), "arguments");
+  call.set_arguments(*std::move(arguments));
+  return call;
+}
+
 }  // namespace hive::core

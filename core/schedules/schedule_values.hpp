@@ -15,4 +15,8 @@ result<void> fill_scheduled_task(v1::TaskSpec& spec, const v1::ScheduledTime& ti
 /// The same of a plan's arguments.
 result<void> fill_scheduled_plan(v1::CreatePlan& plan, const v1::ScheduledTime& time, expr::budget& cost);
 
+/// Returns the call with the values of this time in its arguments.
+result<v1::DefinitionCall> fill_scheduled_call(v1::DefinitionCall call, const v1::ScheduledTime& time,
+                                               expr::budget& cost);
+
 }  // namespace hive::core

@@ -14,13 +14,12 @@ namespace hive::core {
 namespace {
 
 /// Calls `visit` with each step's task that takes its queue's defaults, and with that task as the client wrote it.
-void for_each_defaulted_step(v1::ScheduledWork& work,
+void for_each_defaulted_step(const v1::PlanDocument& document, v1::CreatePlan& plan,
                              const std::function<void(v1::TaskSpec&, const v1::TaskSpec& written)>& visit) {
-  if (!work.has_create_plan()) return;
-  for (v1::PlannedStep& planned : *work.mutable_create_plan()->mutable_steps()) {
+  for (v1::PlannedStep& planned : *plan.mutable_steps()) {
     const std::uint32_t position = planned.step().position();
-    if (position >= static_cast<std::uint32_t>(work.plan().steps_size())) continue;
-    const v1::PlanStepSpec& written = work.plan().steps(static_cast<int>(position));
+    if (position >= static_cast<std::uint32_t>(document.steps_size())) continue;
+    const v1::PlanStepSpec& written = document.steps(static_cast<int>(position));
     if (takes_queue_defaults(written)) visit(*planned.mutable_task(), written.task());
   }
 }
@@ -54,10 +53,16 @@ schedule_content split_content(const v1::SetSchedule& command, bool defers_defau
     *work.mutable_task() = spec.task();
     spec.mutable_task()->clear_payload();
     spec.mutable_task()->clear_fan_out();
+  } else if (spec.has_definition()) {
+    *work.mutable_definition() = spec.definition();
+    *work.mutable_create_plan() = command.plan();  // only the trace of its parent task
+    spec.mutable_definition()->clear_arguments();
+    spec.mutable_definition()->clear_number_spellings();
   } else {
     *work.mutable_plan() = spec.plan();
     *work.mutable_create_plan() = command.plan();
-    if (defers_defaults) for_each_defaulted_step(work, restore_policies<v1::TaskSpec>);
+    if (defers_defaults)
+      for_each_defaulted_step(work.plan(), *work.mutable_create_plan(), restore_policies<v1::TaskSpec>);
     spec.mutable_plan()->clear_steps();
     spec.mutable_plan()->clear_arguments();
     spec.mutable_plan()->clear_parameters();
@@ -110,8 +115,15 @@ v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule) {
   v1::ScheduledWork work = require_work(on, schedule);
   if (!work.takes_queue_defaults()) return work;
   if (work.has_task()) apply_defaults(on, *work.mutable_task());
-  for_each_defaulted_step(work, [&](v1::TaskSpec& task, const v1::TaskSpec&) { apply_defaults(on, task); });
+  if (work.has_plan()) renew_step_defaults(on, work.plan(), *work.mutable_create_plan());
   return work;
+}
+
+void renew_step_defaults(const context& on, const v1::PlanDocument& document, v1::CreatePlan& plan) {
+  for_each_defaulted_step(document, plan, [&](v1::TaskSpec& task, const v1::TaskSpec& written) {
+    restore_policies(task, written);
+    apply_defaults(on, task);
+  });
 }
 
 }  // namespace hive::core

@@ -19,4 +19,7 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
 /// Reads the work for one firing, with the defaults that its queues have now. Throws data_loss if it is missing.
 v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule);
 
+/// Gives the steps of a stored plan the defaults that their queues have now. `document` is the plan as it was written.
+void renew_step_defaults(const context& on, const v1::PlanDocument& document, v1::CreatePlan& plan);
+
 }  // namespace hive::core

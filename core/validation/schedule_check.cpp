@@ -54,6 +54,10 @@ result<void> check_schedule(const v1::ScheduleSpec& spec, const core_limits& lim
   if (spec.name().find('/') != std::string::npos)
     return invalid("name", "cannot contain '/', because the name is used in URLs");
   if (auto checked = check_policies(spec); !checked) return checked;
+  if (spec.has_definition()) {
+    if (spec.has_task() || spec.has_plan()) return invalid("definition", "cannot be combined with a task or a plan");
+    return check_json(spec.definition().arguments(), "definition.arguments");
+  }
   if (spec.has_task() == spec.has_plan()) return invalid("task", "a schedule needs either a task or a plan, not both");
   if (spec.has_task()) return check_task(spec.task());
   return check_json(spec.plan().arguments(), "plan.arguments");

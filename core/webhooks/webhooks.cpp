@@ -8,6 +8,7 @@
 #include "base/wording.hpp"
 #include "core/queries/queries.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/webhooks/webhook_url.hpp"
 
 namespace hive::core {
 namespace {
@@ -57,22 +58,6 @@ v1::Outcome keep(context& on, v1::Webhook&& webhook) {
   v1::Outcome outcome;
   *outcome.mutable_webhook() = std::move(webhook);
   return outcome;
-}
-
-result<void> check_url(std::string_view url) {
-  const std::size_t host = url.starts_with("https://") ? 8 : url.starts_with("http://") ? 7 : 0;
-  if (host == 0 || url.size() == host) return invalid("webhook.url", "must begin with https:// or http:// and a host");
-  if (url.size() > url_bytes_max)
-    return invalid("webhook.url", "must have at most " + std::to_string(url_bytes_max) + " bytes");
-  const bool is_plain = std::all_of(url.begin(), url.end(), [](char letter) { return letter > ' ' && letter < 0x7f; });
-  if (!is_plain)
-    return invalid("webhook.url", "must be ASCII without spaces; percent-encode other characters, as in %20");
-  const std::string_view authority = url.substr(host, url.find_first_of("/?#", host) - host);
-  if (authority.find('@') != std::string_view::npos)
-    return invalid(
-        "webhook.url",
-        "must not contain a user name or password, because listings show the URL; verify the signature instead");
-  return {};
 }
 
 void append(google::protobuf::RepeatedPtrField<v1::WebhookPost>& posts, const v1::WebhookPost& post) {
@@ -129,11 +114,27 @@ void note_failure(context& on, v1::Webhook& webhook, const v1::WebhookPost& post
 
 }  // namespace
 
+result<void> check_webhook_url(std::string_view url) {
+  const std::size_t host = url.starts_with("https://") ? 8 : url.starts_with("http://") ? 7 : 0;
+  if (host == 0 || url.size() == host) return invalid("webhook.url", "must begin with https:// or http:// and a host");
+  if (url.size() > url_bytes_max)
+    return invalid("webhook.url", "must have at most " + std::to_string(url_bytes_max) + " bytes");
+  const bool is_plain = std::all_of(url.begin(), url.end(), [](char letter) { return letter > ' ' && letter < 0x7f; });
+  if (!is_plain)
+    return invalid("webhook.url", "must be ASCII without spaces; percent-encode other characters, as in %20");
+  const std::string_view authority = url.substr(host, url.find_first_of("/?#", host) - host);
+  if (authority.find('@') != std::string_view::npos)
+    return invalid(
+        "webhook.url",
+        "must not contain a user name or password, because listings show the URL; verify the signature instead");
+  return {};
+}
+
 v1::Outcome apply_set_webhook(context& on, const v1::SetWebhook& command) {
   const v1::Webhook& asked = command.webhook();
   if (auto checked = check_name(asked.name(), on.state.limits.name_bytes_max, "webhook.name"); !checked)
     return refuse(checked.failure());
-  if (auto checked = check_url(asked.url()); !checked) return refuse(checked.failure());
+  if (auto checked = check_webhook_url(asked.url()); !checked) return refuse(checked.failure());
   if (auto checked = validate_filter(asked.filter()); !checked) return refuse(within("webhook.", checked.failure()));
   if (asked.secret().size() > secret_bytes_max)
     return refuse(invalid("webhook.secret", "must have at most " + std::to_string(secret_bytes_max) + " bytes"));

@@ -9,6 +9,7 @@
 #include "hive/v1/webhook.pb.h"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
+#include "http_api/requests/plan_file_body.hpp"
 #include "http_api/requests/problem.hpp"
 #include "http_api/requests/sending.hpp"
 #include "wire/schema/access.hpp"
@@ -140,6 +141,7 @@ void api::add(std::string_view route, handler answer, std::string_view like) {
 
 void api::call(const schema::operation& what, api_call asked) const {
   if (find_worker_name(asked) != nullptr) return find_worker(what, std::move(asked));
+  if (auto wrapped = wrap_plan_file(what, asked); !wrapped) return refuse(asked.exchange, wrapped.failure());
   auto request = make_request(what, asked, limits_);
   if (!request) return refuse_call(asked.exchange, what, request.failure());
   set_asker(*request->message, asked.who.subject());

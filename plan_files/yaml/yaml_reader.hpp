@@ -10,7 +10,7 @@
 #include "base/result.hpp"
 #include "plan_files/yaml/yaml_tree.hpp"
 
-// Reading a YAML tree strictly: every refusal names file, line and path. Private to plan_files.
+// Reading a YAML tree strictly: every refusal names file, line and path. For plan_files and `hivectl apply`.
 
 namespace hive::plan_files {
 

@@ -77,6 +77,20 @@ def do_schedules(api: Connection) -> str:
     return "by the clock"
 
 
+def do_definitions(api: Connection) -> str:
+    file = {"name": "stored.yaml", "text": "params: {n: 1}\nsteps: [{name: a}]"}
+    assert api.ask("SubmitPlanFile", {"file": file, "arguments": {"n": 2}})["plan_id"]
+    assert api.ask("SubmitPlanFile", {"file": file, "is_dry_run": True})["document"]["name"] == "stored"
+    api.ask("DefinePlan", {"file": file})
+    api.ask("RunDefinition", {"arguments": {"n": 3}}, name="stored")
+    api.ask("GetDefinition", name="stored")
+    assert api.ask("ListDefinitions")["definitions"][0]["last_run"]
+    assert api.ask("ListDefinitionRuns", name="stored", with_steps="true")["step_names"] == ["a"]
+    api.ask("DefinePlan", {"name": "brief", "document": {"steps": [{"name": "a"}]}})
+    api.ask("DeleteDefinition", name="brief")
+    return "stored"
+
+
 def do_limits(api: Connection) -> str:
     limit = {"name": "api", "max_running": 2, "rate": {"count": 5, "per_ms": 1000}, "keys": [{"key": "acme"}]}
     assert api.ask("SetLimit", limit)["limit"]["keys"][0]["key"] == "acme"
@@ -160,7 +174,8 @@ def try_everything(api: Connection, receiver: Receiver) -> List[str]:
     limit = do_limits(api)
     webhook = do_webhooks(api, receiver.url)
     do_the_rest(api, task)
-    return [task, plan, schedule, limit, webhook, session, "by hand", "w", "task-0000000000zzz"]
+    definition = do_definitions(api)
+    return [definition, task, plan, schedule, limit, webhook, session, "by hand", "w", "task-0000000000zzz"]
 
 
 def test_every_operation_answers_as_it_is_described(hive_server: Server, receiver: Receiver) -> None:

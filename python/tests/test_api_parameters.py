@@ -192,6 +192,20 @@ def try_named_lists(trial, url):
     trial.prove("ReleaseHold", "message")
 
 
+def try_definitions(trial):
+    for name, step in ("xa", "xb", "ya"):
+        trial.ask("DefinePlan", {"name": name, "document": {"steps": [{"name": step}]}})
+        trial.ask("RunDefinition", {}, name=name)
+    names = trial.changes("ListDefinitions", column("definitions", "name"))
+    assert (names(limit=1), names(after_name="x")) == (["x"], ["y"])
+    assert trial.changes("GetDefinition", lambda answer: answer["definition"]["version"], name="x")(version=1) == 1
+    runs = trial.changes("ListDefinitionRuns", column("runs", "version"), name="x")
+    newest = trial.ask("ListDefinitionRuns", name="x", limit=1)["next_before_id"]
+    assert (runs(limit=1), runs(version=1), runs(before_id=newest)) == ([2], [1], [1])
+    steps = trial.changes("ListDefinitionRuns", lambda answer: answer["step_names"], name="x")
+    assert steps(with_steps="true") == ["b", "a"]
+
+
 def try_workers(trial):
     gone = trial.ask("RegisterWorker", {"name": "gone"})["worker"]["id"]
     trial.ask("DeregisterWorker", worker_id=gone, session=99, status=412)
@@ -309,6 +323,7 @@ def test_every_documented_parameter_has_an_effect():
         try_one_task(trial)
         try_plans(trial)
         try_named_lists(trial, receiver.url)
+        try_definitions(trial)
         try_workers(trial)
         try_events(trial)
         try_conditions(trial)

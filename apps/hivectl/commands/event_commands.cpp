@@ -100,6 +100,10 @@ std::string describe(const v1::Event& event) {
     return event.webhook().name() + "  " + event.webhook().webhook_name() +
            (event.webhook().message().empty() ? "" : "  " + event.webhook().message());
   }
+  if (event.has_definition()) {
+    const v1::DefinitionEvent& definition = event.definition();
+    return definition.name() + "  " + definition.definition_name() + "@" + std::to_string(definition.version());
+  }
   if (event.has_rule()) return event.rule().name() + "  " + event.rule().command();
   if (event.has_schedule()) return describe_schedule(event.schedule());
   const v1::WorkerEvent& worker = event.worker();

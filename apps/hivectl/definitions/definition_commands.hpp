@@ -6,6 +6,9 @@
 
 namespace hive::hivectl {
 
+/// All pages of the list of definitions.
+result<v1::ListDefinitionsResponse> read_all_definitions(client& connection);
+
 /// Adds `apply`, and the commands for definitions to the group `plan`, which must exist.
 void add_definition_commands(CLI::App& app, session& context);
 

@@ -5,6 +5,7 @@
 
 #include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "apps/hivectl/arguments/word_argument.hpp"
+#include "apps/hivectl/definitions/definition_arguments.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/duration.hpp"
 #include "base/time_text.hpp"
@@ -91,24 +92,41 @@ result<void> set_plan(const set_schedule_options& options, v1::ScheduleSpec& spe
   }
   *spec.mutable_plan() = source->plan.document();
   spec.clear_task();
+  spec.clear_definition();
   locks = std::move(source->locks);
   return {};
 }
 
 result<void> set_task(const set_schedule_options& options, v1::ScheduleSpec& spec) {
   if (!options.parameters.empty())
-    return error{errc::invalid_argument, "applies only to a plan: add --plan", "--param"};
-  if (!options.has_task_options && (spec.has_task() || spec.has_plan())) return {};
+    return error{errc::invalid_argument, "applies only to a plan: add --plan or --definition", "--param"};
+  if (!options.has_task_options && (spec.has_task() || spec.has_plan() || spec.has_definition())) return {};
   auto task = make_spec(options.task);
   if (!task) return task.failure();
   *spec.mutable_task() = *std::move(task);
+  spec.clear_plan();
+  spec.clear_definition();
+  return {};
+}
+
+result<void> set_definition(client& connection, const set_schedule_options& options, v1::ScheduleSpec& spec) {
+  if (options.definition.empty()) return {};
+  if (options.has_task_options || !options.plan_file.empty())
+    return error{errc::invalid_argument, "cannot be combined with --plan, a command or task options", "--definition"};
+  auto call = read_definition_call(connection, options.definition, options.parameters);
+  if (!call) return call.failure();
+  *spec.mutable_definition() = *std::move(call);
+  spec.clear_task();
   spec.clear_plan();
   return {};
 }
 
 result<void> set_all(const set_schedule_options& options, v1::ScheduleSpec& spec, std::vector<v1::Limit>& locks) {
   spec.set_name(options.name);
-  if (auto set = options.plan_file.empty() ? set_task(options, spec) : set_plan(options, spec, locks); !set) return set;
+  if (options.definition.empty()) {
+    if (auto set = options.plan_file.empty() ? set_task(options, spec) : set_plan(options, spec, locks); !set)
+      return set;
+  }
   if (auto set = set_times(options.times, spec); !set) return set;
   return set_policies(options, spec);
 }
@@ -126,6 +144,8 @@ std::string describe_times(const v1::ScheduleSpec& spec) {
 }
 
 std::string describe_work(const v1::ScheduleSpec& spec) {
+  if (spec.has_definition())
+    return "definition " + versioned_name(spec.definition().name(), spec.definition().version());
   if (spec.has_plan()) return "plan " + spec.plan().name();
   return spec.task().title().empty() ? "task " + spec.task().type() : spec.task().title();
 }
@@ -225,6 +245,8 @@ int set_schedule(session& context, const set_schedule_options& options) {
     request.set_expected_revision(known->schedule().revision());
     if (const auto set = set_all(options, *request.mutable_spec(), locks); !set) return fail(context, set.failure());
   }
+  if (const auto set = set_definition(*connection, options, *request.mutable_spec()); !set)
+    return fail(context, set.failure());
   if (options.is_dry_run) locks.clear();
   if (const auto provided = provide_locks(*connection, locks); !provided) return fail(context, provided.failure());
   const auto made = connection->set_schedule(std::move(request));
@@ -266,6 +288,7 @@ int show_schedule(session& context, const std::string& name) {
       {"fired",
        std::to_string(status.firings()) + (spec.max_firings() == 0 ? "" : " of " + std::to_string(spec.max_firings()))},
       {"skipped", std::to_string(status.skipped())},
+      {"last run", name_of(status.last_finished().state())},
       {"running", status.under_way() == 0 ? "" : std::to_string(status.under_way())},
       {"backfill", status.backfill_waiting() == 0 ? "" : std::to_string(status.backfill_waiting()) + " waiting"},
       {"created", short_time(status.created_unix_ms())},

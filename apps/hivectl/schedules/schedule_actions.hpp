@@ -31,6 +31,7 @@ struct set_schedule_options {
   std::optional<std::uint64_t> firings_max;  // 0: no limit
   create_task_options task;
   std::string plan_file;
+  std::string definition;  // NAME[@VERSION]
   source_options source;
   std::vector<std::string> parameters;
   bool is_new = false;

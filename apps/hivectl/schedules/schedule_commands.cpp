@@ -36,6 +36,8 @@ void add_set(CLI::App& schedules, session& context, const char* name, const char
       ->transform([](const std::string& text) { return text == "none" ? "0" : text; })
       ->check(CLI::NonNegativeNumber);
   command->add_option("--plan", options->plan_file, "Run this plan file instead of a task; - for standard input");
+  command->add_option("--definition", options->definition,
+                      "Run this definition instead of a task: NAME for its newest version, or NAME@VERSION");
   add_source_options(*command, options->source);
   command->add_option("-p,--param", options->parameters, "Set a plan parameter, as NAME=VALUE; repeatable")
       ->allow_extra_args(false);

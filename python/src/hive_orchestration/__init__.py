@@ -28,6 +28,7 @@ from .answers import (
 )
 from .client import Client, OrchestrationClient, get_client, set_client
 from .context import Context, TaskError, TaskStoppedError, current_context
+from .definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
 from .errors import (
     AlreadyExistsError,
     DataLossError,
@@ -105,6 +106,8 @@ __all__ = [
     "Context",
     "DataLossError",
     "DeadlineExceededError",
+    "Definition",
+    "DefinitionRun",
     "Dependencies",
     "Event",
     "EventBus",
@@ -123,7 +126,9 @@ __all__ = [
     "PermissionDeniedError",
     "Plan",
     "PlanBuilder",
+    "PlanChecked",
     "PlanCreated",
+    "PlanStarted",
     "PlanStatus",
     "Record",
     "ResourceExhaustedError",

@@ -305,6 +305,8 @@ class Schedule(Record):
     """How much of what it made has not ended."""
     recent: List[ScheduleFiring]
     """The last ten, the newest last."""
+    last_finished: Optional[ScheduleFiring]
+    """The newest of those that has ended."""
     notes: List[str]
     """What will surprise: hours of the next year that do not exist, or come twice."""
     spec: Dict[str, Any]
@@ -328,6 +330,7 @@ class Schedule(Record):
             skipped=status.get("skipped", 0),
             under_way=status.get("under_way", 0),
             recent=[ScheduleFiring.of(one) for one in status.get("recent", [])],
+            last_finished=ScheduleFiring.of(status["last_finished"]) if "last_finished" in status else None,
             notes=answer.get("notes", []),
             spec=spec,
             revision=schedule.get("revision", ""),

@@ -12,6 +12,7 @@ from .blocking import BlockingConnections
 from .bulk_calls import BulkCalls
 from .cluster_calls import ClusterCalls
 from .creating import BlockingCreator, create_alone
+from .definition_calls import DefinitionCalls
 from .exchange import Request, Steps, once
 from .forks import lock_of_module, renew_in_children
 from .lazy_call import LazyCall
@@ -32,7 +33,16 @@ T = TypeVar("T")
 
 
 class Client(
-    TaskCalls, BulkCalls, WorkerCalls, PlanCalls, LimitCalls, ScheduleCalls, ClusterCalls, WebhookCalls, PlatformCalls
+    TaskCalls,
+    BulkCalls,
+    WorkerCalls,
+    PlanCalls,
+    DefinitionCalls,
+    LimitCalls,
+    ScheduleCalls,
+    ClusterCalls,
+    WebhookCalls,
+    PlatformCalls,
 ):
     """Talks to one node or a cluster. Safe for many threads and event loops at once; one a process is enough.
 

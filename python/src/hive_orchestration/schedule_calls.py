@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Dict, Mapping, Sequence, Tuple, Union
+from typing import TYPE_CHECKING, Any, Dict, Mapping, Optional, Sequence, Tuple, Union
 
 from .answers import Schedule
 from .calls import Calls
+from .definition_calls import definition_call
 from .errors import InvalidArgumentError
 from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from .list_filters import Time, life_query
@@ -43,6 +44,8 @@ class ScheduleCalls(Calls):
         max_firings: int = 0,
         is_new: bool = False,
         expected_revision: str = "",
+        definition: str = "",
+        params: Optional[Mapping[str, Any]] = None,
         **task_options: Any,
     ) -> Schedule:
         """Makes a schedule, or replaces the one of this name; its ``next_times`` are the first ten.
@@ -50,7 +53,8 @@ class ScheduleCalls(Calls):
         When: ``cron`` lines such as ``30 2 * * MON-FRI``, by the clock of ``time_zone`` (``Europe/Berlin``; default
         UTC), or ``every`` so many seconds, counted from 1970 and with an ``offset``.
 
-        What: a task of ``task_type`` with ``payload`` and whatever else :meth:`create_task` takes, or a ``plan``.
+        What: a task of ``task_type`` with ``payload`` and whatever else :meth:`create_task` takes, a ``plan``, or a
+        stored ``definition`` (``NAME`` or ``NAME@VERSION``) with the values ``params``.
         ``task_type`` can be a task function: its options then apply, and ``payload`` is a dict of its arguments.
         ``${{ schedule.fire_time }}`` in title and payload, and in the arguments of a plan, gets its value.
 
@@ -76,9 +80,13 @@ class ScheduleCalls(Calls):
             spec["end_at"] = life_query(end=end)["end"]
         if plan is not None:
             spec["plan"] = plan.document() if hasattr(plan, "document") else plan_document(plan)
+        if definition:
+            spec["definition"] = definition_call(definition, params)
+        elif params is not None:
+            raise InvalidArgumentError("applies only to a definition", field="params")
         if hasattr(task_type, "parts_of"):
             task_type, payload, task_options = _call_of(task_type.with_options(**task_options), payload)  # type: ignore[union-attr]
-        if task_type or plan is None:
+        if task_type or (plan is None and not definition):
             spec["task"] = task_spec(task_type, payload, **task_options)
             del spec["task"]["idempotency_key"]  # each time makes a task of its own
         body = {"spec": spec, "is_new": is_new, **texts_of(expected_revision=expected_revision)}

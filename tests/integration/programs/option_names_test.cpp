@@ -76,7 +76,7 @@ void collect(const std::string& program_name, const words& command, option_table
 words words_of_tests() {
   words all;
   const std::filesystem::path root{HIVE_SOURCE_FOLDER};
-  for (const char* const folder : {"tests", "scripts"}) {
+  for (const char* const folder : {"tests", "scripts", "python/tests"}) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(root / folder)) {
       if (!entry.is_regular_file()) continue;
       std::ifstream file(entry.path());

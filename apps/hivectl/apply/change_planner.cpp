@@ -1,0 +1,294 @@
+#include "apps/hivectl/apply/change_planner.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "apps/hivectl/definitions/definition_commands.hpp"
+#include "apps/hivectl/limits/limit_settings.hpp"
+#include "core/schedules/scheduled_call.hpp"
+#include "core/validation/spec_rules.hpp"
+
+namespace hive::hivectl {
+namespace {
+
+using change_action = planned_change::action;
+
+constexpr std::uint32_t list_page = 1000;
+
+error at_place(const std::string& place, error failure) {
+  failure.message = place + ": " + failure.message;
+  return failure;
+}
+
+template <class Response>
+result<std::string> without_note(const result<Response>& response) {
+  return response ? result<std::string>{std::string{}} : response.failure();
+}
+
+bool has_same_bytes(const google::protobuf::Message& one, const google::protobuf::Message& other) {
+  return one.SerializeAsString() == other.SerializeAsString();
+}
+
+/// Of a queue or a limit: the fields that a file can set.
+template <class Settings>
+Settings settings_only(Settings settings) {
+  settings.clear_changed_unix_ms();
+  settings.clear_changed_by();
+  if constexpr (requires { settings.is_paused(); }) {
+    settings.clear_is_paused();
+    settings.clear_pause_text();
+    settings.clear_paused_by();
+    settings.clear_paused_unix_ms();
+  }
+  return settings;
+}
+
+/// A schedule as the node stores it, but without a trace and the defaults of retries and timeouts.
+v1::ScheduleSpec comparable_spec(v1::ScheduleSpec spec) {
+  if (!spec.has_task()) return spec;
+  v1::TaskSpec& task = *spec.mutable_task();
+  const v1::TaskSpec asked = task;
+  if (!core::normalize_spec(task, {}, {})) task = asked;  // the node reports what is wrong
+  *task.mutable_retry() = asked.retry();
+  *task.mutable_timeouts() = asked.timeouts();
+  task.clear_trace_parent();
+  task.clear_trace_state();
+  return spec;
+}
+
+class change_planner {
+ public:
+  change_planner(client& connection, const wanted_state& state, bool is_pruning)
+      : connection_(connection), state_(state), is_pruning_(is_pruning) {}
+
+  result<change_plan> plan() {
+    // Queues and limits come first, so that they apply to the first run of a new schedule.
+    for (const auto part : {&change_planner::plan_queues, &change_planner::plan_limits, &change_planner::plan_webhooks,
+                            &change_planner::plan_definitions, &change_planner::plan_schedules}) {
+      if (const auto planned = (this->*part)(); !planned) return planned.failure();
+    }
+    if (const auto checked = check_removed_definitions(); !checked) return checked.failure();
+    // Removals come last and in reverse, so that a schedule goes before its definition.
+    plan_.changes.insert(plan_.changes.end(), removals_.rbegin(), removals_.rend());
+    return std::move(plan_);
+  }
+
+ private:
+  using maker = std::function<result<std::string>()>;
+
+  void add(const char* kind, const std::string& name, const std::string& place, bool exists, bool is_same, maker make) {
+    const change_action what = !exists ? change_action::create : is_same ? change_action::keep : change_action::update;
+    plan_.changes.push_back({what, kind, name, place, what == change_action::keep ? maker{} : std::move(make)});
+  }
+
+  template <class Settings>
+  [[nodiscard]] bool is_pruned(const wanted_kind<Settings>& kind, const std::string& name) const {
+    return is_pruning_ && kind && !kind->contains(name);
+  }
+
+  /// `remove` is the client's call that deletes by name.
+  template <class Response>
+  void add_removal(const char* kind, const std::string& name, result<Response> (client::*remove)(std::string)) {
+    const maker make = [&node = connection_, remove, name] { return without_note((node.*remove)(name)); };
+    removals_.push_back({change_action::remove, kind, name, {}, make});
+  }
+
+  template <class Settings>
+  void plan_settings(const char* kind, const std::map<std::string, wanted<Settings>>& asked,
+                     const std::map<std::string, Settings>& present, result<Settings> (client::*set)(Settings)) {
+    for (const auto& entry : asked) {
+      const Settings& settings = entry.second.settings;
+      const auto known = present.find(entry.first);
+      const bool exists = known != present.end();
+      add(kind, entry.first, entry.second.place, exists,
+          exists && has_same_bytes(settings_only(known->second), settings),
+          [&node = connection_, set, &settings] { return without_note((node.*set)(settings)); });
+    }
+  }
+
+  result<void> plan_queues() {
+    if (!state_.queues) return {};
+    v1::ListQueuesRequest request;
+    request.set_limit(list_page);
+    const auto all = read_all_names(
+        request, [&](const auto& page) { return connection_.list_queues(page); },
+        [](auto& page) { return page.mutable_queues(); });
+    if (!all) return all.failure();
+    std::map<std::string, v1::Queue> present;
+    for (const v1::QueueView& view : all->queues()) {
+      const v1::Queue& queue = view.queue();
+      if (queue.changed_unix_ms() == 0) continue;  // it has tasks or is paused, but has no settings
+      present.emplace(queue.name(), queue);
+      if (!is_pruned(state_.queues, queue.name())) continue;
+      if (queue.is_paused())
+        return error{errc::failed_precondition, "cannot prune the queue " + queue.name() + " while it is paused", {}};
+      add_removal("queue", queue.name(), &client::delete_queue);
+    }
+    plan_settings("queue", *state_.queues, present, &client::set_queue);
+    return {};
+  }
+
+  result<void> plan_limits() {
+    if (!state_.limits) return {};
+    v1::ListLimitsRequest request;
+    request.set_limit(list_page);
+    const auto all = read_all_names(
+        request, [&](const auto& page) { return connection_.list_limits(page); },
+        [](auto& page) { return page.mutable_limits(); });
+    if (!all) return all.failure();
+    std::map<std::string, v1::Limit> present;
+    for (const v1::LimitView& view : all->limits()) {
+      if (!view.is_set()) continue;
+      present.emplace(view.limit().name(), view.limit());
+      if (is_pruned(state_.limits, view.limit().name()))
+        add_removal("limit", view.limit().name(), &client::delete_limit);
+    }
+    plan_settings("limit", *state_.limits, present, &client::set_limit);
+    return {};
+  }
+
+  result<void> plan_webhooks() {
+    if (!state_.webhooks) return {};
+    const auto all = connection_.list_webhooks();
+    if (!all) return all.failure();
+    const auto& present = all->webhooks();
+    for (const v1::Webhook& one : present) {
+      if (is_pruned(state_.webhooks, one.name())) add_removal("webhook", one.name(), &client::delete_webhook);
+    }
+    for (const auto& entry : *state_.webhooks) {
+      const v1::Webhook& asked = entry.second.settings;
+      const auto known =
+          std::find_if(present.begin(), present.end(), [&](const auto& one) { return one.name() == asked.name(); });
+      const bool exists = known != present.end();
+      const bool is_same = exists && known->url() == asked.url() && has_same_bytes(known->filter(), asked.filter());
+      add("webhook", asked.name(), entry.second.place, exists, is_same,
+          [&node = connection_, &asked]() -> result<std::string> {
+            const auto made = node.set_webhook(asked);
+            if (!made) return made.failure();
+            const bool is_generated = asked.secret().empty() && !made->secret().empty();
+            return is_generated ? "signed with " + made->secret() : std::string{};
+          });
+    }
+    return {};
+  }
+
+  result<void> plan_definitions() {
+    if (!state_.definitions) return {};
+    const auto all = read_all_definitions(connection_);
+    if (!all) return all.failure();
+    std::set<std::string> present;
+    for (const v1::Definition& one : all->definitions()) {
+      present.insert(one.name());
+      if (is_pruned(state_.definitions, one.name())) add_removal("definition", one.name(), &client::delete_definition);
+    }
+    for (const auto& entry : *state_.definitions) {
+      const v1::DefinePlanRequest& asked = entry.second.settings;
+      v1::DefinePlanRequest trial = asked;
+      trial.set_is_dry_run(true);
+      const auto tried = connection_.define_plan(std::move(trial));
+      if (!tried) return at_place(entry.second.place, tried.failure());
+      if (!tried->is_unchanged()) note_new_version(entry.second, *tried);
+      add("definition", entry.first, entry.second.place, present.contains(entry.first), tried->is_unchanged(),
+          [&node = connection_, &asked]() -> result<std::string> {
+            const auto made = node.define_plan(asked);
+            if (!made) return made.failure();
+            return "version " + std::to_string(made->definition().version());
+          });
+    }
+    return {};
+  }
+
+  void note_new_version(const wanted<v1::DefinePlanRequest>& asked, const v1::DefinePlanResponse& tried) {
+    v1::StoredDefinition& next = new_versions_[tried.definition().name()];
+    *next.mutable_definition() = tried.definition();
+    *next.mutable_document() = asked.settings.document();
+    for (const std::string& line : tried.warnings()) {
+      // The schedules of the files are checked against the new version, and updated with it.
+      const bool is_outdated =
+          state_.schedules && std::any_of(state_.schedules->begin(), state_.schedules->end(), [&](const auto& one) {
+            return line.starts_with("schedule " + one.first + " cannot ");
+          });
+      if (!is_outdated) plan_.warnings.push_back(asked.place + ": " + line);
+    }
+  }
+
+  /// The node cannot check a schedule against a version that it does not have yet.
+  result<void> check_schedule(const v1::ScheduleSpec& spec, bool is_same) {
+    const v1::DefinitionCall& call = spec.definition();
+    const auto next = new_versions_.find(call.name());
+    if (next != new_versions_.end() && (call.version() == 0 || call.version() == next->second.definition().version()))
+      return core::check_scheduled_call(spec, next->second, {}, now_unix_ms());
+    if (is_same) return {};
+    v1::SetScheduleRequest trial;
+    *trial.mutable_spec() = spec;
+    trial.set_is_dry_run(true);
+    const auto tried = connection_.set_schedule(std::move(trial));
+    return tried ? result<void>{} : tried.failure();
+  }
+
+  result<void> plan_schedules() {
+    if (!state_.schedules && !(is_pruning_ && state_.definitions)) return {};
+    v1::ListSchedulesRequest request;
+    request.set_limit(list_page);
+    const auto all = read_all_names(
+        request, [&](const auto& page) { return connection_.list_schedules(page); },
+        [](auto& page) { return page.mutable_schedules(); });
+    if (!all) return all.failure();
+    for (const v1::Schedule& one : all->schedules()) {
+      if (is_pruned(state_.schedules, one.spec().name())) {
+        add_removal("schedule", one.spec().name(), &client::delete_schedule);
+      } else {
+        started_definitions_[one.spec().name()] = one.spec().definition().name();
+      }
+    }
+    if (!state_.schedules) return {};
+    for (const auto& entry : *state_.schedules) {
+      if (const auto planned = plan_schedule(entry.second); !planned)
+        return at_place(entry.second.place + ": schedules." + entry.first, planned.failure());
+    }
+    return {};
+  }
+
+  result<void> plan_schedule(const wanted<v1::ScheduleSpec>& asked) {
+    const v1::ScheduleSpec& spec = asked.settings;
+    const auto known = connection_.get_schedule(spec.name());
+    if (!known && known.failure().code != errc::not_found) return known.failure();
+    const bool is_same = known && has_same_bytes(comparable_spec(known->schedule().spec()), comparable_spec(spec));
+    if (auto checked = check_schedule(spec, is_same); !checked) return checked;
+    started_definitions_[spec.name()] = spec.definition().name();
+    add("schedule", spec.name(), asked.place, known.has_value(), is_same, [&node = connection_, &spec] {
+      v1::SetScheduleRequest request;
+      *request.mutable_spec() = spec;
+      return without_note(node.set_schedule(std::move(request)));
+    });
+    return {};
+  }
+
+  [[nodiscard]] result<void> check_removed_definitions() const {
+    for (const auto& [schedule, definition] : started_definitions_) {
+      if (definition.empty() || !is_pruned(state_.definitions, definition)) continue;
+      return error{errc::failed_precondition,
+                   "cannot prune the definition " + definition + ", because the schedule " + schedule + " starts it",
+                   {}};
+    }
+    return {};
+  }
+
+  client& connection_;
+  const wanted_state& state_;
+  bool is_pruning_;
+  change_plan plan_;
+  std::vector<planned_change> removals_;
+  std::map<std::string, v1::StoredDefinition> new_versions_;
+  std::map<std::string, std::string> started_definitions_;  // by the schedules that will remain
+};
+
+}  // namespace
+
+result<change_plan> plan_changes(client& connection, const wanted_state& state, bool is_pruning) {
+  return change_planner{connection, state, is_pruning}.plan();
+}
+
+}  // namespace hive::hivectl

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "apps/hivectl/apply/wanted_state.hpp"
+#include "client/client.hpp"
+
+namespace hive::hivectl {
+
+/// What `hivectl apply` does with one definition, schedule, queue, limit or webhook.
+struct planned_change {
+  enum class action : std::uint8_t { keep, create, update, remove };
+  action what = action::keep;
+  std::string kind;
+  std::string name;
+  std::string place;  // where it is written; empty if it is removed
+  /// Makes the change, and returns a note for the user, if there is one. Not set for `keep`.
+  std::function<result<std::string>()> make;
+};
+
+struct change_plan {
+  std::vector<planned_change> changes;  // in an order in which they can be made
+  std::vector<std::string> warnings;
+};
+
+/// Compares the files with the node, and checks the changes as far as possible without making any. The changes refer to
+/// `connection` and `state`.
+result<change_plan> plan_changes(client& connection, const wanted_state& state, bool is_pruning);
+
+}  // namespace hive::hivectl

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/result.hpp"
+#include "hive/v1/definition.pb.h"
+#include "hive/v1/limit.pb.h"
+#include "hive/v1/schedule.pb.h"
+#include "hive/v1/webhook.pb.h"
+
+namespace hive::hivectl {
+
+template <class Settings>
+struct wanted {
+  Settings settings;
+  std::string place;  // "FILE" or "FILE:LINE", for errors
+};
+
+/// The things of one kind, by name. Not set if no file mentions the kind, which --prune then leaves alone.
+template <class Settings>
+using wanted_kind = std::optional<std::map<std::string, wanted<Settings>>>;
+
+/// What the files of `hivectl apply` ask for.
+struct wanted_state {
+  wanted_kind<v1::DefinePlanRequest> definitions;
+  wanted_kind<v1::ScheduleSpec> schedules;
+  wanted_kind<v1::Queue> queues;
+  wanted_kind<v1::Limit> limits;
+  wanted_kind<v1::Webhook> webhooks;
+};
+
+/// Reads a file, or the YAML and JSON files in a folder and its sub-folders. Names that start with '.' or '_' are
+/// skipped. Errors name the file and line. The format is that of docs/use/definitions.md.
+result<wanted_state> read_wanted_state(const std::string& path);
+
+}  // namespace hive::hivectl

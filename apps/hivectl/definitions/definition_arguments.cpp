@@ -1,0 +1,58 @@
+#include "apps/hivectl/definitions/definition_arguments.hpp"
+
+#include <charconv>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "apps/hivectl/arguments/plan_arguments.hpp"
+#include "base/utf8.hpp"
+#include "core/plan_validation/definition_check.hpp"
+#include "plan_files/file_text.hpp"
+
+namespace hive::hivectl {
+
+result<v1::DefinitionCall> parse_definition_name(const std::string& text) {
+  const std::size_t at = text.find('@');
+  v1::DefinitionCall call;
+  call.set_name(text.substr(0, at));
+  if (auto named = core::check_definition_name(call.name(), {}); !named) return named.failure();
+  if (at == std::string::npos) return call;
+  std::uint32_t version = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, problem] = std::from_chars(text.data() + at + 1, end, version);
+  if (problem != std::errc{} || stop != end || version == 0)
+    return error{errc::invalid_argument, "the version in '" + text + "' must be a number from 1", "name"};
+  call.set_version(version);
+  return call;
+}
+
+std::string versioned_name(const std::string& name, std::uint32_t version) {
+  return version == 0 ? name : name + "@" + std::to_string(version);
+}
+
+result<v1::DefinitionCall> read_definition_call(client& connection, const std::string& text,
+                                                const std::vector<std::string>& parameters) {
+  auto call = parse_definition_name(text);
+  if (!call || parameters.empty()) return call;
+  const auto stored = connection.get_definition(call->name(), call->version());
+  if (!stored) return stored.failure();
+  v1::PlanDocument head;
+  *head.mutable_parameters() = stored->document().parameters();
+  if (const auto set = set_parameters(parameters, head); !set) return set.failure();
+  call->set_arguments(head.arguments());
+  *call->mutable_number_spellings() = head.number_spellings();
+  return call;
+}
+
+v1::DefinePlanRequest make_define_request(const packed_plan& plan, const std::string& path) {
+  v1::DefinePlanRequest request;
+  *request.mutable_document() = plan.document();
+  std::error_code unknown;
+  if (path == "-" || !std::filesystem::is_regular_file(path, unknown)) return request;
+  auto text = plan_files::read_file_text(path);
+  if (text && text->size() <= core::definition_bytes_max) request.set_source(as_utf8(*std::move(text)));
+  return request;
+}
+
+}  // namespace hive::hivectl

@@ -1,0 +1,24 @@
+#include "core/schedules/scheduled_call.hpp"
+
+#include "core/cron/calendar.hpp"
+#include "core/plan_validation/definition_check.hpp"
+#include "core/schedules/schedule_values.hpp"
+
+namespace hive::core {
+
+result<void> check_scheduled_call(const v1::ScheduleSpec& spec, const v1::StoredDefinition& stored,
+                                  const core_limits& limits, std::int64_t now_unix_ms) {
+  const auto times = cron::calendar::make(spec);
+  if (!times) return times.failure();
+  v1::ScheduledTime time;
+  time.set_schedule(spec.name());
+  time.set_fire_unix_ms(times->next(now_unix_ms).value_or(now_unix_ms));
+  time.set_fire_time(times->zone().text_of(time.fire_unix_ms()));
+  expr::budget cost;
+  const auto call = fill_scheduled_call(spec.definition(), time, cost);
+  if (!call) return call.failure();
+  const auto arguments = resolve_call(stored, *call, limits);
+  return arguments ? result<void>{} : arguments.failure();
+}
+
+}  // namespace hive::core
