@@ -1,6 +1,7 @@
 # hive::plan_files: plan documents from YAML, JSON, Argo and WfFormat files; graphs as dot and mermaid.
 hive_library(plan_files
   SOURCES argo.cpp argo/dag.cpp argo/depends.cpp argo/expression.cpp argo/fields.cpp argo/findings.cpp argo/flattener.cpp
+          argo/artifacts.cpp argo/library.cpp argo/pods.cpp argo/relocation.cpp argo/sub_plan.cpp
           argo/graph.cpp argo/locks.cpp argo/loop.cpp argo/schedule.cpp argo/scope.cpp
           argo/templates.cpp argo/text.cpp argo/when.cpp argo/work.cpp
           document_reader.cpp file_text.cpp graph.cpp plan_checks.cpp plan_warnings.cpp submitted_file.cpp wfformat.cpp

@@ -2,26 +2,30 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
+#include <optional>
+#include <utility>
 
 #include "base/utf8.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/flattener.hpp"
 #include "plan_files/argo/locks.hpp"
+#include "plan_files/argo/pods.hpp"
 #include "plan_files/argo/schedule.hpp"
 #include "plan_files/default_limits.hpp"
 #include "plan_files/file_text.hpp"
 #include "plan_files/steps/rule_fields.hpp"
-#include "plan_files/yaml/json_escapes.hpp"
 
 // Source: the fields of Argo Workflows, https://argo-workflows.readthedocs.io/en/latest/fields/
 
 namespace hive::plan_files {
 namespace {
 
-const argo_keys spec_keys = {"activeDeadlineSeconds", "arguments",        "entrypoint",  "hooks",
-                             "nodeSelector",          "onExit",           "parallelism", "priority",
-                             "retryStrategy",         "templateDefaults", "templates",   "synchronization"};
+const argo_keys spec_keys = {"activeDeadlineSeconds", "arguments",        "entrypoint",    "hooks",
+                             "nodeSelector",          "onExit",           "parallelism",   "priority",
+                             "retryStrategy",         "templateDefaults", "templates",     "synchronization",
+                             "workflowTemplateRef",   "podSpecPatch",     "resourceClaims"};
 
 std::map<std::string, std::string> read_texts_by_name(const std::optional<field>& map) {
   std::map<std::string, std::string> texts;
@@ -30,17 +34,32 @@ std::map<std::string, std::string> read_texts_by_name(const std::optional<field>
   return texts;
 }
 
+/// Whether the step, or a step of its sub-plan, takes its items from this value.
+bool loops_over(const v1::PlanStepSpec& step, const std::string& value) {
+  const std::string& items = step.task().fan_out().items();
+  if (items.starts_with("\"${{ " + value + " ") || items.starts_with("\"${{ " + value + ".filter(")) return true;
+  const auto& inner = step.sub_plan().document().steps();
+  return std::any_of(inner.begin(), inner.end(), [&](const v1::PlanStepSpec& one) { return loops_over(one, value); });
+}
+
 /// Reads one file into a plan.
 class argo_reader {
  public:
-  argo_reader(std::string_view file_name, const argo_options& options)
-      : file_name_(file_name), findings_(options), schedule_(options.schedule) {}
+  argo_reader(argo_library library, const argo_options& options)
+      : library_(std::move(library)), findings_(options), schedule_(options.schedule) {}
 
-  packed_plan read(std::string_view text) {
-    const tree_visitor visitor{[](const yaml_node&, const yaml_node&) {}, [](std::size_t, const yaml_node&) {}};
-    const argo_map root{field{file_name_, {}, read_tree(text, file_name_, visitor)}};
-    const argo_map spec{find_spec(root)};
+  packed_plan read() {
+    const argo_map root = library_.workflow();
+    argo_map spec{find_spec(root)};
+    read_arguments(spec);
+    if (const auto reference = spec.find("workflowTemplateRef")) {
+      if (const auto base = library_.find_spec(argo_map{*reference}, findings_)) {
+        read_arguments(*base);
+        spec.inherit(*base);
+      }
+    }
     spec.check_keys(spec_keys, findings_);
+    check_pod_resources(spec, findings_);
     read_head(root, spec);
     std::vector<argo_flattener::made_step> steps;
     try {
@@ -83,10 +102,30 @@ class argo_reader {
       constexpr std::int64_t seconds_max = 1'000'000'000;
       plan_.head().set_deadline_ms(read_integer(*deadline, 1, seconds_max) * 1000);
     }
-    const auto arguments = spec.find("arguments");
-    for (const field& item : items_of(arguments ? argo_map{*arguments}.find("parameters") : std::nullopt)) {
-      read_parameter(argo_map{item});
+    if (root.require("kind").node.text() == "CronWorkflow" && library_.mentions("workflow.scheduledTime"))
+      add_scheduled_time();
+  }
+
+  /// Those of a workflow come first, and replace those of its template.
+  void read_arguments(const argo_map& spec) {
+    const std::set<std::string> replaced = globals_.parameters;
+    for (const field& item : listed_in(spec, "arguments", "parameters")) {
+      const argo_map parameter{item};
+      if (!replaced.contains(read_text(parameter.require("name")))) read_parameter(parameter);
     }
+    for (field& item : listed_in(spec, "arguments", "artifacts")) artifacts_.push_back(std::move(item));
+  }
+
+  /// A schedule fills in the templates among a plan's arguments. A single run has to be given the time.
+  void add_scheduled_time() {
+    globals_.is_scheduled = globals_.parameters.insert("scheduled_time").second;
+    if (!globals_.is_scheduled) return;
+    v1::PlanParameter& parameter = *plan_.head().add_parameters();
+    parameter.set_name("scheduled_time");
+    parameter.set_type(v1::PlanParameter::TYPE_STRING);
+    parameter.set_description("the time that this run is for");
+    parameter.set_is_required(schedule_ == nullptr);
+    if (schedule_ != nullptr) parameter.set_default_value(json("${{ schedule.fire_time }}").dump());
   }
 
   void read_parameter(const argo_map& from) {
@@ -113,12 +152,13 @@ class argo_reader {
     const auto shared = spec.find("templateDefaults");
     argo_defaults defaults{spec, shared ? argo_map{*shared} : argo_map{}};
     defaults.templates.check_keys({"retryStrategy", "nodeSelector", "activeDeadlineSeconds", "timeout"}, findings_);
-    argo_flattener flattener{std::move(defaults), globals_, plan_.head(), findings_};
+    argo_flattener flattener{std::move(defaults), globals_, library_, plan_.head(), findings_};
     if (const auto most = spec.find("parallelism")) {
       flattener.limit_parallel(static_cast<std::uint32_t>(read_integer(*most, 1, limits.plan_steps_max)));
     }
     read_argo_locks(spec, argo_scope{globals_}, false, findings_, *plan_.head().mutable_limits());
-    if (!spec.has("workflowTemplateRef")) flattener.add_entrypoint(spec.require("entrypoint"));
+    const bool is_template_missing = spec.has("workflowTemplateRef") && !spec.has("templates");
+    if (!is_template_missing) flattener.add_entrypoint(spec.require("entrypoint"), artifacts_);
     if (const auto handler = spec.find("onExit")) flattener.add_exit_handler(*handler);
     if (const auto hooks = spec.find("hooks")) {
       for (const auto& [event, hook] : read_entries(*hooks)) {
@@ -137,10 +177,8 @@ class argo_reader {
   void find_lists(const std::vector<argo_flattener::made_step>& steps) {
     for (v1::PlanParameter& parameter : *plan_.head().mutable_parameters()) {
       const std::string name = "params" + member_named(parameter.name());
-      const bool is_list = std::any_of(steps.begin(), steps.end(), [&](const auto& step) {
-        const std::string& items = step.spec.task().fan_out().items();
-        return items.starts_with("\"${{ " + name + " ") || items.starts_with("\"${{ " + name + ".filter(");
-      });
+      const bool is_list =
+          std::any_of(steps.begin(), steps.end(), [&](const auto& step) { return loops_over(step.spec, name); });
       if (!is_list) continue;
       parameter.set_type(v1::PlanParameter::TYPE_LIST);
       if (parameter.default_value().empty()) continue;
@@ -166,27 +204,35 @@ class argo_reader {
     refuse(steps[index].origin, "as the step '" + steps[index].spec.name() + "': " + fine.failure().message);
   }
 
-  std::string_view file_name_;
+  argo_library library_;
   argo_findings findings_;
   v1::ScheduleSpec* schedule_;
   argo_globals globals_;
+  std::vector<field> artifacts_;  // of `arguments`
   packed_plan plan_;
 };
 
-}  // namespace
-
-result<packed_plan> read_argo(std::string_view text, const std::string& file_name, const argo_options& options) {
+result<packed_plan> read_workflow(std::string_view text, const std::string& file_name,
+                                  std::optional<std::string> folder, const argo_options& options) {
   try {
-    const auto converted = json_as_yaml(text);
-    return argo_reader{file_name, options}.read(converted ? std::string_view{*converted} : text);
+    return argo_reader{{text, file_name, std::move(folder)}, options}.read();
   } catch (const refusal& refused) {
     return refused.failure;
   }
 }
 
+}  // namespace
+
+result<packed_plan> read_argo(std::string_view text, const std::string& file_name, const argo_options& options) {
+  return read_workflow(text, file_name, std::nullopt, options);
+}
+
 result<packed_plan> read_argo_file(const std::string& path, const argo_options& options) {
-  return read_named_file(
-      path, [&](std::string_view text, const std::string& file_name) { return read_argo(text, file_name, options); });
+  const std::string parent = std::filesystem::path{path}.parent_path().string();
+  const auto folder = path == "-" ? std::nullopt : std::optional<std::string>{parent.empty() ? "." : parent};
+  return read_named_file(path, [&](std::string_view text, const std::string& file_name) {
+    return read_workflow(text, file_name, folder, options);
+  });
 }
 
 }  // namespace hive::plan_files

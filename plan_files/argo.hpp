@@ -32,7 +32,8 @@ struct argo_options {
 /// finding, "file:line: path: why", at most 50 of them.
 result<packed_plan> read_argo(std::string_view text, const std::string& file_name, const argo_options& options);
 
-/// The same from a file; "-" is the standard input. not_found if it cannot be opened.
+/// The same from a file; "-" is the standard input. not_found if it cannot be opened. WorkflowTemplates that it refers
+/// to are also looked for in the files beside it.
 result<packed_plan> read_argo_file(const std::string& path, const argo_options& options);
 
 }  // namespace hive::plan_files

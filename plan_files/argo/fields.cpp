@@ -66,18 +66,13 @@ constexpr std::array unsupported_keys{
     unsupported_key{"containerSet", "several containers in one pod are not supported: make each of them a step"},
     unsupported_key{"data", "data templates are not supported: list the files with a command"},
     unsupported_key{"envFrom", "is not supported: name each variable under 'env'"},
-    unsupported_key{"http", "HTTP templates are not supported: call curl in a container template"},
     unsupported_key{"initContainers", "init containers are not supported: make each of them an earlier step"},
     unsupported_key{"lifecycle", "container lifecycle hooks are not supported"},
     unsupported_key{"plugin", "plugins are not supported"},
-    unsupported_key{"podSpecPatch", "is not supported: steps do not run in pods"},
     unsupported_key{"resource", "resource templates are not supported: call kubectl in a container template"},
-    unsupported_key{"resourceClaims", "resource claims are not supported"},
     unsupported_key{"sidecars", "sidecars are not supported: run the service on the worker's machine"},
-    unsupported_key{"templateRef", "the template is in another file: copy it into this one"},
     unsupported_key{"volumeDevices", "volumes are not supported: the command uses the worker's file system"},
-    unsupported_key{"volumeMounts", "volumes are not supported: the command uses the worker's file system"},
-    unsupported_key{"workflowTemplateRef", "the templates are in another file: import that file instead"}};
+    unsupported_key{"volumeMounts", "volumes are not supported: the command uses the worker's file system"}};
 
 }  // namespace
 
@@ -115,6 +110,17 @@ void argo_map::check_keys(const argo_keys& known, argo_findings& findings) const
     findings.leave_out(key, problem == unsupported_keys.end() ? "is not supported" + did_you_mean(name, known)
                                                               : std::string{problem->why});
   }
+}
+
+void argo_map::inherit(const argo_map& base) {
+  for (const auto& entry : base.entries_) {
+    if (!has(entry.first)) entries_.push_back(entry);
+  }
+}
+
+std::vector<field> listed_in(const argo_map& from, const char* key, const char* list) {
+  const auto lists = from.find(key);
+  return lists ? items_of(argo_map{*lists}.find(list)) : std::vector<field>{};
 }
 
 std::vector<field> items_of(const std::optional<field>& list) {

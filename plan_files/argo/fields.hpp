@@ -29,6 +29,9 @@ class argo_map {
   /// A key that is true.
   [[nodiscard]] bool is_set(std::string_view key) const;
 
+  /// Adds the keys of `base` that it does not have.
+  void inherit(const argo_map& base);
+
   /// Tells `findings` of all keys but those that are `known`, and those that say how a cluster of Kubernetes keeps its
   /// pods and records, which changes nothing in what a workflow does.
   void check_keys(const argo_keys& known, argo_findings& findings) const;
@@ -40,6 +43,9 @@ class argo_map {
 
 /// The items of a list; a null one has none.
 std::vector<field> items_of(const std::optional<field>& list);
+
+/// The "parameters" or "artifacts" under `arguments`, `inputs` or `outputs`.
+std::vector<field> listed_in(const argo_map& from, const char* key, const char* list);
 
 /// "90", "90s", "1h30m" as milliseconds; nothing if it is none.
 std::optional<std::int64_t> parse_argo_duration_ms(std::string_view text);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/locks.hpp"
@@ -16,32 +17,40 @@ using loop_kind = argo_loop::kind;
 constexpr std::size_t flat_steps_max = 100'000;
 constexpr std::size_t written_items_max = 1'000;
 constexpr std::size_t depth_max = 30;
-const argo_keys call_keys = {"template",     "inline", "arguments",  "when",   "withItems", "withParam",
-                             "withSequence", "hooks",  "continueOn", "onExit", "depends",   "dependencies"};
+const argo_keys call_keys = {"template",  "inline",       "arguments",  "when",       "withItems",
+                             "withParam", "withSequence", "hooks",      "continueOn", "onExit",
+                             "depends",   "dependencies", "templateRef"};
 
 /// What else a template can be in Argo; told with its keys.
-constexpr std::array foreign_work{"resource", "http", "data", "containerSet", "plugin"};
+constexpr std::array foreign_work{"resource", "data", "containerSet", "plugin"};
 
 bool is_group(const argo_map& used) { return used.has("steps") || used.has("dag"); }
-bool is_work(const argo_map& used) { return used.has("container") || used.has("script"); }
+bool is_work(const argo_map& used) { return used.has("container") || used.has("script") || used.has("http"); }
 
 }  // namespace
 
-argo_flattener::argo_flattener(argo_defaults defaults, const argo_globals& globals, v1::PlanDocument& head,
-                               argo_findings& findings)
-    : defaults_(std::move(defaults)), globals_(globals), head_(head), findings_(findings) {
-  for (const field& item : items_of(defaults_.spec.find("templates"))) {
-    const field name = argo_map{item}.require("name");
-    if (!templates_.emplace(read_name(name, limits.name_bytes_max), item).second) {
-      findings_.add_mistake(name, "there is another template '" + name.node.text() + "'");
-    }
-  }
+argo_flattener::argo_flattener(argo_defaults defaults, const argo_globals& globals, argo_library& library,
+                               v1::PlanDocument& head, argo_findings& findings)
+    : defaults_(std::move(defaults)), globals_(globals), library_(library), head_(head), findings_(findings) {
+  use_templates(defaults_.spec);
 }
 
-void argo_flattener::add_entrypoint(const field& name) {
+void argo_flattener::add_entrypoint(const field& name, const std::vector<field>& artifacts) {
   std::map<std::string, argo_text> arguments;
   for (const std::string& parameter : globals_.parameters) {
     arguments[parameter] = expression("params" + member_named(parameter));
+  }
+  const auto first = templates_.find(read_text(name));
+  const auto inputs =
+      first == templates_.end() ? std::vector<field>{} : listed_in(argo_map{first->second}, "inputs", "artifacts");
+  for (const field& item : artifacts) {
+    const std::string given = read_text(argo_map{item}.require("name"));
+    const bool is_input = std::any_of(inputs.begin(), inputs.end(), [&](const field& one) {
+      return read_text(argo_map{one}.require("name")) == given;
+    });
+    if (!is_input || arguments.contains(artifact_key(given))) continue;
+    if (auto file = read_artifact(argo_map{item}, argo_scope{globals_}))
+      arguments[artifact_key(given)] = *std::move(file);
   }
   add_root(name, arguments, false);
 }
@@ -82,29 +91,33 @@ argo_step argo_flattener::add_call(const argo_map& call, const argo_scope& scope
   const bool has_hooks = call.has("onExit") || call.has("hooks");
   as.is_needed = as.is_needed || has_hooks;
   as.is_queried = as.is_queried || has_hooks;
+  // A template of another file finds its own templates there.
+  auto own_templates = call.has("templateRef") ? std::optional{templates_} : std::nullopt;
   const auto used = find_template(call, scope);
-  if (!used) return add_placeholder(call.where(), name, begin);
-  const auto loop = read_loop(call, *used, scope);
+  const auto loop = used ? read_loop(call, *used, scope) : std::nullopt;
   argo_step made;
-  if (!loop) {
+  if (!used || !loop) {
     made = add_placeholder(call.where(), name, begin);
-  } else if (loop->type == loop_kind::none || is_work(*used)) {
+  } else if (loop->type != loop_kind::list || is_work(*used)) {
     made = add_once(call, *used, *loop, scope, name, std::move(begin), as);
   } else {
     made = add_rounds(call, *used, loop->items, scope, at, std::move(begin), as);
   }
+  if (own_templates) templates_ = *std::move(own_templates);
+  if (!used) return made;
   const std::vector<std::string> hook_ends = add_hooks(call, scope, at, made);
   made.ends.insert(made.ends.end(), hook_ends.begin(), hook_ends.end());
   return made;
 }
 
-/// What the step is repeated for: of anything but a command a list that the file has. Nothing, and told, if a plan
-/// cannot do so.
+/// What the step is repeated for. Unless it is a command, items that the file has come as a list, to be written out.
+/// Nothing, and told, if a plan cannot do so.
 std::optional<argo_loop> argo_flattener::read_loop(const argo_map& call, const argo_map& used,
                                                    const argo_scope& scope) {
   try {
     argo_loop loop = read_argo_loop(call, scope);
     if (loop.type == loop_kind::none || is_work(used)) return loop;
+    if (loop.type == loop_kind::computed && is_group(used)) return loop;
     return argo_loop{loop_kind::list, written_items(loop, written_items_max), 0, 0, {}};
   } catch (const argo_unsupported& problem) {
     for (const char* key : {"withItems", "withParam", "withSequence"}) {
@@ -179,26 +192,28 @@ std::string argo_flattener::read_when(const argo_map& call, const argo_scope& sc
 
 argo_step argo_flattener::add_template(const argo_map& used, const argo_scope& scope, const std::string& name,
                                        const entry& begin, role as, const v1::FanOut* items) {
-  const auto own_name = used.find("name");
-  const std::string key = own_name ? read_text(*own_name) : used.where().path;
+  const field& where = used.where();
+  const std::string key = std::string{where.file_name} + ":" + std::to_string(where.node.line()) + ":" + where.path;
   if (std::find(open_templates_.begin(), open_templates_.end(), key) != open_templates_.end()) {
     findings_.leave_out(used.where(), "recursive templates are not supported; use 'repeat' to repeat a single step");
     return add_placeholder(used.where(), name, begin);
   }
-  if (open_templates_.size() == depth_max || steps_.size() >= flat_steps_max) {
+  if (open_templates_.size() == depth_max || steps_.size() + other_steps_ >= flat_steps_max) {
     refuse(used.where(), "the templates expand to more than " + std::to_string(flat_steps_max) +
                              " steps, or are nested deeper than " + std::to_string(depth_max));
   }
   check_template(used);
   open_templates_.push_back(key);
-  argo_step made =
-      is_group(used) ? add_group(used, scope, name, begin, as) : add_work(used, scope, name, begin, as, items);
+  argo_step made = !is_group(used)    ? add_work(used, scope, name, begin, as, items)
+                   : items == nullptr ? add_group(used, scope, name, begin, as)
+                                      : add_sub_plan(used, scope, name, begin, as, *items);
+  publish_outputs(used, made);
   open_templates_.pop_back();
   return made;
 }
 
-argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope, const std::string& name,
-                                   const entry& begin, role as, const v1::FanOut* items) {
+argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope, const std::string& name, entry begin,
+                                   role as, const v1::FanOut* items) {
   v1::PlanStepSpec step;
   argo_step made;
   if (is_work(used)) {
@@ -206,9 +221,14 @@ argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope
       findings_.leave_out(*used.find("daemon"), "daemon steps are not supported: start the service separately");
       return add_placeholder(used.where(), name, begin);
     }
-    const auto image = argo_map{used.require(used.has("script") ? "script" : "container")}.find("image");
-    if (image) images_.push_back(*image);
-    if (!read_argo_command(used, scope, findings_, head_, step)) return add_placeholder(used.where(), name, begin);
+    if (used.has("http")) {
+      read_argo_request(used, scope, findings_, step);
+    } else {
+      const auto image = argo_map{used.require(used.has("script") ? "script" : "container")}.find("image");
+      if (image) images_.push_back(*image);
+      if (!read_argo_command(used, with_paths(used, scope), findings_, head_, step))
+        return add_placeholder(used.where(), name, begin);
+    }
     read_argo_settings(used, defaults_, scope, findings_, step);
     read_argo_locks(used, scope, true, findings_, *step.mutable_task()->mutable_limits());
     if (items != nullptr) {
@@ -232,7 +252,13 @@ argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope
   made.is_optional = begin.is_optional;
   step.set_name(made.name);
   step.set_allow_failure(as.is_tolerated);
+  if (is_work(used)) {
+    read_files(used, scope, step, made);
+    read_memoize(used, scope, step);
+    wait_for_raw_artifacts(step, used.where(), begin);
+  }
   add(std::move(step), begin, used.where());
+  add_parameter_steps(used, scope, made);
   read_outputs(used, scope, made);
   return made;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "plan_files/argo/depends.hpp"
+#include "plan_files/argo/library.hpp"
 #include "plan_files/argo/loop.hpp"
 #include "plan_files/argo/work.hpp"
 
@@ -23,12 +24,13 @@ class argo_flattener {
     field origin;  // what it was made of
   };
 
-  argo_flattener(argo_defaults defaults, const argo_globals& globals, v1::PlanDocument& head, argo_findings& findings);
+  argo_flattener(argo_defaults defaults, const argo_globals& globals, argo_library& library, v1::PlanDocument& head,
+                 argo_findings& findings);
 
   /// `parallelism` of the workflow, or of the template that it begins with.
   void limit_parallel(std::uint32_t steps_max);
   /// The template that the workflow begins with; its inputs are the workflow's parameters.
-  void add_entrypoint(const field& name);
+  void add_entrypoint(const field& name, const std::vector<field>& artifacts);
   /// An exit handler: a template's name, or a hook.
   void add_exit_handler(const field& handler);
 
@@ -76,8 +78,8 @@ class argo_flattener {
                      const std::string& name, entry begin, role as);
   argo_step add_template(const argo_map& used, const argo_scope& scope, const std::string& name, const entry& begin,
                          role as, const v1::FanOut* items);
-  argo_step add_work(const argo_map& used, const argo_scope& scope, const std::string& name, const entry& begin,
-                     role as, const v1::FanOut* items);
+  argo_step add_work(const argo_map& used, const argo_scope& scope, const std::string& name, entry begin, role as,
+                     const v1::FanOut* items);
   argo_step add_placeholder(const field& origin, const std::string& name, const entry& begin);
   argo_step add_idle(const field& origin, const std::string& name, const entry& begin);
   /// Returns the steps that have ended when the hooks have.
@@ -95,6 +97,30 @@ class argo_flattener {
   std::map<std::string, argo_text> read_inputs(const argo_map& used, const std::map<std::string, argo_text>& arguments);
   void read_outputs(const argo_map& used, const argo_scope& scope, argo_step& step);
   void check_template(const argo_map& used);
+
+  /// Makes the templates of a spec those that `template` names.
+  void use_templates(const argo_map& spec);
+  void publish_outputs(const argo_map& used, const argo_step& step);
+
+  // artifacts.cpp: files.
+  /// The file that an artifact comes from; nothing if it names no source.
+  std::optional<argo_text> read_artifact(const argo_map& artifact, const argo_scope& scope);
+  argo_text add_raw_artifact(const std::string& name, const field& data, const argo_scope& scope);
+  /// An artifact in an outside store becomes a parameter of the plan.
+  argo_text add_file_parameter(const argo_map& artifact, const field& store);
+  void read_input_artifacts(const argo_map& used, const argo_values& arguments, argo_values& inputs);
+  void wait_for_raw_artifacts(const v1::PlanStepSpec& step, const field& origin, entry& begin);
+  static argo_scope with_paths(const argo_map& used, const argo_scope& scope);
+  /// A parameter that nothing reads is not collected, so that its step needs no files.
+  [[nodiscard]] bool is_parameter_used(const argo_map& parameter) const;
+  void read_files(const argo_map& used, const argo_scope& scope, v1::PlanStepSpec& step, argo_step& made);
+  /// Call right after the step has been added.
+  void add_parameter_steps(const argo_map& used, const argo_scope& scope, argo_step& made);
+  void read_memoize(const argo_map& used, const argo_scope& scope, v1::PlanStepSpec& step);
+
+  // sub_plan.cpp
+  argo_step add_sub_plan(const argo_map& used, const argo_scope& scope, const std::string& name, entry begin, role as,
+                         const v1::FanOut& items);
 
   // graph.cpp, dag.cpp: the steps of a template, and their order.
   argo_step add_group(const argo_map& used, const argo_scope& scope, const std::string& name, const entry& begin,
@@ -125,16 +151,21 @@ class argo_flattener {
   [[nodiscard]] bool calls_group(const argo_map& used) const;
   /// Makes `begin` wait for a lane, or for all of them if the step is an array. Returns the lanes.
   std::vector<std::size_t> wait_for_lanes(const field& origin, const std::string& name, bool is_array, entry& begin);
+  /// Delays a step until `skipped` has ended, which is always skipped and so does not change whether the step runs.
+  static void wait_for(const argo_step& skipped, entry& begin);
   argo_step close_group(const field& origin, const std::string& name, const std::vector<argo_step>& last,
                         const place& at, bool is_needed);
 
   argo_defaults defaults_;
   const argo_globals& globals_;
+  argo_library& library_;
   v1::PlanDocument& head_;
   argo_findings& findings_;
   std::map<std::string, field> templates_;
-  std::vector<std::string> open_templates_;  // names of those that are being written out
+  std::vector<std::string> open_templates_;  // the places of those that are being written out
   std::vector<made_step> steps_;
+  std::size_t other_steps_ = 0;         // in sub-plans and enclosing plans
+  std::vector<std::string> raw_steps_;  // that write raw artifacts
   std::set<std::string> names_;
   std::vector<field> images_;
   lanes lanes_;                       // of the template that is being written out

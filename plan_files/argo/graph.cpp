@@ -130,13 +130,15 @@ std::vector<std::size_t> argo_flattener::wait_for_lanes(const field& origin, con
     if (!is_free(lanes_.ends[lane])) earlier.insert(lanes_.ends[lane].begin(), lanes_.ends[lane].end());
   }
   if (earlier.empty()) return taken;
-  // This step is always skipped, so it delays its dependent without changing whether that runs.
-  const argo_step turn =
-      add_idle(origin, name + ".turn", {{earlier.begin(), earlier.end()}, v1::STEP_TRIGGER_ENDED, "false", true});
+  wait_for(add_idle(origin, name + ".turn", {{earlier.begin(), earlier.end()}, v1::STEP_TRIGGER_ENDED, "false", true}),
+           begin);
+  return taken;
+}
+
+void argo_flattener::wait_for(const argo_step& skipped, entry& begin) {
   if (begin.needs.empty() && begin.trigger == v1::STEP_TRIGGER_UNSPECIFIED)
     begin.trigger = v1::STEP_TRIGGER_NONE_FAILED;
-  begin.needs.push_back(turn.name);
-  return taken;
+  begin.needs.push_back(skipped.name);
 }
 
 /// A step behind the last ones, if others wait for the template.

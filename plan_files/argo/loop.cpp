@@ -123,9 +123,7 @@ argo_loop read_argo_loop(const argo_map& call, const argo_scope& scope) {
 
 std::vector<json> written_items(const argo_loop& loop, std::size_t items_max) {
   if (loop.type == loop_kind::computed) {
-    throw argo_unsupported{
-        "items that are computed at run time are supported for a single command, not for a template with several "
-        "steps"};
+    throw argo_unsupported{"items that are computed at run time are not supported for this kind of template"};
   }
   const std::size_t count =
       loop.type == loop_kind::range ? static_cast<std::size_t>(loop.last - loop.first) + 1 : loop.items.size();

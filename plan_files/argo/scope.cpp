@@ -55,6 +55,31 @@ argo_text status_of(const argo_step& step, const std::string& name) {
       {{"Succeeded", has_succeeded(step)}, {"Failed", has_failed(step)}, {"Skipped", name + ".state == 'skipped'"}});
 }
 
+argo_text find_artifact(const argo_values& in, const std::vector<std::string>& path, std::size_t first) {
+  const auto found = in.find(artifact_key(rest_of(path, first)));
+  if (found == in.end()) refuse_tag(path, "there is no artifact '" + rest_of(path, first) + "'");
+  return found->second;
+}
+
+/// [{"NAME": "value", ...}], with an object for each item.
+argo_text all_item_outputs(const std::vector<std::string>& path, const argo_step& step) {
+  if (!step.missing_outputs.empty()) refuse_tag(path, step.missing_outputs.begin()->second);
+  if (step.item_outputs.empty()) refuse_tag(path, "name one parameter");
+  std::string members;
+  for (const auto& [name, printer] : step.item_outputs)
+    members += (members.empty() ? "" : ", ") + text_literal(name) + ": " + printer + ".results[i].output";
+  return value_expression("range(" + step.item_outputs.begin()->second + ".count).map(i, {" + members + "})");
+}
+
+argo_text look_up_global_output(const std::vector<std::string>& path, const argo_globals& globals) {
+  const std::string name = rest_of(path, 3);
+  const auto found = globals.outputs->find(path[2] == "artifacts" ? artifact_key(name) : name);
+  if (found == globals.outputs->end()) refuse_tag(path, "no earlier step sets this output");
+  const std::optional<argo_text>& value = found->second;
+  if (!value) refuse_tag(path, "is set by several steps or in a loop, which is not supported");
+  return *value;
+}
+
 argo_text look_up_output(const std::vector<std::string>& path, const argo_step& step, const std::string& name) {
   const std::string& what = path.size() > 3 ? path[3] : path[2];
   if (what == "result") {
@@ -65,9 +90,12 @@ argo_text look_up_output(const std::vector<std::string>& path, const argo_step& 
     }
     refuse_tag(path, "the step runs no command, so it has no result");
   }
-  if (what == "artifacts") refuse_tag(path, "artifacts are not passed between the steps of a plan");
+  if (what == "artifacts") {
+    if (step.type == step_kind::array) refuse_tag(path, "the artifacts of a loop cannot be passed on");
+    return find_artifact(step.outputs, path, 4);
+  }
   if (what != "parameters") refuse_tag(path, "this variable is not supported");
-  if (path.size() == 4) refuse_tag(path, "name one parameter");
+  if (path.size() == 4) return all_item_outputs(path, step);
   const auto missing = step.missing_outputs.find(rest_of(path, 4));
   if (missing != step.missing_outputs.end()) refuse_tag(path, missing->second);
   return find_named(step.outputs, rest_of(path, 4), path, "output parameter");
@@ -99,6 +127,11 @@ std::string all_parameters(const std::set<std::string>& names) {
 argo_text look_up_workflow(const std::vector<std::string>& path, const argo_scope& scope) {
   const std::string what = path.size() > 1 ? path[1] : std::string{};
   const bool is_all = path.size() == 2 || (path.size() == 3 && path[2] == "json");
+  if (scope.globals.is_in_sub_plan && (what == "uid" || what == "duration" || what == "failures" || what == "outputs"))
+    refuse_tag(path, "is not supported in a template that is repeated for computed items");
+  if (what == "outputs" && path.size() > 3) return look_up_global_output(path, scope.globals);
+  if (what == "scheduledTime" && path.size() == 2 && scope.globals.is_scheduled)
+    return expression("params.scheduled_time");
   if (is_all && what == "parameters") return value_expression(all_parameters(scope.globals.parameters));
   if (is_all && what == "labels") return literal(json(scope.globals.labels).dump());
   if (is_all && what == "annotations") return literal(json(scope.globals.annotations).dump());
@@ -192,7 +225,12 @@ argo_text look_up(const std::vector<std::string>& path, const argo_scope& scope)
   if (root == "inputs" && path.size() > 2 && path[1] == "parameters") {
     return find_named(scope.inputs, rest_of(path, 2), path, "input parameter");
   }
-  if (root == "inputs" || root == "outputs") refuse_tag(path, "artifacts and pod files are not supported");
+  if (const auto file = scope.paths.find(rest_of(path, 0)); file != scope.paths.end()) {
+    argo_scope plain = scope;
+    plain.paths.clear();
+    return substitute(file->second, plain);
+  }
+  if (root == "inputs" && path.size() > 2 && path[1] == "artifacts") return find_artifact(scope.inputs, path, 2);
   if (root == "lastRetry" && scope.is_after_attempt && path.size() == 2) {
     if (path[1] == "exitCode") return value_expression("exit_code");
     if (path[1] == "status") return literal("Failed");

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +13,10 @@
 #include "plan_files/yaml/yaml_json.hpp"
 
 namespace hive::plan_files {
+
+/// Parameters by their names, and artifacts by artifact_key(). An artifact is an expression that gives a file or null.
+using argo_values = std::map<std::string, argo_text>;
+inline std::string artifact_key(const std::string& name) { return "artifacts/" + name; }
 
 /// What a step or task of the workflow has become, as others see it.
 struct argo_step {
@@ -31,7 +36,8 @@ struct argo_step {
   bool has_when = false;          // because of its own `when`
   bool is_continued = false;      // others go on after it has failed (continueOn)
   bool is_tolerated = false;      // others take care of its failure
-  std::map<std::string, argo_text> outputs;            // outputs.parameters
+  argo_values outputs;
+  std::map<std::string, std::string> item_outputs;  // of an array: the step that prints each parameter, as "steps.NAME"
   std::map<std::string, std::string> missing_outputs;  // those that a plan cannot have, and why
 };
 
@@ -44,18 +50,27 @@ struct argo_globals {
   std::map<std::string, std::string> labels;
   std::map<std::string, std::string> annotations;
   std::set<std::string> parameters;
+  bool is_scheduled = false;    // a CronWorkflow that uses the parameter scheduled_time
+  bool is_in_sub_plan = false;  // `plan` is not the workflow
+  /// The outputs with a `globalName` so far; nothing for one that several steps set.
+  std::shared_ptr<std::map<std::string, std::optional<argo_text>>> outputs =
+      std::make_shared<std::map<std::string, std::optional<argo_text>>>();
+  /// The parameters that stand for artifacts in outside stores, by where those are written.
+  std::shared_ptr<std::map<std::string, std::string>> file_parameters =
+      std::make_shared<std::map<std::string, std::string>>();
 };
 
 /// What the tags in a template can name.
 struct argo_scope {
   const argo_globals& globals;
-  std::map<std::string, argo_text> inputs = {};  // inputs.parameters
-  const argo_step_map* steps = nullptr;          // those that come before; null: none
-  std::string step_name = {};                    // of the step that uses the template
-  std::optional<json> item = {};                 // of a loop that is written out
-  bool is_in_array = false;                      // `item` is known when the plan runs
-  bool is_at_end = false;                        // in an exit handler of the workflow
-  bool is_after_attempt = false;                 // in a condition for another attempt
+  argo_values inputs = {};
+  const argo_step_map* steps = nullptr;           // those that come before; null: none
+  std::string step_name = {};                     // of the step that uses the template
+  std::optional<json> item = {};                  // of a loop that is written out
+  bool is_in_array = false;                       // `item` is known when the plan runs
+  bool is_at_end = false;                         // in an exit handler of the workflow
+  bool is_after_attempt = false;                  // in a condition for another attempt
+  std::map<std::string, std::string> paths = {};  // by tag, such as inputs.artifacts.NAME.path
 };
 
 /// The condition under which it has succeeded.

@@ -1,29 +1,42 @@
 #include "base/nearest_name.hpp"
 #include "plan_files/argo/flattener.hpp"
+#include "plan_files/argo/pods.hpp"
+#include "plan_files/default_limits.hpp"
 
 namespace hive::plan_files {
 namespace {
 
 using step_kind = argo_step::kind;
 
-const argo_keys template_keys = {"container", "script",        "steps",
-                                 "dag",       "suspend",       "inputs",
-                                 "outputs",   "retryStrategy", "activeDeadlineSeconds",
-                                 "timeout",   "nodeSelector",  "parallelism",
-                                 "failFast",  "daemon",        "synchronization"};
-
-/// Parameters under `arguments`, `inputs` or `outputs`.
-std::vector<field> parameters_of(const argo_map& from, const char* key) {
-  const auto list = from.find(key);
-  return list ? items_of(argo_map{*list}.find("parameters")) : std::vector<field>{};
-}
+const argo_keys template_keys = {"container",     "script",        "steps",
+                                 "dag",           "suspend",       "inputs",
+                                 "outputs",       "retryStrategy", "activeDeadlineSeconds",
+                                 "timeout",       "nodeSelector",  "parallelism",
+                                 "failFast",      "daemon",        "synchronization",
+                                 "http",          "memoize",       "podSpecPatch",
+                                 "resourceClaims"};
 
 }  // namespace
 
+void argo_flattener::use_templates(const argo_map& spec) {
+  templates_.clear();
+  for (const field& item : items_of(spec.find("templates"))) {
+    const field name = argo_map{item}.require("name");
+    if (!templates_.emplace(read_name(name, limits.name_bytes_max), item).second) {
+      findings_.add_mistake(name, "there is another template '" + name.node.text() + "'");
+    }
+  }
+}
+
 std::optional<argo_map> argo_flattener::find_template(const argo_map& call, const argo_scope& scope) {
   if (const auto here = call.find("inline")) return argo_map{*here};
-  if (call.has("templateRef")) return std::nullopt;  // told with the other keys
-  const field name = call.require("template");
+  const auto reference = call.find("templateRef");
+  if (reference) {
+    const auto spec = library_.find_spec(argo_map{*reference}, findings_);
+    if (!spec) return std::nullopt;
+    use_templates(*spec);
+  }
+  const field name = (reference ? argo_map{*reference} : call).require("template");
   const argo_text text = read_argo_text(name, scope, findings_);
   if (!is_constant(text)) {
     findings_.leave_out(name, "the template name must be a constant");
@@ -40,7 +53,7 @@ std::optional<argo_map> argo_flattener::find_template(const argo_map& call, cons
 
 std::map<std::string, argo_text> argo_flattener::read_arguments(const argo_map& call, const argo_scope& scope) {
   std::map<std::string, argo_text> arguments;
-  for (const field& item : parameters_of(call, "arguments")) {
+  for (const field& item : listed_in(call, "arguments", "parameters")) {
     const argo_map parameter{item};
     const std::string name = read_text(parameter.require("name"));
     if (const auto value = parameter.find("value")) {
@@ -59,6 +72,11 @@ std::map<std::string, argo_text> argo_flattener::read_arguments(const argo_map& 
       findings_.leave_out(*formula, problem.why);
     }
   }
+  for (const field& item : listed_in(call, "arguments", "artifacts")) {
+    const argo_map artifact{item};
+    if (auto file = read_artifact(artifact, scope))
+      arguments[artifact_key(read_text(artifact.require("name")))] = *std::move(file);
+  }
   return arguments;
 }
 
@@ -66,7 +84,7 @@ std::map<std::string, argo_text> argo_flattener::read_inputs(const argo_map& use
                                                              const std::map<std::string, argo_text>& arguments) {
   std::map<std::string, argo_text> inputs;
   const argo_scope global{globals_};
-  for (const field& item : parameters_of(used, "inputs")) {
+  for (const field& item : listed_in(used, "inputs", "parameters")) {
     const argo_map parameter{item};
     const std::string name = read_text(parameter.require("name"));
     const auto given = arguments.find(name);
@@ -84,13 +102,15 @@ std::map<std::string, argo_text> argo_flattener::read_inputs(const argo_map& use
       inputs[name] = {};
     }
   }
+  read_input_artifacts(used, arguments, inputs);
   return inputs;
 }
 
 void argo_flattener::read_outputs(const argo_map& used, const argo_scope& scope, argo_step& step) {
-  for (const field& item : parameters_of(used, "outputs")) {
+  for (const field& item : listed_in(used, "outputs", "parameters")) {
     const argo_map parameter{item};
     const std::string name = read_text(parameter.require("name"));
+    if (step.outputs.contains(name) || step.missing_outputs.contains(name)) continue;  // it comes from a file
     const auto source = parameter.find("valueFrom");
     const argo_map from = source ? argo_map{*source} : argo_map{};
     if (step.type == step_kind::approval && from.has("supplied")) {
@@ -100,8 +120,7 @@ void argo_flattener::read_outputs(const argo_map& used, const argo_scope& scope,
     const auto tag = from.find("parameter");
     const auto formula = from.find("expression");
     if (!tag && !formula) {
-      step.missing_outputs[name] =
-          "output parameters from files are not supported; print the value, and use outputs.result";
+      step.missing_outputs[name] = "only 'path', 'parameter' and 'expression' are supported under 'valueFrom'";
       continue;
     }
     try {
@@ -111,23 +130,43 @@ void argo_flattener::read_outputs(const argo_map& used, const argo_scope& scope,
       step.missing_outputs[name] = problem.why;
     }
   }
+  if (step.type != step_kind::group) return;
+  for (const field& item : listed_in(used, "outputs", "artifacts")) {
+    const argo_map artifact{item};
+    const std::string name = read_text(artifact.require("name"));
+    if (artifact.has("from") || artifact.has("fromExpression")) {
+      step.outputs[artifact_key(name)] = read_artifact(artifact, scope).value_or(expression("null"));
+    } else {
+      findings_.leave_out(item, "the artifact '" + name + "' needs 'from' or 'fromExpression'");
+    }
+  }
+}
+
+void argo_flattener::publish_outputs(const argo_map& used, const argo_step& step) {
+  for (const char* list : {"parameters", "artifacts"}) {
+    const auto key_of = [&](const field& name) {
+      return std::string_view{list} == "artifacts" ? artifact_key(read_text(name)) : read_text(name);
+    };
+    for (const field& item : listed_in(used, "outputs", list)) {
+      const argo_map output{item};
+      const auto global_name = output.find("globalName");
+      if (!global_name) continue;
+      const auto value = step.outputs.find(key_of(output.require("name")));
+      const auto [published, is_first] = globals_.outputs->try_emplace(key_of(*global_name));
+      const bool is_single =
+          is_first && value != step.outputs.end() && step.type != step_kind::array && !globals_.is_in_sub_plan;
+      published->second = is_single ? std::optional{value->second} : std::nullopt;
+    }
+  }
 }
 
 /// Tells what of a template no plan can say, whatever uses it.
 void argo_flattener::check_template(const argo_map& used) {
   used.check_keys(template_keys, findings_);
-  if (const auto cache = used.find("memoize")) {
-    findings_.add_notice(*cache, "results are not cached: the step runs every time");
-  }
-  for (const char* key : {"inputs", "outputs"}) {
-    const auto list = used.find(key);
-    const auto artifacts = list ? argo_map{*list}.find("artifacts") : std::nullopt;
-    for (const field& item : items_of(artifacts)) {
-      const auto name = argo_map{item}.find("name");
-      findings_.leave_out(item, "the artifact" + (name ? " '" + read_text(*name) + "'" : std::string{}) +
-                                    ": files are not passed between steps; print the data that the next step needs");
-    }
-  }
+  check_pod_resources(used, findings_);
+  if (const auto cache = used.find("memoize");
+      cache && !used.has("container") && !used.has("script") && !used.has("http"))
+    findings_.leave_out(*cache, "is supported for a single command, not for a template with several steps");
 }
 
 }  // namespace hive::plan_files

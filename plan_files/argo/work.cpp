@@ -155,12 +155,11 @@ void read_retry(const field& where, argo_scope scope, argo_findings& findings, v
 
 void read_selector(const field& where, const argo_scope& scope, argo_findings& findings, v1::TaskSpec& task) {
   for (const auto& [name, value] : read_entries(where)) {
-    const auto text = read_constant(value, scope, findings);
-    const bool is_always = name == "kubernetes.io/os" && text == "linux";  // all workers are
-    if (!text || is_always) continue;
+    const std::string text = as_template(read_argo_text(value, scope, findings));
+    if (name == "kubernetes.io/os" && text == "linux") continue;  // all workers are
     v1::Label& label = *task.add_worker_selector();
     label.set_key(name);
-    label.set_value(*text);
+    label.set_value(text);
   }
 }
 
@@ -223,6 +222,32 @@ bool read_argo_command(const argo_map& from, const argo_scope& scope, argo_findi
   step.mutable_task()->set_type(process_type);
   step.mutable_task()->set_payload(payload.dump());
   return true;
+}
+
+void read_argo_request(const argo_map& from, const argo_scope& scope, argo_findings& findings, v1::PlanStepSpec& step) {
+  const argo_map request{from.require("http")};
+  request.check_keys({"url", "method", "headers", "body", "timeoutSeconds"}, findings);
+  const auto text_of = [&](const field& where) { return as_template(read_argo_text(where, scope, findings)); };
+  const auto timeout = request.find("timeoutSeconds");
+  std::vector<std::string> words{
+      "curl",    "--silent",    "--show-error", "--fail",     "--location",
+      "--proto", "=http,https", "--globoff",    "--max-time", timeout ? text_of(*timeout) : "30"};
+  const auto method = request.find("method");
+  const auto body = request.find("body");
+  const std::string verb = method ? text_of(*method) : "GET";
+  if (verb == "HEAD") findings.leave_out(request.require("method"), "HEAD is not supported");
+  if (verb != (body ? "POST" : "GET")) words.insert(words.end(), {"--request", verb});
+  if (body) words.insert(words.end(), {"--data-raw", text_of(*body), "--header", "Content-Type:"});
+  for (const field& item : items_of(request.find("headers"))) {
+    const argo_map header{item};
+    header.check_keys({"value"}, findings);
+    if (const auto value = header.find("value"))
+      words.insert(words.end(), {"--header", read_text(header.require("name")) + ": " + text_of(*value)});
+  }
+  words.insert(words.end(), {"--url", text_of(request.require("url"))});
+  step.mutable_task()->set_type(process_type);
+  step.mutable_task()->set_payload(json{{"argv", words}}.dump());
+  findings.add_notice(request.where(), "the request is sent with curl, which the workers need");
 }
 
 void read_argo_settings(const argo_map& from, const argo_defaults& defaults, const argo_scope& scope,

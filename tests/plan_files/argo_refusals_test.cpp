@@ -16,8 +16,8 @@ TEST_CASE("all that a plan cannot say is told at once, in the order of lines") {
   const lines expected{"w.yaml:6: spec.podSpecPatch: is not supported: steps do not run in pods",
                        "w.yaml:16: spec.templates[1].container.volumeMounts: volumes are not supported: the command "
                        "uses the worker's file system",
-                       "w.yaml:19: spec.templates[1].outputs.artifacts[0]: the artifact 'report': files are not passed "
-                       "between steps; print the data that the next step needs",
+                       "w.yaml:19: spec.templates[1].outputs.artifacts[0]: the artifact 'report': the command must "
+                       "name /r, because the file is moved into the step's folder",
                        "w.yaml:21: spec.templates[2].resource: resource templates are not supported: call kubectl in a "
                        "container template"};
   CHECK(refusal_of(text) == expected[0] + "\n" + expected[1] + "\n" + expected[2] + "\n" + expected[3]);
@@ -54,10 +54,10 @@ TEST_CASE("templates that use themselves, and loops that only a running plan kno
         "w.yaml:7: spec.templates[0]: recursive templates are not supported; use 'repeat' to repeat a single step");
   CHECK(refusal_of(workflow("  - name: main\n    steps:\n    - - {name: a, template: echo}\n"
                             "    - - {name: b, template: inner, withParam: '{{steps.a.outputs.result}}'}\n"
-                            "  - name: inner\n    steps: [[{name: x, template: echo}]]\n" +
+                            "  - name: inner\n    suspend: {}\n" +
                             echo)) ==
-        "w.yaml:10: spec.templates[0].steps[1][0].withParam: items that are computed at run time are supported for a "
-        "single command, not for a template with several steps");
+        "w.yaml:10: spec.templates[0].steps[1][0].withParam: items that are computed at run time are not supported for "
+        "this kind of template");
 }
 
 TEST_CASE("mistakes are refused with their lines, also when parts may be left out") {
