@@ -114,6 +114,28 @@ def test_the_grid_has_a_column_for_each_step_of_any_version_and_forgets_purged_r
     assert next(one for one in client.list_definitions() if one.name == "grid").last_run.plan_id == old.plan_id
 
 
+def test_targets_and_a_title_apply_to_one_run_and_the_last_target_gives_the_result(node):
+    client = node.client
+    text = "steps: [{name: a}, {name: b, type: nobody}]"
+    client.define_plan("parts.yaml", text=text, includes={})
+    assert client.check_plan_file("parts.yaml", text=text, includes={}).step_count == 2
+    for plan in (
+        client.run_definition("parts", targets=["a"], title="only a"),
+        client.submit_plan_file("parts.yaml", text=text, includes={}, targets=["a"], title="only a"),
+    ):
+        assert plan.result(30) is None
+        assert client.get_task(plan.plan_id).title == "only a"
+    newest = client.run_definition("parts")
+    assert [one.plan_id for one in client.list_definition_runs("parts", limit=1)] == [newest.plan_id]
+    client.define_plan("single.yaml", text="steps: [{name: a, type: by-hand}]\nfinally: [{name: z}]")
+    assert len(client.list_definitions(limit=1)) == 1
+    single = client.run_definition("single")
+    step = client.get_plan_steps(single.plan_id)[0].id
+    client.update_task_status(step, "running")
+    client.update_task_status(step, "completed", result=7)
+    assert single.result(30) == 7
+
+
 def test_a_large_definition_runs_but_cannot_be_scheduled(node):
     node.client.define_plan("large.yaml", text="steps:\n" + "".join(f"- name: s{n}\n" for n in range(1001)))
     assert node.client.run_definition("large").step_count == 1001
