@@ -132,7 +132,7 @@ def test_targets_and_a_title_apply_to_one_run_and_the_last_target_gives_the_resu
     single = client.run_definition("single")
     step = client.get_plan_steps(single.plan_id)[0].id
     client.update_task_status(step, "running")
-    client.update_task_status(step, "completed", result=7)
+    ask(node, "PATCH", f"/tasks/{step}", {"state": "completed", "result": 7})
     assert single.result(30) == 7
 
 
