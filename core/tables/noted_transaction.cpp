@@ -14,6 +14,7 @@ std::optional<std::string_view> noted_transaction::get(table where, std::string_
   if (is_bulky(where) && changes_.is_erased(where, key)) return std::nullopt;
   const auto value = inner_.get(where, key);
   if (value) changes_.remember(where, key, *value);
+  if (!value && where == table::idempotency) free_key_.emplace().bytes(key);
   return value;
 }
 
@@ -32,6 +33,8 @@ void noted_transaction::scan_back(table where, std::string_view before, const sc
 }
 
 void noted_transaction::put(table where, std::string_view key, std::string_view value) {
+  if (is_plain_index(where) || (where == table::idempotency && free_key_ && free_key_->view() == key))
+    return insert(where, key, value);
   if (is_put_once(where)) {
     changes_.note_new(where, key);
   } else {
@@ -79,6 +82,7 @@ bool noted_transaction::erase(table where, std::string_view key) {
 }
 
 void noted_transaction::digest_put(table where, std::string_view key, std::string_view value) {
+  if (where == table::idempotency) free_key_.reset();
   changes_.count_row();
   if (digest_ == nullptr) return;
   digest_->add(static_cast<std::uint64_t>(where));

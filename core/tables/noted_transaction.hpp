@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "core/tables/content_hash.hpp"
+#include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
 #include "core/tables/undo_log.hpp"
 
@@ -37,6 +38,8 @@ class noted_transaction final : public table_transaction {
   undo_log& changes_;
   content_hash* digest_;
   bool skips_wording_;
+  /// The idempotency key that get() last found free, and that nobody has written since: put() need not look again.
+  mutable std::optional<core::key> free_key_;
 };
 
 }  // namespace hive::core

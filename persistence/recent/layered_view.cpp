@@ -51,8 +51,8 @@ std::optional<std::string_view> layered_view::get_older(core::table where, std::
   return row->is_erased ? std::nullopt : std::optional{row->value()};
 }
 
-void layered_view::put(core::table where, std::string_view key, std::string_view value) {
-  recent_.newer.table->put(recent_.newer.rows, where, key, value);
+void layered_view::put(core::table where, std::string_view key, std::string_view value, bool is_new) {
+  recent_.newer.table->put(recent_.newer.rows, where, key, value, is_new);
   if (gaps_ != nullptr) gaps_->note_put(where, key);
 }
 
@@ -60,7 +60,7 @@ bool layered_view::erase(core::table where, std::string_view key) {
   layer& newer = recent_.newer;
   const recent_row* row = find_row(newer.rows.root(where), key);
   if (row != nullptr && row->is_erased) return false;
-  const auto older = get_older(where, key);
+  const auto older = row != nullptr && row->hides_nothing ? std::nullopt : get_older(where, key);
   if (row == nullptr && !older) return false;
   newer.rows.erased_bytes += file_bytes_of(key, row == nullptr ? *older : row->value());
   // What came and goes between two checkpoints leaves nothing behind: a scan of a queue would pass all its marks.

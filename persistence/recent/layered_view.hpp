@@ -44,7 +44,8 @@ class layered_view {
   [[nodiscard]] layer& newer() { return recent_.newer; }
   [[nodiscard]] const layer& newer() const { return recent_.newer; }
 
-  void put(core::table where, std::string_view key, std::string_view value);
+  /// `is_new`: the caller knows that the table does not have the key.
+  void put(core::table where, std::string_view key, std::string_view value, bool is_new = false);
   /// True if the key was there.
   bool erase(core::table where, std::string_view key);
 

@@ -78,6 +78,11 @@ class logged_store::transaction final : public write_transaction {
     changing_view().put(where, key, value);
     record_.put(where, key, value);
   }
+  void insert(core::table where, std::string_view key, std::string_view value) override {
+    check_key(where, key);
+    changing_view().put(where, key, value, /*is_new=*/true);
+    record_.put(where, key, value);
+  }
   bool erase(core::table where, std::string_view key) override {
     if (!changing_view().erase(where, key)) return false;
     record_.erase(where, key);
@@ -144,6 +149,7 @@ logged_store::logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file
       file_(std::move(file)),
       id_(file_->redo().id != 0 ? file_->redo().id : system_random() | 1U),
       writes_through_(options.writes_through),
+      checkpoint_interval_(options.checkpoint_interval),
       log_(options.folder, id_),
       mark_(options.folder, id_) {}
 

@@ -76,6 +76,7 @@ class logged_store final : public store {
   std::unique_ptr<lmdb_file> file_;
   const std::uint64_t id_;  // of the redo log
   const bool writes_through_;
+  const std::chrono::milliseconds checkpoint_interval_;
   redo_log log_;
   commit_mark mark_;
   std::optional<lmdb_snapshot> reader_;  // of the write transaction

@@ -7,8 +7,6 @@
 namespace hive::persistence {
 namespace {
 
-/// Rows wait so long for a checkpoint. Longer means fewer writes of the same page, and slower searches in memory.
-constexpr std::chrono::milliseconds checkpoint_interval{200};
 constexpr std::chrono::milliseconds failure_pause{250};
 
 }  // namespace
@@ -60,7 +58,7 @@ result<void> logged_store::write_rows(const layer& rows) {
 void logged_store::wait_for_work(std::unique_lock<std::mutex>& lock) {
   while (!is_stopping_ && recent_.older.table == nullptr) {
     const bool has_changes = recent_.newer.rows.changes > 0;
-    const auto due = changed_at_ + checkpoint_interval;
+    const auto due = changed_at_ + checkpoint_interval_;
     if (has_changes && (is_wanted_ || clock::now() >= due)) return;
     if (has_changes) {
       changed_.wait_until(lock, due);

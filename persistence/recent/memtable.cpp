@@ -55,10 +55,11 @@ const recent_row* find_row(const recent_row* root, const recent_key& key) {
   return nullptr;
 }
 
-void memtable::put(recent_rows& rows, core::table where, std::string_view key, std::string_view value) {
+void memtable::put(recent_rows& rows, core::table where, std::string_view key, std::string_view value, bool is_new) {
   recent_row*& root = enter(rows, where);
   const std::string_view kept = keep(value);
   recent_row& row = insert(root, key);
+  if (is_new && !row.is_erased) row.hides_nothing = true;
   row.is_erased = false;
   row.value_begin = kept.data();
   row.value_bytes = static_cast<std::uint32_t>(kept.size());
@@ -69,13 +70,14 @@ void memtable::put(recent_rows& rows, core::table where, std::string_view key, s
 void memtable::mark_erased(recent_rows& rows, core::table where, std::string_view key) {
   recent_row& row = insert(enter(rows, where), key);
   row.is_erased = true;
+  row.hides_nothing = false;
   row.value_bytes = 0;
   ++rows.changes;
 }
 
 void memtable::remove(recent_rows& rows, core::table where, std::string_view key) {
   recent_row*& root = enter(rows, where);
-  if (find_row(root, key) != nullptr) root = cut(root, key);
+  root = cut(root, key);
   ++rows.changes;
 }
 
@@ -126,6 +128,7 @@ recent_row& memtable::insert(recent_row*& root, const recent_key& key) {
 }
 
 recent_row* memtable::cut(recent_row* root, const recent_key& key) {
+  if (root == nullptr) return nullptr;
   const int order = compare(key, *root);
   if (order == 0) return join(root->left, root->right);
   root = own(root);

@@ -36,6 +36,7 @@ struct alignas(64) recent_row {
   std::uint32_t value_bytes = 0;
   std::uint16_t key_bytes = 0;
   bool is_erased = false;
+  bool hides_nothing = false;  // the layers below are known to have no row of this key
   std::uint32_t priority = 0;  // of its place in the tree
   std::uint32_t transaction = 0;
 
@@ -74,7 +75,8 @@ class memtable {
 
   /// What is in `rows` of earlier transactions is left alone from now on.
   void begin() { ++transaction_; }
-  void put(recent_rows& rows, core::table where, std::string_view key, std::string_view value);
+  /// `is_new`: the key has no row, here or in the layers below.
+  void put(recent_rows& rows, core::table where, std::string_view key, std::string_view value, bool is_new = false);
   /// Leaves a mark, which hides older rows of this key.
   void mark_erased(recent_rows& rows, core::table where, std::string_view key);
   /// Takes the row itself away. Does nothing if there is none.

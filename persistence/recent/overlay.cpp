@@ -13,6 +13,11 @@ void overlay::put(core::table where, std::string_view key, std::string_view valu
   view_.put(where, key, value);
 }
 
+void overlay::insert(core::table where, std::string_view key, std::string_view value) {
+  check_key(where, key);
+  view_.put(where, key, value, /*is_new=*/true);
+}
+
 void overlay::write_to(core::table_transaction& target) const {
   for (std::size_t i = 0; i < core::table_count; ++i) {
     const auto where = static_cast<core::table>(i);
@@ -20,6 +25,8 @@ void overlay::write_to(core::table_transaction& target) const {
     for (const recent_row* row = cursor.row(); row != nullptr; cursor.next(), row = cursor.row()) {
       if (row->is_erased) {
         target.erase(where, row->key());
+      } else if (row->hides_nothing) {
+        target.insert(where, row->key(), row->value());
       } else {
         target.put(where, row->key(), row->value());
       }

@@ -35,6 +35,7 @@ class overlay final : public core::table_transaction {
   [[nodiscard]] std::uint64_t size(core::table where) const override { return view_.size(where); }
   /// Refuses the keys that a store refuses: what is taken here can be written there.
   void put(core::table where, std::string_view key, std::string_view value) override;
+  void insert(core::table where, std::string_view key, std::string_view value) override;
   bool erase(core::table where, std::string_view key) override { return view_.erase(where, key); }
 
  private:

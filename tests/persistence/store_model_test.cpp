@@ -40,7 +40,11 @@ class model_run {
       }
       default: {
         const auto value = some_value();
-        writer.put(where, name, value);
+        if (!model.get(where, name) && pick(2) == 0) {
+          writer.insert(where, name, value);
+        } else {
+          writer.put(where, name, value);
+        }
         model.put(where, name, value);
       }
     }

@@ -47,6 +47,10 @@ class counting_tables final : public table_transaction {
     if (is_plain_index(where) && !value.empty()) is_index_broken_ = true;
     tables_.put(where, at, value);
   }
+  void insert(table where, std::string_view at, std::string_view value) override {
+    if (tables_.get(where, at)) is_index_broken_ = true;
+    put(where, at, value);
+  }
   void replace(table where, std::string_view at, std::string_view value) override {
     ++writes_;
     if (!tables_.get(where, at)) is_index_broken_ = true;
