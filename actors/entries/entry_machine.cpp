@@ -42,7 +42,9 @@ v1::CommandBatch read_batch(std::uint64_t index, std::string_view payload) {
 
 }  // namespace
 
-entry_machine::entry_machine(service_context_ptr context) : context_(std::move(context)), machine_(context_->limits) {}
+entry_machine::entry_machine(service_context_ptr context) : context_(std::move(context)), machine_(context_->limits) {
+  if (!context_->config.cluster.is_on()) machine_.skip_digest();
+}
 
 result<void> entry_machine::load() try {
   is_loaded_ = false;

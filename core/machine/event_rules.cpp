@@ -1,6 +1,8 @@
 #include <algorithm>
 
 #include "core/machine/rules.hpp"
+#include "core/records/event_rows.hpp"
+#include "core/time/event_purge.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -85,23 +87,22 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
 
 void on_event_retention(context& on, bool is_extra) {
   const core_limits& limits = on.state.limits;
-  meta_values& meta = on.state.meta;
+  const meta_values& meta = on.state.meta;
   const std::uint64_t batch = std::uint64_t{limits.purge_batch_max} * (on.has_level_19() ? events_per_purged_task : 1);
-  std::uint64_t kept_from = meta.first_event;
-  on.tables.scan(table::event, key{}.u64(meta.first_event), [&](std::string_view at, std::string_view bytes) {
-    v1::Event event;
-    if (!event.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      throw table_error(errc::data_loss, "event " + std::to_string(read_u64(at, 0)) + " cannot be read");
-    }
-    const bool is_too_many = meta.next_event - event.seq() > limits.events_max;
-    // The extra timer never empties the table: the hourly one, which is armed as well, would not know.
-    const bool is_too_old = !is_extra && purge_due(on, event.time_unix_ms(), limits.event_retention_ms) <= on.now;
-    if (!is_too_old && !is_too_many) return false;
-    kept_from = event.seq() + 1;
-    return kept_from - meta.first_event < batch;
-  });
-  const bool is_more = kept_from - meta.first_event >= batch;
-  for (; meta.first_event < kept_from; ++meta.first_event) on.tables.erase(table::event, key{}.u64(meta.first_event));
+  const std::uint64_t batch_end = meta.first_event + batch;
+  const std::uint64_t excess_end = meta.next_event - std::min<std::uint64_t>(meta.next_event, limits.events_max);
+  std::uint64_t kept_from = std::clamp(excess_end, meta.first_event, batch_end);
+  // The extra timer never empties the table: the hourly one, which is armed as well, would not know.
+  if (!is_extra) {
+    scan_events(on.tables, kept_from, [&](const v1::Event& event) {
+      if (kept_from == batch_end || purge_due(on, event.time_unix_ms(), limits.event_retention_ms) > on.now)
+        return false;
+      kept_from = event.seq() + 1;
+      return true;
+    });
+  }
+  const bool is_more = kept_from >= batch_end;
+  purge_events_before(on, kept_from);
   const std::uint64_t id = is_extra ? 1 : 0;
   if (is_more) {
     arm_timer(on, on.now, timer_kind::event_retention, id);

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <exception>
 #include <new>
+#include <span>
 
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
+#include "core/machine/event_writer.hpp"
 #include "core/machine/rules.hpp"
 #include "core/tables/noted_transaction.hpp"
 
@@ -91,6 +93,16 @@ void note_failed_rule(context& on, const v1::Command& command, std::string_view 
 struct machine::state : machine_state {
   std::optional<std::string> failed_at;
   bool skips_digest = false;
+  event_writer events;
+
+  /// Makes table::event follow a command that has succeeded. `before`: the numbers as they were before it.
+  void store_events(const meta_values& before, effects& out, table_transaction& tables, content_hash* digest) {
+    if (meta.rules_level < level_20) return;
+    events.append(std::span{out.events}.last(meta.next_event - before.next_event), tables, digest);
+    if (meta.first_event == before.first_event) return;
+    events.erase_before(meta.first_event, tables);
+    if (digest != nullptr) digest->add(meta.first_event);
+  }
 };
 
 machine::machine(core_limits limits, std::uint16_t shard) : state_(std::make_unique<state>()) {
@@ -112,6 +124,7 @@ result<void> machine::load(const table_reader& tables) {
     state_->meta = load_meta(tables);
     check_level(state_->meta.rules_level);
     state_->stored_meta = state_->meta;
+    state_->events.load(tables);
     state_->gaps = load_gaps(tables);
     state_->next_schedule.reset();
     state_->counters.load(tables);
@@ -135,16 +148,19 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   state_->failed_at.reset();
   state_->changed_workers.clear();
   state_->counters.begin_changes();
-  content_hash digest{meta.digest};
-  const bool is_digested = meta.digest != 0;
-  noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, meta.rules_level >= level_20);
-  const wording_scope wording{meta.rules_level < level_20};
+  const bool has_level_20 = meta.rules_level >= level_20;
+  const bool is_digested = has_level_20 ? !state_->skips_digest : meta.digest != 0;
+  content_hash digest = meta.digest != 0 ? content_hash{meta.digest} : content_hash{};
+  if (command.has_tick()) state_->events.flush(tables);  // retention reads the events
+  noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, has_level_20);
+  const wording_scope wording{!has_level_20};
   context on{*state_, noted, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
   on.has_small_budget = command.has_small_budget();
   try {
     v1::Outcome outcome = apply_command(on, command);
     state_->undo.finish(tables);
-    if (is_digested) state_->meta.digest = digest.value();
+    state_->store_events(meta, out, tables, is_digested ? &digest : nullptr);
+    if (state_->undo.rows() != 0) state_->meta.digest = is_digested ? digest.value() : 0;
     // Each level starts a new digest, because levels differ in what they include.
     if (state_->meta.rules_level != meta.rules_level) state_->meta.digest = content_hash{}.value();
     if (is_ok(outcome.status()) && !outcome.is_replay()) state_->meta.applied_time = on.now;
@@ -172,13 +188,16 @@ const std::optional<std::string>& machine::failed_at() const { return state_->fa
 
 void machine::skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out) {
   context on{*state_, tables, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
+  const meta_values before = state_->meta;
   note_failed_rule(on, command, timer);
+  state_->store_events(before, out, tables, nullptr);
 }
 
 std::uint64_t machine::rows_written() const { return state_->undo.rows(); }
 
 void machine::flush(table_transaction& tables) {
   state_->counters.flush(tables);
+  state_->events.flush(tables);
   if (state_->meta == state_->stored_meta) return;
   for (const meta_row& row : meta_rows) {
     const std::uint64_t value = row.get(state_->meta);

@@ -7,6 +7,7 @@
 #include "core/files/file_uses.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tasks/annotations.hpp"
+#include "core/time/retention.hpp"
 
 namespace hive::core {
 namespace {
@@ -191,7 +192,11 @@ event_seq seal_newest_event(context& on) {
   event.set_seq(seq.value);
   event.set_time_unix_ms(on.now);
   if (!on.by.empty()) event.set_by(std::string{on.by});
-  append_message(on, table::event, key{}.u64(seq.value), event);
+  if (on.has_level_20()) {
+    on.state.undo.count_row();  // the event_writer stores it when the command has succeeded
+  } else {
+    append_message(on, table::event, key{}.u64(seq.value), event);
+  }
   return seq;
 }
 
@@ -262,6 +267,7 @@ std::int64_t purge_due(const context& on, std::int64_t since_unix_ms, std::int64
 }
 
 void arm_timer(context& on, std::int64_t due_unix_ms, timer_kind kind, std::uint64_t id, std::string_view value) {
+  if (kind == timer_kind::retention && on.has_level_20()) return arm_retention(on, due_unix_ms, task_id{id});
   on.tables.put(table::timer, timer_key(due_unix_ms, kind, id), value);
 }
 

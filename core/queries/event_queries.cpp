@@ -2,6 +2,7 @@
 
 #include "base/utf8.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_rows.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive::core {
@@ -161,15 +162,9 @@ result<v1::ReadEventsResponse> read_events(const table_reader& tables, const v1:
   // Where the table is empty because all was purged, the numbering still says what has been.
   const auto next = tables.get(table::meta, "next_event");
   response.set_last_seq(next && read_u64(*next, 0) > 0 ? read_u64(*next, 0) - 1 : 0);
-  tables.scan_back(table::event, "", [&](std::string_view seq, std::string_view) {
-    response.set_last_seq(read_u64(seq, 0));
-    return false;
-  });
-  std::uint64_t first = response.last_seq() + 1;
-  tables.scan(table::event, "", [&](std::string_view seq, std::string_view) {
-    first = read_u64(seq, 0);
-    return false;
-  });
+  const event_span stored = stored_events(tables);
+  if (stored.count() != 0) response.set_last_seq(stored.end - 1);
+  const std::uint64_t first = stored.count() != 0 ? stored.first : response.last_seq() + 1;
   if (request.after_seq() >= response.last_seq()) return response;
   // 0 is no event that somebody has seen, but the start of what is kept.
   if (request.after_seq() != 0 && request.after_seq() + 1 < first) {
@@ -180,20 +175,16 @@ result<v1::ReadEventsResponse> read_events(const table_reader& tables, const v1:
   }
   std::uint32_t looked_at = 0;
   std::size_t bytes = 0;
-  tables.scan(table::event, key{}.u64(request.after_seq() + 1), [&](std::string_view seq, std::string_view value) {
+  scan_events(tables, request.after_seq() + 1, [&](v1::Event& event) {
     if (looked_at == events_looked_at_max || response.events_size() == static_cast<int>(*limit)) return false;
-    v1::Event event;
-    if (!event.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-      throw table_error(errc::data_loss,
-                        "table event: event " + std::to_string(read_u64(seq, 0)) + " cannot be parsed");
-    }
+    const std::uint64_t seq = event.seq();
     if (is_match(request.filter(), event)) {
-      bytes += value.size();
+      bytes += event.ByteSizeLong();
       if (response.events_size() > 0 && bytes > answer_bytes_max) return false;
       *response.add_events() = std::move(event);
     }
     ++looked_at;
-    response.set_cursor(read_u64(seq, 0));
+    response.set_cursor(seq);
     return true;
   });
   return response;

@@ -5,15 +5,17 @@
 
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/retention_rows.hpp"
 #include "hive/v1/array.pb.h"
 
 namespace hive::core {
 namespace {
 
 constexpr std::size_t timers_max = 10'000;
+constexpr std::size_t timer_key_bytes = 17;
 constexpr std::size_t tasks_max = 1'000;
 /// Of a task's rows in indexes, and of its events.
-constexpr std::uint64_t small_rows_bytes = 500;
+constexpr std::uint64_t small_rows_bytes = 200;
 constexpr std::uint64_t samples_max = 10;
 
 std::uint64_t value_bytes(const table_reader& tables, table where, std::uint64_t id) {
@@ -57,12 +59,11 @@ bool can_be_purged(const table_reader& tables, std::uint64_t id, const v1::TaskS
 }
 
 /// The timer of an end before the last one: the task was retried, and has another timer further on.
-bool is_outdated(const table_reader& tables, std::string_view timer, const v1::TaskStatus& status,
+bool is_outdated(const table_reader& tables, std::string_view timer, std::uint64_t id, const v1::TaskStatus& status,
                  std::int64_t retention_ms) {
   const std::int64_t due = status.finished_unix_ms() + retention_ms;
-  const key last = timer_key(due, timer_kind::retention, read_u64(timer, 9));
-  // Without that row the retention has become longer since the task ended.
-  return timer < std::string_view{last} && tables.get(table::timer, last);
+  // Without that timer the retention has become longer since the task ended.
+  return static_cast<std::int64_t>(read_u64(timer, 0)) < due && find_retention_row(tables, due, id).has_value();
 }
 
 std::int64_t retention_ms_of(const table_reader& tables, const v1::TaskSpec& spec, std::int64_t node_retention_ms) {
@@ -96,41 +97,49 @@ history_class class_of(const table_reader& tables, std::uint64_t id, const v1::T
   return status.state() == v1::TASK_STATE_FAILED ? history_class::failed : history_class::completed;
 }
 
+/// Returns about how many bytes its purge frees; 0 if it was not added.
+std::uint64_t add_if_purgeable(const table_reader& tables, std::string_view timer, std::uint64_t id,
+                               const purge_bounds& bounds, ended_tasks& found) {
+  const auto status = views::read_status(tables, id);
+  if (!status || !can_be_purged(tables, id, *status) || status->finished_unix_ms() >= bounds.before_unix_ms) return 0;
+  const auto spec = views::read_spec_without_payload(tables, id);
+  // A key may have expired since the search for a lower class passed its task.
+  if (!spec || class_of(tables, id, *status, *spec, bounds.before_unix_ms) > bounds.wanted) return 0;
+  const std::int64_t retention_ms = retention_ms_of(tables, *spec, bounds.retention_ms);
+  if (is_outdated(tables, timer, id, *status, retention_ms) ||
+      std::find(found.ids.begin(), found.ids.end(), id) != found.ids.end())
+    return 0;
+  // A task with a short retention comes before older tasks, and must not take their events with it.
+  const std::int64_t ended = status->finished_unix_ms() - std::max<std::int64_t>(0, bounds.retention_ms - retention_ms);
+  found.ended_unix_ms = found.ids.empty() ? ended : std::min(found.ended_unix_ms, ended);
+  found.ids.push_back(id);
+  if (status->is_plan_parent()) found.parents.push_back(id);
+  if (status->is_array() && status->array_id() != 0) found.parents.push_back(status->array_id());
+  return bytes_of(tables, id, *status);
+}
+
 }  // namespace
 
 ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after, const purge_bounds& bounds) {
   ended_tasks found;
   std::size_t looked_at = 0;
   std::uint64_t bytes = 0;
+  const auto is_enough = [&] {
+    return looked_at >= timers_max || found.ids.size() == tasks_max || bytes >= bounds.bytes;
+  };
+  // A position is the key of a timer, followed by the last of its tasks that was looked at.
+  const std::string_view after_row = after.substr(0, timer_key_bytes);
   bool is_end = true;
-  tables.scan(table::timer, after, [&](std::string_view row, std::string_view) {
-    if (row == after) return true;
-    if (looked_at == timers_max || found.ids.size() == tasks_max || bytes >= bounds.bytes) {
-      is_end = false;
-      return false;
+  tables.scan(table::timer, after_row, [&](std::string_view row, std::string_view value) {
+    const bool is_retention = static_cast<timer_kind>(read_number(row, 8, 1)) == timer_kind::retention;
+    for (const std::uint64_t id : is_retention ? retained_tasks(row, value) : std::vector<std::uint64_t>{0}) {
+      if (row == after_row && id <= read_u64(after, timer_key_bytes)) continue;
+      is_end = !is_enough();
+      if (!is_end) return false;
+      ++looked_at;
+      found.looked_to = key{}.bytes(row).u64(id).view();
+      if (is_retention) bytes += add_if_purgeable(tables, row, id, bounds, found);
     }
-    ++looked_at;
-    found.looked_to = row;
-    if (static_cast<timer_kind>(read_number(row, 8, 1)) != timer_kind::retention) return true;
-    const std::uint64_t id = read_u64(row, 9);
-    const auto status = views::read_status(tables, id);
-    if (!status || !can_be_purged(tables, id, *status) || status->finished_unix_ms() >= bounds.before_unix_ms)
-      return true;
-    const auto spec = views::read_spec_without_payload(tables, id);
-    // A key may have expired since the search for a lower class passed its task.
-    if (!spec || class_of(tables, id, *status, *spec, bounds.before_unix_ms) > bounds.wanted) return true;
-    const std::int64_t retention_ms = retention_ms_of(tables, *spec, bounds.retention_ms);
-    if (is_outdated(tables, row, *status, retention_ms) ||
-        std::find(found.ids.begin(), found.ids.end(), id) != found.ids.end())
-      return true;
-    // A task with a short retention comes before older tasks, and must not take their events with it.
-    const std::int64_t ended =
-        status->finished_unix_ms() - std::max<std::int64_t>(0, bounds.retention_ms - retention_ms);
-    found.ended_unix_ms = found.ids.empty() ? ended : std::min(found.ended_unix_ms, ended);
-    found.ids.push_back(id);
-    if (status->is_plan_parent()) found.parents.push_back(id);
-    if (status->is_array() && status->array_id() != 0) found.parents.push_back(status->array_id());
-    bytes += bytes_of(tables, id, *status);
     return true;
   });
   if (is_end) found.looked_to.clear();
@@ -144,10 +153,14 @@ bool is_being_erased(const table_reader& tables, std::uint64_t parent) {
 
 event_span events_since(const table_reader& tables, std::int64_t unix_ms) {
   event_span found = stored_events(tables);
-  for (std::uint64_t high = found.end; found.first < high;) {
+  for (std::uint64_t high = unix_ms > 0 ? found.end : 0; found.first < high;) {
     const std::uint64_t middle = found.first + (high - found.first) / 2;
-    const auto event = views::read_record<v1::Event>(tables, table::event, key{}.u64(middle));
-    if (event && event->time_unix_ms() >= unix_ms) {
+    bool is_since = false;
+    scan_events(tables, middle, [&](const v1::Event& event) {
+      is_since = event.time_unix_ms() >= unix_ms;
+      return false;
+    });
+    if (is_since) {
       high = middle;
     } else {
       found.first = middle + 1;

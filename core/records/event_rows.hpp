@@ -31,4 +31,10 @@ void scan_events(const table_reader& tables, std::uint64_t from, const event_vis
 /// The same for the row whose first event is `first`. Returns false if the visitor has stopped.
 bool scan_event_row(std::uint64_t first, std::string_view row, std::uint64_t from, const event_visitor& visit);
 
+/// The number of events in that row.
+std::uint64_t count_events(std::uint64_t first, std::string_view row);
+
+/// False for a row from below rules level 20, which is one serialized event.
+bool is_shared_event_row(std::string_view row);
+
 }  // namespace hive::core

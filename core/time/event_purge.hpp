@@ -7,4 +7,7 @@ namespace hive::core {
 /// Erases one batch of the events before `before_seq`, but never the newest event. The outcome counts them.
 v1::Outcome apply_purge_events(context& on, const v1::PurgeEvents& command);
 
+/// Purges the events before number `first_kept`.
+void purge_events_before(context& on, std::uint64_t first_kept);
+
 }  // namespace hive::core

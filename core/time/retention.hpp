@@ -16,6 +16,8 @@ inline std::int64_t retention_of(const context& on, const v1::TaskStatus& status
   return queue != nullptr && queue->retention_ms() != 0 ? queue->retention_ms() : on.state.limits.retention_ms;
 }
 
+/// What arm_timer() does for timer_kind::retention from level 20 on: see core/records/retention_rows.hpp.
+void arm_retention(context& on, std::int64_t due_unix_ms, task_id id);
 /// Removes what arm_timer() has armed for this task and time, if anything.
 void disarm_retention(context& on, std::int64_t due_unix_ms, task_id id);
 

@@ -13,6 +13,7 @@
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/retention_rows.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
 #include "core/steps/signal_waits.hpp"
@@ -189,13 +190,38 @@ void fire(context& on, const due_timer& timer) {
   throw table_error(errc::data_loss, "a timer has an unknown kind");
 }
 
+/// Fires the tasks of a row of timer_kind::retention as timers of their own, so that the budget can end between two.
+std::size_t fire_retention(context& on, const due_timer& timer, std::size_t count_max) {
+  std::size_t fired = 0;
+  const auto value = on.tables.get(table::timer, timer.row);  // an earlier timer may have changed it
+  if (!value) return 0;
+  const std::vector<std::uint64_t> ids = retained_tasks(timer.row, *value);
+  on.tables.erase(table::timer, timer.row);
+  on.state.timer_at_work = timer.row;
+  for (const std::uint64_t id : ids) {
+    if (fired == count_max || (fired > 0 && is_budget_spent(on))) {
+      arm_retention(on, static_cast<std::int64_t>(read_u64(timer.row, 0)), task_id{id});
+    } else {
+      on_task_timer(on, timer_kind::retention, task_id{id});
+      ++fired;
+    }
+  }
+  return fired;
+}
+
 /// Fires timers until the command's budget is spent; the others stay in the table. Returns how many it has popped.
-std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due) {
+std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due, std::size_t count_max) {
   std::size_t popped = 0;
-  for (; popped < due.size() && on.work_done < tick_work_max && !is_budget_spent(on); ++popped) {
-    if (!on.tables.erase(table::timer, due[popped].row)) continue;  // it went with what an earlier timer purged
-    on.state.timer_at_work = due[popped].row;
-    fire(on, due[popped]);
+  for (const due_timer& timer : due) {
+    if (popped >= count_max || on.work_done >= tick_work_max || is_budget_spent(on)) break;
+    if (static_cast<timer_kind>(read_number(timer.row, 8, 1)) == timer_kind::retention) {
+      popped += fire_retention(on, timer, count_max - popped);
+      continue;
+    }
+    ++popped;
+    if (!on.tables.erase(table::timer, timer.row)) continue;  // it went with what an earlier timer purged
+    on.state.timer_at_work = timer.row;
+    fire(on, timer);
   }
   return popped;
 }
@@ -245,9 +271,11 @@ void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_re
 v1::Outcome apply_tick(context& on, const v1::Tick& command) {
   if (command.limit() == 0) return refuse(errc::invalid_argument, "must be at least 1", "limit");
   // Collected first: what they arm for now waits for the next tick, so that one tick stays bounded.
-  const auto due = collect_due(on, std::min(command.limit(), timers_max));
+  const std::uint32_t count_max = std::min(command.limit(), timers_max);
+  const auto due = collect_due(on, count_max);
   v1::Outcome outcome;
-  outcome.set_count(static_cast<std::uint32_t>(on.has_level_20() ? fire_within_budget(on, due) : fire_all(on, due)));
+  outcome.set_count(
+      static_cast<std::uint32_t>(on.has_level_20() ? fire_within_budget(on, due, count_max) : fire_all(on, due)));
   return outcome;
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/hex_text.hpp"
 #include "base/ids.hpp"
+#include "core/records/event_rows.hpp"
 #include "core/tables/keys.hpp"
 #include "hive/v1/command.pb.h"
 #include "persistence/recent/redo_log.hpp"
@@ -41,7 +42,7 @@ constexpr std::array row_forms{row_form{core::table::task_spec, key_form::task, 
                                row_form{core::table::plan_status, key_form::task, "PlanStatus"},
                                row_form{core::table::plan_step, key_form::task, "PlanStep"},
                                row_form{core::table::plan_edge, key_form::task, ""},
-                               row_form{core::table::event, key_form::number, "Event"},
+                               row_form{core::table::event, key_form::number, ""},
                                row_form{core::table::log, key_form::number, ""},
                                row_form{core::table::array, key_form::task, "Array"},
                                row_form{core::table::schedule, key_form::number, "Schedule"}};
@@ -65,8 +66,21 @@ std::string key_text(core::table where, std::string_view key) {
   return is_text ? std::string{key} : to_hex(key);
 }
 
+/// The event of a row that has one by itself, or the list of the events that share the row.
+std::optional<ordered_json> events_json(std::uint64_t first, std::string_view row) try {
+  ordered_json events = ordered_json::array();
+  core::scan_event_row(first, row, first, [&](const v1::Event& event) {
+    events.push_back(schema::to_json(event));
+    return true;
+  });
+  return core::is_shared_event_row(row) ? events : events.front();
+} catch (const core::table_error&) {
+  return std::nullopt;
+}
+
 /// The value as a message; nothing for one that is none, or cannot be read.
-std::optional<ordered_json> value_json(core::table where, std::string_view value) {
+std::optional<ordered_json> value_json(core::table where, std::string_view key, std::string_view value) {
+  if (where == core::table::event) return events_json(core::read_u64(key, 0), value);
   if (where == core::table::task_payload) {  // as it would stand in its spec
     v1::TaskSpec spec;
     spec.set_payload(std::string{value});
@@ -90,7 +104,7 @@ ordered_json change_json(core::table where, std::string_view key, std::optional<
                       {"is_erased", !value}};
   if (!value) return change;
   change["bytes"] = value->size();
-  const auto shown = has_values ? value_json(where, *value) : std::nullopt;
+  const auto shown = has_values ? value_json(where, key, *value) : std::nullopt;
   if (shown) change["value"] = *shown;
   return change;
 }

@@ -1,5 +1,6 @@
 // What storage.keep_bytes_max makes a node do, by a clock that the tests move.
 #include "actors/timers/purger.hpp"
+#include "core/records/event_rows.hpp"
 #include "core/tables/keys.hpp"
 #include "tests/actors/fixture.hpp"
 
@@ -85,7 +86,7 @@ TEST_CASE_METHOD(purger_fixture, "what ended first is purged two minutes after i
 
 TEST_CASE("events go with the tasks that they tell of, and further ones only when no task is left") {
   purger_fixture node{2 * keep_bytes};
-  const auto events = [&] { return node.store.tables().size(core::table::event); };
+  const auto events = [&] { return core::stored_events(node.store.tables()).count(); };
   const ids made = node.create_large(24);
   node.end(made);
   for (int i = 0; i < 3; ++i) node.create(500);

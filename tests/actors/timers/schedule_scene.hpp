@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "core/records/event_rows.hpp"
 #include "hive/v1/schedule.pb.h"
 #include "persistence/store.hpp"
 
@@ -22,9 +23,7 @@ inline v1::SetScheduleRequest schedule_every(const std::string& name, std::int64
 /// The times of all events of schedules with this name, in order.
 inline std::vector<std::int64_t> times_told(const core::table_reader& tables, const std::string& event_name) {
   std::vector<std::int64_t> times;
-  tables.scan(core::table::event, "", [&](std::string_view, std::string_view value) {
-    v1::Event event;
-    event.ParseFromArray(value.data(), static_cast<int>(value.size()));
+  core::scan_events(tables, 0, [&](const v1::Event& event) {
     if (event.has_schedule() && event.schedule().name() == event_name) times.push_back(event.schedule().fire_unix_ms());
     return true;
   });

@@ -253,6 +253,7 @@ TEST_CASE("published events have any subject, which filters select") {
     event.set_subject(subject);
     REQUIRE(is_ok(hive.apply(command).status()));
   }
+  hive.rules.flush(hive.tables);
   v1::ReadEventsRequest request;
   request.mutable_filter()->add_subjects("order 18");
   const auto page = read_events(hive.tables, request);

@@ -10,6 +10,8 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/rules_level.hpp"
+#include "core/records/event_rows.hpp"
+#include "core/tables/keys.hpp"
 #include "core/tables/worded_rows.hpp"
 #include "tests/core/model/generated_history.hpp"
 
@@ -40,7 +42,12 @@ class filtered_tables final : public table_transaction {
   }
   [[nodiscard]] std::uint64_t size(table where) const override { return rows_.size(where); }
   void put(table where, std::string_view key, std::string_view value) override {
-    rows_.put(where, key, change_(where, key, value));
+    if (where != table::event || !is_shared_event_row(value)) return rows_.put(where, key, change_(where, key, value));
+    // Other words would split the rows elsewhere, so each event gets a row of its own here.
+    scan_event_row(read_u64(key, 0), value, 0, [this](const v1::Event& event) {
+      put(table::event, core::key{}.u64(event.seq()), event.SerializeAsString());
+      return true;
+    });
   }
   bool erase(table where, std::string_view key) override { return rows_.erase(where, key); }
 
@@ -155,12 +162,14 @@ v1::Command early_answer(const v1::Outcome& plan) {
 }
 
 /// The text fields below `type` that have a v1::Wording beside them.
-void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::string>& found) {
+void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::string>& found,
+                        std::set<std::string> above = {}) {
+  if (!above.insert(type.full_name()).second) return;  // a message can contain its own type
   for (int i = 0; i < type.field_count(); ++i) {
     const FieldDescriptor& field = *type.field(i);
     if (field.message_type() == nullptr) continue;
     if (field.message_type() != v1::Wording::descriptor()) {
-      find_worded_fields(*field.message_type(), found);
+      find_worded_fields(*field.message_type(), found, above);
       continue;
     }
     INFO(field.full_name());

@@ -1,4 +1,5 @@
 #include "tests/core/model/rules_digest.hpp"
+#include "core/records/event_rows.hpp"
 
 #include "core/checker/check.hpp"
 #include "tests/core/model/generated_history.hpp"
@@ -21,10 +22,8 @@ void run_commands(generated_history& history, int count, fnv_digest& digest) {
 }
 
 void collect_expression_errors(const core::table_reader& tables, std::set<std::string>& errors) {
-  tables.scan(core::table::event, "", [&](std::string_view, std::string_view row) {
-    v1::Event event;
-    if (event.ParseFromString(std::string{row}) && event.task().reason() == v1::REASON_BAD_EXPRESSION)
-      errors.insert(event.task().message());
+  core::scan_events(tables, 0, [&](const v1::Event& event) {
+    if (event.task().reason() == v1::REASON_BAD_EXPRESSION) errors.insert(event.task().message());
     return true;
   });
 }
@@ -34,6 +33,14 @@ void collect_expression_errors(const core::table_reader& tables, std::set<std::s
 void add_tables(fnv_digest& digest, const core::table_reader& tables, std::uint32_t level) {
   for (std::size_t i = 0; i < core::table_count; ++i) {
     const auto where = static_cast<core::table>(i);
+    // Where shared rows end depends on the wording, so their events count one by one.
+    if (where == core::table::event && level > last_worded_level) {
+      core::scan_events(tables, 0, [&](const v1::Event& event) {
+        digest.add(core::without_wording(where, event.SerializeAsString()));
+        return true;
+      });
+      continue;
+    }
     tables.scan(where, "", [&](std::string_view key, std::string_view row) {
       digest.add(key);
       digest.add(level <= last_worded_level ? std::string{row} : core::without_wording(where, row));

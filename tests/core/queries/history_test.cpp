@@ -201,6 +201,7 @@ TEST_CASE("events beyond a lower limit go at once, and the newest stay") {
     ++hive.now;
     hive.publish("x");
   }
+  hive.rules.flush(hive.tables);
   CHECK(events_since(hive.tables, hive.now).count() == 1);
   CHECK(events_since(hive.tables, hive.now - 999).first == 2'001);
   CHECK(events_since(hive.tables, 0).count() == 3'000);
@@ -208,7 +209,7 @@ TEST_CASE("events beyond a lower limit go at once, and the newest stay") {
   limits.events_max = 1'000;
   REQUIRE(is_ok(hive.apply(limits_command(limits)).status()));
   CHECK(hive.tick().count() == 1);
-  CHECK(hive.tables.size(table::event) == 1'000);
+  CHECK(stored_events(hive.tables).count() == 1'000);
   CHECK(events_since(hive.tables, 0).first == 2'001);
   CHECK(events_since(memory_tables{}, 0).count() == 0);
 }

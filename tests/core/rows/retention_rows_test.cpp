@@ -1,0 +1,101 @@
+#include "core/records/retention_rows.hpp"
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <string>
+#include <vector>
+
+#include "core/checker/check.hpp"
+#include "core/queries/history.hpp"
+#include "tests/core/machine/machine_fixture.hpp"
+
+namespace hive::core {
+namespace {
+
+/// 200 tasks that ended at one time: every fourth at level 19, with a timer of its own, and the others at level 20.
+class retained_history : public machine_fixture {
+ public:
+  retained_history() {
+    raise_rules(level_19);
+    for (int i = 0; i < 200; ++i) tasks.push_back(created());
+    for (const std::uint64_t task : tasks) {
+      if (task % 4 == 0) cancel(task);
+    }
+    raise_rules(level_20);
+    for (const std::uint64_t task : tasks) cancel(task);
+  }
+
+  [[nodiscard]] std::size_t retention_rows() const {
+    std::size_t rows = 0;
+    tables.scan(table::timer, {}, [&](std::string_view at, std::string_view) {
+      rows += static_cast<timer_kind>(read_number(at, 8, 1)) == timer_kind::retention ? 1 : 0;
+      return true;
+    });
+    return rows;
+  }
+  bool is_consistent() {
+    rules.flush(tables);
+    return check(tables).violations().empty();
+  }
+
+  std::vector<std::uint64_t> tasks;
+};
+
+}  // namespace
+
+TEST_CASE("tasks that end together share retention rows, and a tick purges no more of them than its limit") {
+  retained_history hive;
+  CHECK(hive.retention_rows() == 50 + 1);  // three of the four groups took over the row of their first task
+  hive.now += core_limits{}.retention_ms - 1;
+  hive.tick();
+  CHECK(hive.tables.size(table::task_status) == 200);
+  ++hive.now;
+  for (const std::uint64_t left : {130U, 60U, 0U}) {
+    hive.tick(70);
+    CHECK(hive.tables.size(table::task_status) == left);
+    CHECK(hive.is_consistent());
+  }
+  CHECK(hive.retention_rows() == 0);
+}
+
+TEST_CASE("a purge by hand takes only its own task out of a retention row") {
+  retained_history hive;
+  if (GENERATE(false, true)) std::reverse(hive.tasks.begin(), hive.tasks.end());
+  for (std::size_t i = 0; i < hive.tasks.size(); ++i) {
+    REQUIRE(is_ok(hive.purge(hive.tasks[i]).status()));
+    if (i % 32 == 7) REQUIRE(hive.is_consistent());
+  }
+  CHECK(hive.retention_rows() == 0);
+}
+
+TEST_CASE("a retried task outlives the retention row that it shared") {
+  retained_history hive;
+  const std::uint64_t retried = hive.tasks[70];
+  hive.now += 10;
+  REQUIRE(is_ok(hive.retry(retried).status()));
+  REQUIRE(is_ok(hive.cancel(retried).status()));
+  hive.now += core_limits{}.retention_ms - 1;
+  hive.tick();
+  CHECK(hive.tables.size(table::task_status) == 1);
+  CHECK(hive.has_task(retried));
+  ++hive.now;
+  hive.tick();
+  CHECK_FALSE(hive.has_task(retried));
+}
+
+TEST_CASE("the search for tasks to purge continues inside a shared retention row") {
+  retained_history hive;
+  const purge_bounds one_task{hive.now + 1, core_limits{}.retention_ms, 1, history_class::completed};
+  std::vector<std::uint64_t> found;
+  std::string position;
+  for (std::size_t look = 0; look < hive.tasks.size(); ++look) {
+    const ended_tasks next = find_ended_tasks(hive.tables, position, one_task);
+    REQUIRE(next.ids.size() == 1);
+    found.push_back(next.ids.front());
+    position = next.looked_to;
+  }
+  std::sort(found.begin(), found.end());
+  CHECK(found == hive.tasks);
+}
+
+}  // namespace hive::core
