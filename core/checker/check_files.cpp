@@ -1,7 +1,164 @@
+#include <set>
+#include <string>
+
+#include "base/file_tree.hpp"
 #include "core/checker/check_run.hpp"
+#include "core/records/file_rows.hpp"
 
 namespace hive::core::views {
+namespace {
 
-void check_files(check_run&) {}
+struct file_walk {
+  check_run& run;
+  std::set<std::string> timers = {};  // a file_timer and a hash
+  v1::FileStoreStatus counted = {};
+
+  [[nodiscard]] bool has_timer(file_timer kind, std::string_view hash) const {
+    return timers.contains(static_cast<char>(kind) + std::string{hash});
+  }
+  template <class Visitor>
+  void for_each_row(table where, const Visitor& visit) const {
+    run.tables.scan(where, "", [&](std::string_view at, std::string_view value) {
+      visit(at, value);
+      return !run.is_full();
+    });
+  }
+};
+
+void collect_file_timers(file_walk& on) {
+  on.for_each_row(table::timer, [&](std::string_view at, std::string_view value) {
+    if (static_cast<timer_kind>(read_number(at, 8, 1)) != timer_kind::files) return;
+    for (std::size_t from = 1; from < value.size(); from += hash_digits)
+      on.timers.insert(joined(value.substr(0, 1), value.substr(from, hash_digits)));
+  });
+}
+
+void check_pieces(file_walk& on) {
+  const check_run& run = on.run;
+  run.for_each<v1::PieceRecord>(table::file_piece, [&](std::string_view hash, const v1::PieceRecord& piece) {
+    const std::string subject = joined("piece ", hash);
+    on.counted.set_pieces(on.counted.pieces() + 1);
+    on.counted.set_bytes(on.counted.bytes() + piece.bytes());
+    run.expect(has_key_with(run.tables, table::file_piece_use, hash) || on.has_timer(file_timer::pieces, hash), subject,
+               "has neither a use nor a timer");
+    run.expect(!run.has(table::file_trash, key{}.u64(piece.generation())), subject, "its object is marked for removal");
+  });
+  on.counted.set_pieces_to_remove(run.tables.size(table::file_trash));
+}
+
+void check_trees(file_walk& on) {
+  const check_run& run = on.run;
+  std::uint64_t piece_uses = 0;
+  run.for_each<v1::TreeRecord>(table::file_tree, [&](std::string_view hash, const v1::TreeRecord& tree) {
+    const std::string subject = joined("tree ", hash);
+    on.counted.set_trees(on.counted.trees() + 1);
+    const v1::TreeListing listing = require_listing(run.tables, hash);
+    const v1::FileRef file = reference_to(listing);
+    run.expect(file.tree() == hash && file.bytes() == tree.bytes(), subject, "its listing has another hash or size");
+    run.expect(has_key_with(run.tables, table::file_tree_use, hash) || on.has_timer(file_timer::tree, hash), subject,
+               "has neither a use nor a timer");
+    std::uint32_t missing = 0;
+    for (const auto& [name, bytes] : pieces_of(listing)) {
+      const auto piece = read_piece(run.tables, name);
+      run.expect(piece && piece->bytes() == bytes, subject, "a piece has no record, or another size");
+      run.expect(run.has(table::file_piece_use, joined(name, hash)), subject, "its use of a piece is not recorded");
+      if (piece && !piece->is_stored()) ++missing;
+      ++piece_uses;
+    }
+    run.expect(missing == tree.pieces_missing(), subject, "its count of missing pieces is wrong");
+  });
+  if (run.is_full()) return;
+  run.expect(run.tables.size(table::file_piece_use) == piece_uses, "table file_piece_use", "has rows of no tree");
+  run.expect(run.tables.size(table::file_listing) == on.counted.trees(), "table file_listing", "has rows of no tree");
+}
+
+void check_uses(const file_walk& on) {
+  const check_run& run = on.run;
+  on.for_each_row(table::file_tree_use, [&](std::string_view at, std::string_view) {
+    const std::string subject = check_run::row_name(table::file_tree_use, at);
+    if (at.size() <= hash_digits) return run.violate(subject + ": names no owner");
+    const std::string_view tree = at.substr(0, hash_digits);
+    const std::string_view owner = at.substr(hash_digits);
+    run.expect(run.has(table::file_tree, tree), subject, "the tree does not exist");
+    run.expect(run.has(table::file_owner, joined(owner, tree)), subject, "is missing in table file_owner");
+    const std::uint64_t id = read_u64(owner, 1);
+    if (owner == task_owner_bytes(id) || owner == result_owner_bytes(id)) {
+      const auto status = read_status(run.tables, id);
+      run.expect(status && (owner == task_owner_bytes(id) || status->has_result_files()), subject,
+                 "its task does not exist, or would not release it");
+    } else if (owner == cache_owner_bytes(owner.substr(1))) {
+      run.expect(read_cache_entry(run.tables, owner.substr(1)).has_value(), subject, "its cache entry does not exist");
+    }
+  });
+  run.expect(run.tables.size(table::file_owner) == run.tables.size(table::file_tree_use), "table file_owner",
+             "has rows that table file_tree_use lacks");
+  run.for_each<v1::TaskResult>(table::task_result, [&](std::string_view at, const v1::TaskResult& left) {
+    for (const v1::NamedFile& one : left.files()) {
+      const std::string row = joined(result_owner_bytes(read_u64(at, 0)), one.file().tree());
+      run.expect(!one.has_file() || run.has(table::file_owner, row), to_string(task_id{read_u64(at, 0)}),
+                 "its result names a file that it does not hold");
+    }
+  });
+}
+
+void check_cache_entry(file_walk& on, std::string_view cache_key, const std::string& subject) {
+  const auto entry = read_cache_entry(on.run.tables, cache_key);
+  if (!entry || entry->key() != cache_key) return on.run.violate(subject + ": its record has a different key");
+  on.counted.set_cache_entries(on.counted.cache_entries() + 1);
+  on.run.expect(on.has_timer(file_timer::cache_entry, cache_key), subject, "expires without a timer");
+  for (const v1::NamedFile& one : entry->result().files()) {
+    const auto tree = read_tree(on.run.tables, one.file().tree());
+    const bool is_held = on.run.has(table::file_owner, joined(cache_owner_bytes(cache_key), one.file().tree()));
+    on.run.expect(is_held && tree && tree->pieces_missing() == 0, subject, "a hit would not have its files");
+  }
+}
+
+void check_cache_row(file_walk& on, std::string_view at, std::string_view value) {
+  const check_run& run = on.run;
+  const std::string subject = check_run::row_name(table::cache, at);
+  const std::string_view rest = at.substr(1);
+  const std::string_view cache_key = rest.substr(0, hash_digits);
+  switch (static_cast<cache_row>(at.front())) {
+    case cache_row::entry:
+      return check_cache_entry(on, cache_key, subject);
+    case cache_row::by_age:
+      return run.expect(rest.size() > hash_digits && read_cache_entry(run.tables, rest.substr(8)), subject,
+                        "points to no entry");
+    case cache_row::by_name:
+      return run.expect(read_cache_entry(run.tables, value).has_value(), subject, "points to no entry");
+    case cache_row::runner: {
+      const auto status = read_status(run.tables, read_u64(value, 0));
+      return run.expect(status && !is_final_state(status->state()) && status->cache().key() == cache_key, subject,
+                        "its task is not under way with this key");
+    }
+    case cache_row::waiter: {
+      const auto status = read_status(run.tables, read_u64(rest, hash_digits));
+      run.expect(status && status->reason() == v1::REASON_SAME_KEY_RUNNING, subject, "its task does not wait");
+      return run.expect(
+          read_cache_runner(run.tables, cache_key) != 0 || on.has_timer(file_timer::cache_waiters, cache_key), subject,
+          "nothing will wake its task");
+    }
+    case cache_row::inputs:
+      return run.expect(run.has(table::array, rest), subject, "its array does not exist");
+  }
+  run.violate(subject + ": not a row that this version knows");
+}
+
+}  // namespace
+
+void check_files(check_run& run) {
+  file_walk on{run};
+  collect_file_timers(on);
+  check_pieces(on);
+  check_trees(on);
+  check_uses(on);
+  on.for_each_row(table::cache, [&](std::string_view at, std::string_view value) { check_cache_row(on, at, value); });
+  if (run.is_full()) return;
+  const v1::FileStoreStatus totals = read_file_ledger(run.tables).totals();
+  run.expect(totals.bytes() == on.counted.bytes() && totals.pieces() == on.counted.pieces() &&
+                 totals.trees() == on.counted.trees() && totals.pieces_to_remove() == on.counted.pieces_to_remove() &&
+                 totals.cache_entries() == on.counted.cache_entries(),
+             "meta files", "its totals contradict the tables");
+}
 
 }  // namespace hive::core::views

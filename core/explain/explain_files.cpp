@@ -1,7 +1,52 @@
 #include "core/explain/explain_files.hpp"
 
-namespace hive::core {
+#include <string>
 
-void explain_files(const table_reader&, task_id, const v1::TaskStatus&, v1::ExplainTaskResponse&) {}
+#include "core/explain/worker_fit.hpp"
+#include "core/records/file_rows.hpp"
+
+namespace hive::core {
+namespace {
+
+void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1::ExplainTaskResponse& answer) {
+  const v1::CacheStatus& cache = status.cache();
+  if (status.reason() == v1::REASON_SAME_KEY_RUNNING) {
+    const std::uint64_t runner = read_cache_runner(tables, cache.key());
+    answer.clear_details();
+    answer.set_summary("Waiting for " + to_string(task_id{runner != 0 ? runner : cache.source_task_id()}) +
+                       ", which does the same work.");
+    answer.add_details("If that task completes, this step takes its result. Otherwise the next waiting step runs.");
+  } else if (status.reason() == v1::REASON_CACHED) {
+    answer.set_summary("Completed from the cache, with the result of " + to_string(task_id{cache.source_task_id()}) +
+                       ".");
+  } else if (cache.is_forced()) {
+    answer.add_details("The cache was not used, because the plan was submitted with --no-cache.");
+  } else if (cache.changed().empty()) {
+    answer.add_details("The cache had no current entry for this step.");
+  } else {
+    answer.add_details("The cache missed. Compared with the last entry of this step, the key differs in: " +
+                       views::join({cache.changed().begin(), cache.changed().end()}) + ".");
+  }
+  answer.add_details("Cache key: " + cache.key());
+}
+
+}  // namespace
+
+void explain_files(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                   v1::ExplainTaskResponse& answer) {
+  if (status.has_cache() && status.reason() != v1::REASON_DEPENDENCIES) explain_cache(tables, status, answer);
+  // Workers report this as progress, so it is known also while the node that is asked can reach the store.
+  if (status.state() == v1::TASK_STATE_RUNNING && status.progress_message().starts_with("waiting for the file store"))
+    answer.add_details("The worker is " + status.progress_message());
+  if (status.state() == v1::TASK_STATE_COMPLETED) return;
+  const v1::TaskSpec spec = views::read_spec_without_payload(tables, id.value).value_or(v1::TaskSpec{});
+  for (const v1::FileInput& input : spec.input_files()) {
+    const auto tree = read_tree(tables, input.file().tree());
+    if (!tree || tree->pieces_missing() == 0) continue;
+    answer.add_details(
+        "The input '" + input.path() + "' has lost a piece. " +
+        (tree->made_by().empty() ? "Upload it again." : "Rerun " + tree->made_by() + ", which made it."));
+  }
+}
 
 }  // namespace hive::core

@@ -15,6 +15,8 @@ std::string type_part(const std::string& type) { return "a handler for the type 
 std::string capability_part(const std::string& capability) { return "capability '" + capability + "'"; }
 std::string label_part(const v1::Label& label) { return "label '" + label.key() + "=" + label.value() + "'"; }
 
+constexpr const char* files_part = "support for files";
+
 std::string queue_part(const v1::Signature& signature) {
   return "queue '" + (signature.queue().empty() ? std::string{default_queue} : signature.queue()) + "'";
 }
@@ -23,6 +25,7 @@ std::vector<std::string> parts_of(const v1::Signature& signature) {
   std::vector<std::string> parts{type_part(signature.type())};
   for (const auto& capability : signature.required_capabilities()) parts.push_back(capability_part(capability));
   for (const auto& label : signature.worker_selector()) parts.push_back(label_part(label));
+  if (signature.needs_files()) parts.emplace_back(files_part);
   parts.push_back(queue_part(signature));
   return parts;
 }
@@ -81,6 +84,7 @@ std::vector<std::string> lacks(const v1::Signature& signature, const v1::WorkerS
     });
     if (!is_there) missing.push_back(label_part(wanted));
   }
+  if (signature.needs_files() && !worker.supports_files()) missing.emplace_back(files_part);
   if (!serves(worker, signature)) missing.push_back(queue_part(signature));
   return missing;
 }

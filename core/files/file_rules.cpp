@@ -1,33 +1,119 @@
 #include "core/files/file_rules.hpp"
 
-#include "core/cache/cache_key.hpp"
-#include "core/cache/step_cache.hpp"
-#include "core/files/file_uses.hpp"
-#include "core/files/step_files.hpp"
+#include <charconv>
+#include <string>
+
+#include "base/file_tree.hpp"
+#include "core/cache/cache_entries.hpp"
+#include "core/files/array_outputs.hpp"
+#include "core/files/trees.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
+namespace {
 
-file_owner task_owner(task_id) { return {}; }
-file_owner named_owner(owner_kind, std::string_view) { return {}; }
-void hold_tree(context&, const file_owner&, std::string_view) {}
-void hold_spec_files(context&, const file_owner&, const v1::TaskSpec&) {}
-void hold_plan_files(context&, const file_owner&, const v1::CreatePlan&) {}
-void hold_files_named_in(context&, const file_owner&, std::string_view) {}
-void hold_schedule_files(context&, std::string_view, const v1::SetSchedule&) {}
-void release_files(context&, const file_owner&) {}
-void release_task_files(context&, task_id, const v1::TaskStatus&) {}
-void put_result_files(context&, task_id, v1::TaskStatus&, const google::protobuf::RepeatedPtrField<v1::NamedFile>&) {}
-v1::Outcome apply_change_files(context&, const v1::ChangeFiles&) { return refuse(errc::internal, "not built yet"); }
-void on_file_timer(context&, std::string_view) {}
-std::optional<error> check_task_files(const context&, const v1::TaskSpec&, const field_path&) { return std::nullopt; }
-std::optional<error> check_reported_files(const context&, const v1::TaskReport&) { return std::nullopt; }
-void keep_outputs(context&, task_id, v1::TaskStatus&) {}
-result<void> fill_files(const context&, expr::scope&, expr::budget&, v1::TaskSpec&) { return {}; }
-result<void> list_files_as_items(context&, plan_id, std::string&) { return {}; }
-cache_answer consult_cache(context&, task_id, v1::TaskStatus&, const v1::PlanSpec&, const v1::PlanStep&) {
-  return cache_answer::miss;
+constexpr int result_files_max = 1'032;  // 32 outputs, and 1,000 in the payload
+
+std::optional<error> check_whole(const context& on, const v1::FileRef& file, const std::string& field) {
+  const auto tree = read_tree(on.tables, file.tree());
+  // Not not_found or failed_precondition: to a worker, these say that the task is no longer its own.
+  if (!tree) return invalid_field(field, "there is no file " + in_quotes(file.tree()) + ": upload it first");
+  if (tree->pieces_missing() != 0)
+    return invalid_field(field, "a piece of file " + file.tree() + " is missing: upload the file again");
+  if (tree->bytes() != file.bytes())
+    return invalid_field(field, "file " + file.tree() + " has " + std::to_string(tree->bytes()) + " bytes");
+  return std::nullopt;
 }
-bool consult_cache_for_item(context&, task_id, v1::TaskStatus&, const v1::PlanStep&) { return true; }
-v1::CacheStatus cache_key_of(const table_reader&, task_id, const v1::TaskStatus&, const v1::TaskSpec&) { return {}; }
+
+v1::Outcome set_store_mark(context& on, const std::string& mark) {
+  if (!is_sha256_hex(mark)) return refuse(invalid("set_mark", "must be 64 lower-case hexadecimal digits"));
+  v1::FileLedger ledger = read_file_ledger(on.tables);
+  if (!ledger.mark().empty()) return {};
+  ledger.set_mark(mark);
+  // Counting from a random number keeps the objects of two clusters apart if they share a store by mistake.
+  constexpr std::size_t digits = 15;
+  std::uint64_t first = 0;
+  std::from_chars(mark.data(), mark.data() + digits, first, 16);
+  ledger.set_generations(first);
+  put_message(on, table::meta, file_ledger_key, ledger);
+  return {};
+}
+
+}  // namespace
+
+v1::Outcome apply_change_files(context& on, const v1::ChangeFiles& command) {
+  if (!on.has_level_20()) return refuse(errc::invalid_argument, "the command has no body", "body");
+  if (const auto checked = check_duration(command.hold_ms(), "hold_ms"); !checked) return refuse(checked.failure());
+  switch (command.body_case()) {
+    case v1::ChangeFiles::kWant:
+      return want_pieces(on, command);
+    case v1::ChangeFiles::kStored:
+      return note_stored(on, command.stored());
+    case v1::ChangeFiles::kDamaged:
+      return note_damaged(on, command.damaged());
+    case v1::ChangeFiles::kRemoved:
+      return note_removed(on, command.removed());
+    case v1::ChangeFiles::kAddTree:
+      return add_tree(on, command);
+    case v1::ChangeFiles::kDropCache:
+      return drop_cache_entries(on, command.drop_cache());
+    case v1::ChangeFiles::kSetMark:
+      return set_store_mark(on, command.set_mark());
+    default:
+      return refuse(errc::invalid_argument, "the command has no body", "body");
+  }
+}
+
+void on_file_timer(context& on, std::string_view value) {
+  const std::string_view hashes = value.substr(1);
+  switch (static_cast<file_timer>(value.front())) {
+    case file_timer::pieces:
+      return collect_pieces(on, hashes);
+    case file_timer::tree:
+      return collect_tree(on, hashes);
+    case file_timer::cache_entry:
+      return expire_cache_entry(on, hashes);
+    case file_timer::cache_waiters:
+      return wake_cache_waiters(on, hashes);
+  }
+  throw table_error{errc::data_loss, "a timer of files has an unknown kind"};
+}
+
+std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spec, const field_path& path) {
+  if (!on.has_level_20()) return std::nullopt;
+  if (spec.has_cache()) return invalid(path + "cache", "only the steps of a plan can have a cache");
+  for (int i = 0; i < spec.files_size(); ++i) {
+    if (auto failure = check_whole(on, spec.files(i), path + "files" + index_path(i))) return failure;
+  }
+  for (int i = 0; i < spec.input_files_size(); ++i) {
+    const std::string field = path + "input_files" + index_path(i);
+    if (!spec.input_files(i).source().empty())
+      return invalid(field + ".source", "only the steps of a plan can have a template");
+    if (auto failure = check_whole(on, spec.input_files(i).file(), field + ".file")) return failure;
+  }
+  return std::nullopt;
+}
+
+std::optional<error> check_reported_files(const context& on, const v1::TaskReport& report) {
+  const auto& files = report.has_failed() ? report.failed().files() : report.completed().files();
+  if (files.empty() || !on.has_level_20()) return std::nullopt;
+  const std::string path = report.has_failed() ? "failed.files" : "completed.files";
+  if (files.size() > result_files_max) return out_of_range(path, files.size(), 0, result_files_max);
+  for (int i = 0; i < files.size(); ++i) {
+    const std::string field = path + index_path(i);
+    if (auto checked = check_text(files[i].name(), on.state.limits.name_bytes_max, field + ".name"); !checked)
+      return checked.failure();
+    if (auto failure = check_whole(on, files[i].file(), field + ".file")) return failure;
+  }
+  return std::nullopt;
+}
+
+void keep_outputs(context& on, task_id id, v1::TaskStatus& status) {
+  if (!on.has_level_20()) return;
+  if (!status.is_array()) return note_cached_step_ended(on, id, status);
+  if (status.array_id() == 0 || !on.tables.get(table::meta, file_ledger_key)) return;
+  on.tables.erase(table::cache, cache_row_key(cache_row::inputs, key{}.u64(status.array_id())));
+  gather_array_outputs(on, id, status);
+}
 
 }  // namespace hive::core

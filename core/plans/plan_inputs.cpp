@@ -62,7 +62,8 @@ void fill_step_inputs(const context& on, task_id id, const v1::TaskStatus& statu
     const auto ended = load_status(on, need);
     if (ended && ended->is_array() && ended->array_id() != 0)
       bytes += add_items(on, ended->array_id(), input, input_bytes_max - std::min(bytes, input_bytes_max));
-    auto needed = ended && ended->has_result() ? load_result(on, need) : std::nullopt;
+    // An array's own result has only its gathered files.
+    auto needed = ended && ended->has_result() && !input.is_array() ? load_result(on, need) : std::nullopt;
     if (!needed) continue;
     bytes += needed->payload().size();
     if (bytes > input_bytes_max) {

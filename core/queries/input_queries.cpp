@@ -75,7 +75,7 @@ result<v1::GetStepInputsResponse> get_step_inputs(const table_reader& tables, co
   for (; at < count && static_cast<std::uint32_t>(response.inputs_size()) < *limit && bytes < page_bytes_max; ++at) {
     auto& input = *response.add_inputs();
     input = read_input(tables, status->plan_id(), first_step, step->needs(static_cast<int>(at)));
-    if (!input.has_result()) {
+    if (input.result().payload().empty()) {  // an array's own result has only its gathered files
       const std::uint32_t next_item = read_items(tables, first_item, page_bytes_max - bytes, input);
       if (next_item != 0) {
         response.set_next(at);

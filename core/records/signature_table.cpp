@@ -14,6 +14,11 @@ void add_text(std::string& to, const std::string& text) {
   to += text;
 }
 
+bool needs_files(const v1::Signature& signature) { return signature.needs_files(); }
+bool needs_files(const v1::TaskSpec& spec) {
+  return !spec.files().empty() || !spec.input_files().empty() || !spec.outputs().empty();
+}
+
 template <class Source>
 std::string canonical_of(const Source& source) {
   std::string bytes;
@@ -31,6 +36,8 @@ std::string canonical_of(const Source& source) {
     bytes += key{}.u32(queue_mark).view();
     add_text(bytes, source.queue());
   }
+  constexpr std::uint32_t files_mark = 0xFFFFFFFA;
+  if (needs_files(source)) bytes += key{}.u32(files_mark).view();
   return bytes;
 }
 
@@ -73,6 +80,7 @@ bool contains(const List& list, const std::string& wanted) {
 }  // namespace
 
 bool fits(const v1::Signature& signature, const v1::WorkerSpec& worker) {
+  if (signature.needs_files() && !worker.supports_files()) return false;
   if (worker.task_types_size() != 0 && !contains(worker.task_types(), signature.type())) return false;
   for (const auto& capability : signature.required_capabilities()) {
     if (!contains(worker.capabilities(), capability)) return false;
@@ -120,6 +128,7 @@ std::uint32_t signature_table::intern(const v1::TaskSpec& spec, std::uint32_t co
   *record.mutable_required_capabilities() = spec.required_capabilities();
   *record.mutable_worker_selector() = spec.worker_selector();
   record.set_queue(spec.queue());
+  record.set_needs_files(needs_files(spec));
   tables.put(table::signature, key{}.u32(record.id()), record.SerializeAsString());
   const std::uint32_t id = record.id();
   put(std::move(record), std::move(bytes), counters, tables);

@@ -1,9 +1,109 @@
 #include "core/validation/file_fields.hpp"
 
-namespace hive::core {
+#include <algorithm>
+#include <set>
+#include <string_view>
 
-result<void> normalize_file_fields(v1::TaskSpec&, const field_path&) { return {}; }
-result<void> check_step_files(const v1::PlanStepSpec&) { return {}; }
-std::string output_fault(const std::vector<std::string>&, const std::vector<std::string>*) { return {}; }
+#include "base/file_tree.hpp"
+#include "base/nearest_name.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr std::uint64_t output_name_bytes_max = 128;
+constexpr std::uint64_t source_bytes_max = 4'096;
+constexpr std::uint64_t version_bytes_max = 4'096;
+
+/// Accepts "./dist/" for "dist".
+result<void> normalize_path(std::string& path, const std::string& field) {
+  while (path.starts_with("./")) path.erase(0, 2);
+  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  if (path.find("${{") != std::string::npos) return invalid(field, "cannot contain an expression");
+  const std::string fault = path_fault(path);
+  if (fault.empty()) return {};
+  return invalid(field, in_quotes(path) + " " + fault + "; it must name something within the task's folder");
+}
+
+result<void> check_reference(const v1::FileRef& file, const std::string& field) {
+  if (is_sha256_hex(file.tree())) return {};
+  return invalid(field + ".tree", "must be 64 lower-case hexadecimal digits");
+}
+
+result<void> normalize_inputs(google::protobuf::RepeatedPtrField<v1::FileInput>& inputs, const std::string& path) {
+  if (inputs.size() > input_files_max) return out_of_range(path, inputs.size(), 0, input_files_max);
+  for (int i = 0; i < inputs.size(); ++i) {
+    v1::FileInput& input = inputs[i];
+    const std::string field = path + index_path(i);
+    if (auto normal = normalize_path(*input.mutable_path(), field + ".path"); !normal) return normal;
+    auto checked = input.source().empty() ? check_reference(input.file(), field + ".file")
+                                          : check_text(input.source(), source_bytes_max, field + ".source");
+    if (!checked) return checked;
+    for (int before = 0; before < i; ++before) {
+      const std::string one = input.path() + "/";
+      const std::string other = inputs[before].path() + "/";
+      if (one.starts_with(other) || other.starts_with(one))
+        return invalid(field + ".path", in_quotes(input.path()) + " overlaps " + in_quotes(inputs[before].path()));
+    }
+  }
+  std::sort(inputs.pointer_begin(), inputs.pointer_end(),
+            [](const v1::FileInput* left, const v1::FileInput* right) { return left->path() < right->path(); });
+  return {};
+}
+
+result<void> normalize_outputs(google::protobuf::RepeatedPtrField<v1::OutputSpec>& outputs, const std::string& path) {
+  if (outputs.size() > outputs_max) return out_of_range(path, outputs.size(), 0, outputs_max);
+  std::set<std::string_view> names;
+  for (int i = 0; i < outputs.size(); ++i) {
+    v1::OutputSpec& output = outputs[i];
+    const std::string field = path + index_path(i);
+    if (auto checked = check_name(output.name(), output_name_bytes_max, field + ".name"); !checked) return checked;
+    if (!names.insert(output.name()).second)
+      return invalid(field + ".name", in_quotes(output.name()) + " is given twice");
+    if (auto normal = normalize_path(*output.mutable_path(), field + ".path"); !normal) return normal;
+  }
+  std::sort(outputs.pointer_begin(), outputs.pointer_end(),
+            [](const v1::OutputSpec* left, const v1::OutputSpec* right) { return left->name() < right->name(); });
+  return {};
+}
+
+}  // namespace
+
+result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
+  if (spec.files().empty() && spec.input_files().empty() && spec.outputs().empty() && !spec.has_cache()) return {};
+  if (spec.files_size() > spec_files_max) return out_of_range(path + "files", spec.files_size(), 0, spec_files_max);
+  for (int i = 0; i < spec.files_size(); ++i) {
+    if (auto checked = check_reference(spec.files(i), path + "files" + index_path(i)); !checked) return checked;
+  }
+  if (auto normal = normalize_inputs(*spec.mutable_input_files(), path + "input_files"); !normal) return normal;
+  if (auto normal = normalize_outputs(*spec.mutable_outputs(), path + "outputs"); !normal) return normal;
+  if (auto checked = check_duration(spec.cache().ttl_ms(), path + "cache.ttl_ms"); !checked) return checked;
+  return check_text(spec.cache().version(), version_bytes_max, path + "cache.version");
+}
+
+result<void> check_step_files(const v1::PlanStepSpec& step) {
+  const v1::TaskSpec& task = step.task();
+  if (task.input_files().empty() && task.outputs().empty() && !task.has_cache()) return {};
+  const char* const field = task.has_cache()         ? "task.cache"
+                            : task.outputs().empty() ? "task.input_files"
+                                                     : "task.outputs";
+  const bool has_worker =
+      !step.placement().type().empty() || (!task.type().empty() && !task.type().starts_with("plan."));
+  if (!has_worker) return invalid(field, "applies only to a step that runs on a worker");
+  if (task.has_cache() && step.has_repeat()) return invalid(field, "a step that is repeated cannot have a cache");
+  const auto has_source = [](const v1::FileInput& input) { return !input.source().empty(); };
+  if (!step.has_templates() && std::any_of(task.input_files().begin(), task.input_files().end(), has_source))
+    return invalid("has_templates", "must be set, because an input file has a source");
+  return {};
+}
+
+std::string output_fault(const std::vector<std::string>& reference, const std::vector<std::string>* declared) {
+  constexpr std::size_t name_at = 3;
+  if (declared == nullptr) return "step '" + reference[1] + "' has no outputs";
+  if (reference.size() <= name_at) return {};
+  const std::string& name = reference[name_at];
+  if (std::find(declared->begin(), declared->end(), name) != declared->end()) return {};
+  return "step '" + reference[1] + "' has no output '" + name + "'" + did_you_mean(name, *declared);
+}
 
 }  // namespace hive::core

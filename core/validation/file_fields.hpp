@@ -9,6 +9,10 @@
 
 namespace hive::core {
 
+constexpr int spec_files_max = 1'000;
+constexpr int input_files_max = 256;
+constexpr int outputs_max = 32;
+
 /// Checks a spec's files, input_files, outputs and cache, and sorts them. invalid_argument names the field.
 result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path);
 /// Refuses files and a cache on a step that cannot use them.

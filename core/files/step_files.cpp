@@ -1,0 +1,82 @@
+#include "core/files/step_files.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/file_tree.hpp"
+#include "core/expr/json.hpp"
+#include "core/expr/text_template.hpp"
+#include "core/files/file_uses.hpp"
+#include "core/files/trees.hpp"
+#include "core/validation/file_fields.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+result<v1::FileRef> find_file(const context& on, const expr::value& reference, const std::string& field) {
+  const expr::value hash = reference.member("$file");
+  if (!hash.is_string())
+    return invalid_field(field, "must be a file, such as steps.NAME.files.OUTPUT, got " +
+                                    std::string{reference.type_name()} + " (pass a local file with -p NAME=@PATH)");
+  const auto tree = read_tree(on.tables, hash.as_string());
+  if (!tree) return error{errc::not_found, "there is no file " + in_quotes(hash.as_string()), field};
+  v1::FileRef file;
+  file.set_tree(hash.as_string());
+  file.set_bytes(tree->bytes());
+  return file;
+}
+
+}  // namespace
+
+result<void> fill_files(const context& on, expr::scope& names, expr::budget& cost, v1::TaskSpec& spec) {
+  if (!on.has_level_20()) return {};
+  for (v1::FileInput& input : *spec.mutable_input_files()) {
+    if (input.source().empty()) continue;
+    const std::string field = "files." + input.path();
+    const auto source = expr::text_template::parse(input.source());
+    const auto value = source ? source->evaluate(names, cost) : result<expr::value>{source.failure()};
+    if (!value) return error{value.failure().code, value.failure().message, field};
+    input.clear_file();
+    if (value->is_null()) continue;
+    auto file = find_file(on, *value, field);
+    if (!file) return file.failure();
+    *input.mutable_file() = *std::move(file);
+  }
+  // The list only has to send the step to a worker that supports files: the plan holds whatever is beyond its limit.
+  for (const std::string& hash : trees_named_in(spec.payload())) {
+    if (spec.files_size() == spec_files_max) break;
+    const auto tree = read_tree(on.tables, hash);
+    const auto is_same = [&hash](const v1::FileRef& file) { return file.tree() == hash; };
+    if (!tree || std::any_of(spec.files().begin(), spec.files().end(), is_same)) continue;
+    v1::FileRef& file = *spec.add_files();
+    file.set_tree(hash);
+    file.set_bytes(tree->bytes());
+  }
+  return {};
+}
+
+result<void> list_files_as_items(context& on, plan_id plan, std::string& items) {
+  if (!on.has_level_20() || !items.starts_with(R"({"$file":")")) return {};
+  expr::budget cost;
+  const auto reference = expr::read_stored_json(items, cost);
+  if (!reference) return {};
+  const auto folder = find_file(on, *reference, "foreach");
+  if (!folder) return folder.failure();
+  v1::TreeListing listing = require_listing(on.tables, folder->tree());
+  expr::list values;
+  for (v1::TreeEntry& entry : *listing.mutable_entries()) {
+    if (entry.kind() != v1::TreeEntry::FILE) continue;
+    std::string path = std::exchange(*entry.mutable_path(), {});
+    v1::TreeListing single;
+    *single.add_entries() = std::move(entry);
+    const v1::FileRef file = put_tree(on, single);
+    hold_tree(on, task_owner(plan), file.tree());
+    values.emplace_back(expr::map{
+        {"$file", file.tree()}, {"bytes", static_cast<std::int64_t>(file.bytes())}, {"path", std::move(path)}});
+  }
+  items = expr::write_json(expr::value{std::move(values)});
+  return {};
+}
+
+}  // namespace hive::core

@@ -1,0 +1,147 @@
+#include "core/queries/file_queries.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/file_tree.hpp"
+#include "core/records/file_rows.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr int missing_files_max = 1'000;
+constexpr std::size_t cache_page_bytes_max = 16UL << 20U;  // of the rows that are read
+
+error no_such_tree(const std::string& tree) { return {errc::not_found, "there is no file " + in_quotes(tree), "tree"}; }
+
+bool has_piece(const v1::TreeEntry& entry, const std::string& hash) {
+  return std::find(entry.pieces().begin(), entry.pieces().end(), hash) != entry.pieces().end();
+}
+
+/// Whether the result of one of the plan's steps holds the tree.
+bool is_result_of_plan(const table_reader& tables, std::uint64_t plan_id, const std::string& tree) {
+  const auto plan = views::read_plan(tables, plan_id);
+  if (!plan) return false;
+  const std::string end = joined(tree, result_owner_bytes(plan->first_step_task_id() + plan->step_count()));
+  bool is_found = false;
+  tables.scan(table::file_tree_use, joined(tree, result_owner_bytes(plan->first_step_task_id())),
+              [&](std::string_view at, std::string_view) {
+                is_found = at < end;
+                return false;
+              });
+  return is_found;
+}
+
+}  // namespace
+
+result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree) {
+  const auto record = read_tree(tables, tree);
+  if (!record) return no_such_tree(tree);
+  v1::GetTreeResponse response;
+  v1::TreeListing listing = require_listing(tables, tree);
+  response.mutable_entries()->Swap(listing.mutable_entries());
+  response.set_bytes(record->bytes());
+  response.set_made_by(record->made_by());
+  return response;
+}
+
+result<v1::ChangeFiles::Object> find_piece(const table_reader& tables, const std::string& tree,
+                                           const std::string& hash) {
+  if (!read_tree(tables, tree)) return no_such_tree(tree);
+  const auto piece = read_piece(tables, hash);
+  if (!piece || !tables.get(table::file_piece_use, joined(hash, tree)))
+    return error{errc::not_found, "the file has no piece " + in_quotes(hash), "hash"};
+  if (!piece->is_stored()) return lost_piece(tables, tree, hash);
+  v1::ChangeFiles::Object object;
+  object.set_hash(hash);
+  object.set_generation(piece->generation());
+  return object;
+}
+
+error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash) {
+  const auto found = get_tree(tables, tree);
+  if (!found) return found.failure();
+  const auto entry = std::find_if(found->entries().begin(), found->entries().end(),
+                                  [&](const v1::TreeEntry& one) { return has_piece(one, hash); });
+  const bool has_path = entry != found->entries().end() && !entry->path().empty();
+  return {errc::data_loss,
+          "a piece of " + (has_path ? in_quotes(entry->path()) + " in " : std::string{"file "}) + tree +
+              " is missing or damaged in the file store: " +
+              (found->made_by().empty() ? "upload it again" : "rerun " + found->made_by() + ", which made it"),
+          {}};
+}
+
+result<void> check_task_may_read(const table_reader& tables, std::uint64_t task, std::uint32_t attempt,
+                                 const std::string& tree) {
+  const auto status = views::read_status(tables, task);
+  const bool is_held = status && status->attempt() == attempt && status->worker_id() != 0 &&
+                       (status->state() == v1::TASK_STATE_LEASED || status->state() == v1::TASK_STATE_RUNNING);
+  if (!is_held) {
+    return error{errc::permission_denied,
+                 "no worker holds attempt " + std::to_string(attempt) + " of " + to_string(task_id{task}), "task_id"};
+  }
+  if (!read_tree(tables, tree)) return no_such_tree(tree);
+  const auto holds = [&](std::uint64_t id) {
+    return tables.get(table::file_owner, joined(task_owner_bytes(id), tree));
+  };
+  if (holds(task) || (views::is_item(*status) && holds(read_array(tables, status->array_id()).task_id()))) return {};
+  if (status->plan_id() != 0 && (holds(status->plan_id()) || is_result_of_plan(tables, status->plan_id(), tree)))
+    return {};
+  return error{errc::permission_denied, "file " + tree + " does not belong to " + to_string(task_id{task}), "tree"};
+}
+
+void add_files_with_piece(const table_reader& tables, const std::string& hash, v1::CheckFilesResponse& to) {
+  for (const std::string& tree : keys_after(tables, table::file_piece_use, hash, missing_files_max)) {
+    const auto found = get_tree(tables, tree);
+    for (int i = 0; found && i < found->entries_size(); ++i) {
+      if (to.missing_size() == missing_files_max) return;
+      if (!has_piece(found->entries(i), hash)) continue;
+      v1::MissingFile& missing = *to.add_missing();
+      missing.set_tree(tree);
+      missing.set_path(found->entries(i).path());
+      missing.set_made_by(found->made_by());
+    }
+  }
+}
+
+std::vector<v1::ChangeFiles::Object> list_trash(const table_reader& tables, std::size_t count_max) {
+  std::vector<v1::ChangeFiles::Object> objects;
+  tables.scan(table::file_trash, {}, [&](std::string_view at, std::string_view hash) {
+    v1::ChangeFiles::Object& object = objects.emplace_back();
+    object.set_hash(std::string{hash});
+    object.set_generation(read_u64(at, 0));
+    return objects.size() < count_max;
+  });
+  return objects;
+}
+
+result<v1::ListCacheResponse> list_cache(const table_reader& tables, const v1::ListCacheRequest& request) {
+  const auto limit = views::checked_limit(request.limit(), 100, 1'000);
+  if (!limit) return limit.failure();
+  if (!request.after_key().empty() && !is_sha256_hex(request.after_key()))
+    return invalid("after_key", "must be a cache key");
+  v1::ListCacheResponse response;
+  const std::string first = cache_row_key(cache_row::entry, request.after_key()) + '\0';
+  std::size_t bytes = 0;
+  std::string last;
+  tables.scan(table::cache, first, [&](std::string_view at, std::string_view value) {
+    if (at.front() != first.front()) return false;
+    if (static_cast<std::uint32_t>(response.entries_size()) == *limit || bytes > cache_page_bytes_max) {
+      response.set_next_after_key(last);
+      return false;
+    }
+    bytes += value.size();
+    last = at.substr(1);
+    v1::CacheEntry entry = views::parse_record<v1::CacheEntry>(table::cache, value).value_or(v1::CacheEntry{});
+    entry.mutable_result()->clear_payload();
+    entry.clear_key_parts();
+    if (request.step_name().empty() || is_entry_of_step(entry, request.step_name()))
+      *response.add_entries() = std::move(entry);
+    return true;
+  });
+  return response;
+}
+
+}  // namespace hive::core

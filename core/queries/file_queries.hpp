@@ -1,0 +1,34 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "core/tables/table.hpp"
+#include "hive/v1/files.pb.h"
+
+namespace hive::core {
+
+/// not_found if there is no such tree.
+result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree);
+/// The object that has a piece of a tree. not_found if the tree lacks the piece, data_loss if it is known to be gone.
+result<v1::ChangeFiles::Object> find_piece(const table_reader& tables, const std::string& tree,
+                                           const std::string& hash);
+/// data_loss that names the file with this piece, and the step that made it.
+error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash);
+/// permission_denied unless the attempt is under way and the task, its array, its plan or a step of that holds the
+/// tree.
+result<void> check_task_may_read(const table_reader& tables, std::uint64_t task, std::uint32_t attempt,
+                                 const std::string& tree);
+
+/// Appends the files that have this piece, until `to` has 1,000.
+void add_files_with_piece(const table_reader& tables, const std::string& hash, v1::CheckFilesResponse& to);
+/// The first objects that are marked for removal.
+std::vector<v1::ChangeFiles::Object> list_trash(const table_reader& tables, std::size_t count_max);
+
+result<v1::ListCacheResponse> list_cache(const table_reader& tables, const v1::ListCacheRequest& request);
+
+}  // namespace hive::core
