@@ -127,6 +127,7 @@ result<void> gateway::add_routes() {
   const auto own = reach_own_node(options_.client, runtime_, options_.node);
   api_ = std::make_shared<api>(*node, own, options_.requests);
   add_contents(*api_);
+  add_file_content(*api_);
   add_waits(*api_);
   add_whoami(*api_);
   add_documents(*api_, options_.version, site_.prefix());

@@ -71,6 +71,16 @@ inline constexpr metric subscriber_lag{"hive_event_subscriber_lag_events", "Lag 
 inline constexpr metric subscribers{"hive_event_subscribers", "Current event subscribers."};
 inline constexpr metric subscribers_dropped{"hive_event_subscribers_dropped_total",
                                             "Subscribers dropped for being too slow."};
+// Files and the step cache; absent until either has been used.
+inline constexpr metric file_store_ok{"hive_file_store_ok",
+                                      "0 while the file store is unreachable, full, or marked by another cluster."};
+inline constexpr metric file_bytes{"hive_file_store_bytes", "Size of all stored and announced pieces of files."};
+inline constexpr metric file_limit{"hive_file_store_limit_bytes", "Size above which uploads are refused; 0 if none."};
+inline constexpr metric file_removals{"hive_file_pieces_to_remove", "Unused pieces that wait for their removal."};
+inline constexpr metric file_damaged{"hive_file_pieces_damaged_total", "Pieces found missing or damaged."};
+inline constexpr metric cache_entries{"hive_cache_entries", "Results of steps in the cache."};
+inline constexpr metric cache_hits{"hive_cache_hits_total", "Steps and items that the cache completed."};
+inline constexpr metric cache_misses{"hive_cache_misses_total", "Steps and items with a cache that had to run."};
 // The gate.
 inline constexpr metric gate_joined{"hive_gate_joined_total", "Native connections accepted."};
 inline constexpr metric gate_refused{"hive_gate_refused_total", "Native connections and messages refused."};

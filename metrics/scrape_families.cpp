@@ -53,6 +53,17 @@ prometheus::MetricFamily single_counter(const names::metric& what, std::uint64_t
   return family;
 }
 
+void add_files(const v1::FileStoreStatus& files, std::vector<prometheus::MetricFamily>& families) {
+  families.push_back(single(names::file_store_ok, files.trouble().empty() ? 1 : 0));
+  families.push_back(single(names::file_bytes, files.bytes()));
+  families.push_back(single(names::file_limit, files.bytes_max()));
+  families.push_back(single(names::file_removals, files.pieces_to_remove()));
+  families.push_back(single_counter(names::file_damaged, files.pieces_damaged()));
+  families.push_back(single(names::cache_entries, files.cache_entries()));
+  families.push_back(single_counter(names::cache_hits, files.cache_hits()));
+  families.push_back(single_counter(names::cache_misses, files.cache_misses()));
+}
+
 /// "TASK_STATE_QUEUED" -> "queued"; empty for a number outside the enum.
 std::string state_label(std::string name, std::string_view prefix) {
   if (name.size() <= prefix.size()) return {};
@@ -153,6 +164,7 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   add_queues(status, families);
   add_limits(status, families);
   add_webhooks(status, families);
+  if (status.has_files()) add_files(status.files(), families);
   families.push_back(schedule_family(status));
 
   auto workers = gauge_family(names::workers);

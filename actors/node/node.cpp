@@ -5,6 +5,7 @@
 #include "core/checker/check.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/webhook_views.hpp"
+#include "core/records/file_rows.hpp"
 
 namespace hive {
 namespace {
@@ -63,6 +64,11 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   v1::StatusResponse status = core::summarize(*snapshot);
   core::add_limits(*snapshot, context.usage->report(), status);
   core::add_webhooks(*snapshot, status);
+  if (snapshot->get(core::table::meta, core::file_ledger_key)) {
+    *status.mutable_files() = core::read_file_ledger(*snapshot).totals();
+    status.mutable_files()->set_bytes_max(context.file_bytes_max);
+    status.mutable_files()->set_trouble(context.file_store_trouble.get());
+  }
   const auto uptime = std::chrono::steady_clock::now() - started_at;
   status.set_version(context.version);
   status.set_uptime_ms(std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count());

@@ -24,6 +24,7 @@
 #include "apps/hived/descriptors.hpp"
 #include "apps/hived/disk_failures.hpp"
 #include "apps/hived/ending.hpp"
+#include "apps/hived/file_store/file_store.hpp"
 #include "apps/hived/listener.hpp"
 #include "apps/hived/membership.hpp"
 #include "apps/hived/notify.hpp"
@@ -216,6 +217,9 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
   auto senders = make_poster(settings, HIVE_VERSION, probe);
   if (!senders) return senders.failure();
   context->poster = std::move(*senders);
+  auto pieces = open_file_store(settings);
+  if (!pieces) return pieces.failure();
+  context->pieces = std::move(*pieces);
   membership member(settings, *context);
   system_config caf_settings(settings.node.scheduler_threads);
   caf::actor_system system(caf_settings);

@@ -6,6 +6,7 @@
 
 #include "actors/context/service_context.hpp"
 #include "base/file_limit.hpp"
+#include "base/file_tree.hpp"
 #include "config/logging.hpp"
 #include "wire/gate/acceptor/descriptor_budget.hpp"
 #include "wire/gate/access/plain_access.hpp"
@@ -27,7 +28,8 @@ gate::acceptor_options options_of(caf::actor_system& system, const node_runtime&
   options.limits.connections_max = settings.node.connections_max;
   options.limits.handshake = std::chrono::milliseconds(settings.node.handshake_ms);
   options.limits.idle = std::chrono::milliseconds(settings.node.idle_ms);
-  options.limits.payload_bytes_max = static_cast<std::uint32_t>(message_bytes_max(limits) + envelope_bytes_max);
+  options.limits.payload_bytes_max = static_cast<std::uint32_t>(
+      std::max<std::uint64_t>(message_bytes_max(limits), piece_bytes_max) + envelope_bytes_max);
   options.rules =
       make_access_rules(runtime.front(), runtime.directory(), caf::actor_cast<caf::strong_actor_ptr>(runtime.member()));
   options.own_id = wire_id_of(system);

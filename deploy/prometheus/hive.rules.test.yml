@@ -264,3 +264,15 @@ tests:
             exp_annotations:
               summary: "webhook chat has given up events"
               runbook: docs/operate/monitoring.md#hivewebhookeventsgivenup
+  - interval: 1m
+    input_series:
+      - {series: 'hive_file_store_ok{instance="n1"}', values: '1x5 0x15'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: HiveFileStoreFails}
+      - eval_time: 15m
+        alertname: HiveFileStoreFails
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: "n1 has trouble with its file store"
+              runbook: docs/operate/monitoring.md#hivefilestorefails

@@ -142,6 +142,13 @@ groups:
         annotations:
           summary: "schedules are {{ $value | humanizeDuration }} late"
           runbook: docs/operate/monitoring.md#hivescheduleslate
+      - alert: HiveFileStoreFails
+        expr: hive_file_store_ok == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has trouble with its file store"
+          runbook: docs/operate/monitoring.md#hivefilestorefails
       - alert: HiveWebhookFails
         expr: max by (webhook) (hive_webhook_state{state=~"failing|paused"}) == 1
         for: 15m

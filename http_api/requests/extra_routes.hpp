@@ -10,6 +10,9 @@ namespace hive::gateway {
 /// text, from an offset and, with `follow=true`, until the task ends.
 void add_contents(api& to);
 
+/// GET /files/{tree}/content: one file of a tree, as a download.
+void add_file_content(api& to);
+
 /// `wait=30s` for GET /tasks/{id} and GET /plans/{id}: answers when they are final, or after that time as they are
 /// then. POST /tasks/wait: answers as soon as one of many tasks is final.
 void add_waits(api& to);

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <string_view>
+
+#include "actors/context/piece_store.hpp"
+#include "actors/context/service_context.hpp"
+#include "hive/v1/files.pb.h"
+
+namespace hive {
+
+/// The node's piece store, guarded by the cluster's mark. Without the mark, a folder that is not mounted would look
+/// like one that has lost all its pieces. Keeps service_context::file_store_trouble. Thread-safe; every call may block.
+class marked_store {
+ public:
+  /// The context must have a piece store.
+  explicit marked_store(service_context& context) : context_(context), store_(*context.pieces) {}
+
+  /// Reads the mark. True: the store is this cluster's own. A store without a mark gets ours if nothing can be missing
+  /// in it; otherwise it is unavailable.
+  result<bool> check_mark();
+  /// Like check_mark(), but trusts an earlier answer of a remote store until a call fails.
+  result<void> check_reachable();
+  result<void> adopt();
+
+  result<void> put(const v1::ChangeFiles::Object& object, std::string_view bytes);
+  /// data_loss if the store works, but the object is gone or has other bytes.
+  result<std::string> get(const v1::ChangeFiles::Object& object);
+  /// Call only after check_mark() has returned true.
+  result<void> remove(const v1::ChangeFiles::Object& object);
+
+  /// Notes why writes fail, and returns the failure as clients get it. The note stays until a write succeeds, or for a
+  /// minute.
+  error note_write_failure(const error& failure);
+
+ private:
+  error note_failure(const error& failure);
+  void set_trouble(const std::string& text);
+
+  service_context& context_;
+  piece_store& store_;
+  std::atomic<bool> was_reachable_{false};
+  std::atomic<bool> is_foreign_{false};
+  std::atomic<std::chrono::steady_clock::time_point> write_failed_at_{};
+  std::mutex trouble_mutex_;
+};
+
+}  // namespace hive
