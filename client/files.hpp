@@ -1,1 +1,73 @@
 #pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <string_view>
+
+#include "client/client.hpp"
+#include "hive/v1/files.pb.h"
+
+namespace hive {
+
+class piece_cache;
+
+struct transfer_options {
+  /// Gets the bytes that are done, including those that were already in place, and the total.
+  std::function<void(std::uint64_t done, std::uint64_t total)> on_progress = {};
+  /// Gets the reason before each pause, while the node or its file store cannot be reached.
+  std::function<void(const error& why)> on_wait = {};
+  /// Ends the transfer with unavailable.
+  std::stop_token stop = {};
+  /// Keep trying for as long as it takes, also while the store is full. Otherwise a transfer gives up after the
+  /// client's total timeout without progress, and at once if the store is full.
+  bool waits_forever = false;
+};
+
+/// Uploads and downloads files and folders, and reads the cache of steps. Calls block, and may be made from several
+/// threads. A transfer that was interrupted continues where it stopped when it is repeated. A fault on this machine has
+/// the field "path".
+///
+///   hive::file_client files{*hive::get_client()};
+///   const auto source = files.put("src");
+///   if (source) *spec.add_files() = *source;
+class file_client {
+ public:
+  explicit file_client(const client& connection);
+
+  /// For a worker's handler: reads with the rights of this attempt, which has to be under way.
+  [[nodiscard]] file_client for_task(task_id task, attempt number) const;
+  /// Keeps up to `bytes_max` of the pieces that it downloads in `folder`, which must be new. Copies share them.
+  [[nodiscard]] file_client with_cache(const std::filesystem::path& folder, std::uint64_t bytes_max) const;
+
+  /// Uploads a file or folder. It is kept for files.hold_ms, and for as long as a task names it.
+  [[nodiscard]] result<v1::FileRef> put(const std::filesystem::path& path, const transfer_options& options = {}) const;
+  /// The reference that put() would return. Sends nothing.
+  [[nodiscard]] static result<v1::FileRef> reference_of(const std::filesystem::path& path);
+  /// Downloads a tree to `path`, which must not exist, and appears only when it is whole. With `part`, only that file
+  /// or folder of the tree. data_loss if a piece is gone.
+  [[nodiscard]] result<void> get(const std::string& tree, const std::filesystem::path& path,
+                                 const transfer_options& options = {}, const std::string& part = {}) const;
+  /// Passes the content of the files at or below `part` to `sink`, in the order of their paths.
+  [[nodiscard]] result<void> read(const std::string& tree, const std::function<void(std::string_view)>& sink,
+                                  const transfer_options& options = {}, const std::string& part = {}) const;
+  [[nodiscard]] result<v1::GetTreeResponse> list(const std::string& tree, const transfer_options& options = {}) const;
+
+  [[nodiscard]] result<v1::CheckFilesResponse> check(v1::CheckFilesRequest request = {}) const;
+  [[nodiscard]] result<v1::AdoptFileStoreResponse> adopt_store() const;
+  [[nodiscard]] result<v1::ListCacheResponse> list_cache(v1::ListCacheRequest request = {}) const;
+  [[nodiscard]] result<v1::DropCacheResponse> drop_cache(v1::DropCacheRequest request) const;
+
+ private:
+  friend class download;
+
+  std::shared_ptr<channel> channel_;
+  std::shared_ptr<piece_cache> cache_;
+  task_id task_;
+  attempt attempt_;
+};
+
+}  // namespace hive

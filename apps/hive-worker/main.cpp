@@ -14,6 +14,7 @@
 #include "apps/executor/process_runner.hpp"
 #include "apps/executor/secrets.hpp"
 #include "apps/executor/workplace.hpp"
+#include "apps/hive-worker/task_files.hpp"
 #include "base/duration.hpp"
 #include "base/file_limit.hpp"
 #include "base/trace_context.hpp"
@@ -51,6 +52,7 @@ struct worker_arguments {
 struct run_settings {
   milliseconds kill_grace;
   std::string secrets_folder;
+  file_client files;
 };
 
 /// Results of the steps that this one needs.
@@ -139,9 +141,8 @@ class output_log {
   std::array<redactor, 2> hidden_;
 };
 
-task_outcome execute(task_context& task, executor::workplace& place, const run_settings& settings) {
-  auto payload = executor::parse_process_payload(task.payload(), task.spec().content_type());
-  if (!payload) return start_failure(payload.failure());
+task_outcome run_payload(task_context& task, executor::workplace& place, const run_settings& settings,
+                         executor::process_payload* payload) {
   const executor::run_identity identity = identity_of(task);
   if (identity.item.find('\0') != std::string::npos)
     return task_failure{"the item contains a NUL byte, so it cannot be passed in HIVE_ITEM", false, {}, {}};
@@ -174,6 +175,24 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   if (executor::is_success(*outcome)) return task_output{std::move(report), executor::process_result_type};
   return task_failure{executor::describe_failure(*outcome, *payload), executor::is_retryable(*outcome, *payload),
                       std::move(report), executor::process_result_type};
+}
+
+task_outcome execute(task_context& task, executor::workplace& place, const run_settings& settings) {
+  auto payload = executor::parse_process_payload(task.payload(), task.spec().content_type());
+  if (!payload) return start_failure(payload.failure());
+  if (task.spec().input_files().empty() && task.spec().outputs().empty())
+    return run_payload(task, place, settings, &*payload);
+  apps::task_files files{task, settings.files, place.folder(), payload->cwd};
+  if (auto failure = files.stage_inputs()) return *std::move(failure);
+  payload->cwd = files.folder().string();
+  return files.store_outputs(run_payload(task, place, settings, &*payload));
+}
+
+/// A small disk must keep room for the tasks themselves.
+std::uint64_t piece_cache_bytes(const std::string& folder) {
+  constexpr std::uint64_t bytes_max = 10ULL << 30U;
+  std::error_code unknown;
+  return std::min<std::uint64_t>(bytes_max, std::filesystem::space(folder, unknown).available / 4);
 }
 
 /// Refuses a number of slots that would run into the limit of open files.
@@ -221,6 +240,7 @@ result<worker_options> make_options(const worker_arguments& arguments) {
   if (!arguments.metadata.empty() && !nlohmann::json::accept(arguments.metadata))
     return error{errc::invalid_argument, "--metadata must be JSON", "--metadata"};
   options.metadata = arguments.metadata;
+  options.supports_files = true;
   std::vector<config::setting_override> overrides;
   if (!arguments.endpoint.empty()) overrides.push_back({"client.endpoint", arguments.endpoint});
   const auto settings = config::find_client_config(overrides);
@@ -272,7 +292,9 @@ int run(const worker_arguments& arguments) {
   const std::string who =
       options->name + " with " + std::to_string(options->slots) + (options->slots == 1 ? " slot" : " slots");
   worker process_worker{std::move(*options)};
-  const run_settings how{milliseconds{*kill_grace_ms}, arguments.secrets_folder};
+  const std::string& folder = (*place)->folder();
+  const run_settings how{milliseconds{*kill_grace_ms}, arguments.secrets_folder,
+                         file_client{**connection}.with_cache(folder + "/pieces", piece_cache_bytes(folder))};
   process_worker.on("process", [&](task_context& task) { return execute(task, **place, how); });
   const std::jthread announcer{[&](const std::stop_token& stop) { announce_connection(**connection, who, stop); }};
   if (const auto ended = process_worker.run(); !ended) return fail(ended.failure());

@@ -237,6 +237,8 @@ void channel::on_failure(const call_ptr& one, std::uint64_t generation, const er
   if (failure.code == errc::failed_precondition && failure.message.starts_with("this node takes no ")) {
     return finish(one, error{failure.code, "the node is older than this program: " + failure.message, {}});
   }
+  // The node answers, but its file store does not. Transfers retry by themselves, and say why they wait.
+  if (failure.field == "files.store") return finish(one, failure);
   const bool is_refused = is_refused_for_now(failure);
   if (!is_refused && !is_interruption(failure.code)) return finish(one, failure);
   if (!is_refused && one->may_repeat == repeat::never) {

@@ -73,6 +73,9 @@ int back_up(session& context, const backup_arguments& told) {
   }
   context.out.print_fields({{"backup", path}, {"size", byte_count(*bytes)}, {"took", std::to_string(took_ms) + " ms"}});
   context.out.print_line("restore it with hivectl restore FILE --data-dir DIR, where DIR is a new folder");
+  if (const auto status = connection->status(); status && status->files().pieces() != 0)
+    context.out.print_line("the backup names " + byte_count(status->files().bytes()) +
+                           " of files, but does not contain them: copy the file store separately");
   return 0;
 }
 

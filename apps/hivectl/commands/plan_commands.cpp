@@ -12,6 +12,7 @@
 #include "apps/hivectl/arguments/plan_source.hpp"
 #include "apps/hivectl/commands/plan_answers.hpp"
 #include "apps/hivectl/commands/plan_explanation.hpp"
+#include "apps/hivectl/files/file_arguments.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/questions.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
@@ -35,6 +36,7 @@ struct submit_options {
   unique_options unique;
   std::vector<std::string> limits;
   std::vector<std::string> parameters;
+  std::vector<std::string> no_cache;
   std::vector<std::string> targets;
   bool is_dry_run = false;
   bool is_waiting = false;
@@ -139,7 +141,11 @@ int submit(session& context, const submit_options& options) {
   packed_plan* const document = &source->plan;
   print_plan_warnings(*document, options.source);
   const bool has_values = !options.is_dry_run || !options.parameters.empty();
-  if (const auto set = has_values ? set_parameters(options.parameters, document->head()) : result<void>{}; !set) {
+  if (const auto set = set_no_cache(options.no_cache, *document); !set) return fail(context, set.failure());
+  std::vector<std::string> values = options.parameters;
+  if (const auto sent = upload_file_parameters(context, values, *document, options.is_dry_run); !sent)
+    return fail(sent.failure(), {});
+  if (const auto set = has_values ? set_parameters(values, document->head()) : result<void>{}; !set) {
     return fail(context, set.failure());
   }
   for (const std::string& target : options.targets) document->head().add_targets(target);
@@ -365,8 +371,11 @@ void add_submit(CLI::App& plans, session& context) {
   add_source_options(*command, options->source);
   auto* parent = command->add_option("--parent", options->parent, "Use this existing task as the plan's parent task");
   command->add_option("--title", options->title, "Title of the new parent task")->excludes(parent);
-  command->add_option("-p,--param", options->parameters, "Set a plan parameter, as NAME=VALUE; repeatable")
+  command
+      ->add_option("-p,--param", options->parameters,
+                   "Set a plan parameter, as NAME=VALUE, or NAME=@PATH for a file; repeatable")
       ->allow_extra_args(false);
+  add_no_cache_option(*command, options->no_cache);
   command
       ->add_option("--target", options->targets,
                    "Run only this step, its dependencies and the `finally` steps; repeatable")

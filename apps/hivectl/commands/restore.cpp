@@ -18,6 +18,7 @@
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
+#include "core/records/file_rows.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
@@ -199,6 +200,13 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes) {
     if (facts->was_member) {
       const auto change = (*store)->write();
       for (const auto where : std::array{core::table::log, core::table::log_meta}) clear(*change, where);
+      done = change->commit();
+    }
+    if (auto ledger = core::read_file_ledger(*(*store)->read()); done && !ledger.mark().empty()) {
+      // The cluster that made the backup may still use the file store, so this copy must not pass for its owner.
+      ledger.clear_mark();
+      const auto change = (*store)->write();
+      change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
       done = change->commit();
     }
     if (done) done = (*store)->close();  // only data.mdb is taken from it

@@ -1,0 +1,111 @@
+#include "apps/hive-worker/task_files.hpp"
+
+#include <system_error>
+#include <utility>
+
+#include "apps/executor/run_folder.hpp"
+
+namespace hive::apps {
+namespace {
+
+/// Each report is a write to the log, so transfers that end sooner make none.
+constexpr std::chrono::seconds report_interval{1};
+
+}  // namespace
+
+task_files::task_files(task_context& task, const file_client& files, const std::string& workplace,
+                       const std::string& cwd)
+    : task_(task),
+      files_(files.for_task(task.id(), task.attempt())),
+      folder_(cwd.empty() ? workplace + "/" + to_string(task.id()) + "-" + std::to_string(task.attempt().value) : cwd),
+      is_own_folder_(cwd.empty()) {}
+
+task_files::~task_files() {
+  if (is_own_folder_) staged_ = {folder_};
+  for (const std::filesystem::path& path : staged_) executor::remove_folder(path.string());
+}
+
+transfer_options task_files::options_for(const std::string& activity) {
+  const auto report = [this](double fraction, const std::string& message) {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - reported_at_ < report_interval) return;
+    reported_at_ = now;
+    shows_transfer_ = true;
+    task_.progress(fraction, message);
+  };
+  transfer_options options;
+  options.on_progress = [report, activity](std::uint64_t done, std::uint64_t total) {
+    if (total != 0) report(static_cast<double>(done) / static_cast<double>(total), activity);
+  };
+  // explain recognizes the first words.
+  options.on_wait = [report, last = std::string{}, this](const error& why) mutable {
+    const auto before = reported_at_;
+    if (why.message != last) report(0, "waiting for the file store: " + why.message);
+    if (reported_at_ != before) last = why.message;
+  };
+  options.stop = task_.cancel_token();
+  options.waits_forever = true;
+  return options;
+}
+
+std::optional<task_outcome> task_files::stage_inputs() {
+  std::error_code failure;
+  if (is_own_folder_) std::filesystem::create_directory(folder_, failure);
+  if (failure) return task_returned{"cannot create " + folder_.string() + ": " + failure.message(), true};
+  if (!std::filesystem::is_directory(folder_, failure))
+    return task_failure{"cwd: there is no folder " + folder_.string(), false, {}, {}};
+  for (const v1::FileInput& input : task_.spec().input_files()) {
+    if (!input.has_file()) continue;
+    const auto got = files_.get(input.file().tree(), folder_ / input.path(), options_for("fetching " + input.path()));
+    if (got) {
+      staged_.push_back(folder_ / input.path());
+      continue;
+    }
+    if (task_.is_canceled()) return task_canceled{};
+    const std::string why =
+        "input '" + input.path() + "': " + to_string(got.failure().code) + ": " + got.failure().message;
+    // This worker's disk is full, which another's may not be.
+    if (got.failure().code == errc::resource_exhausted) return task_returned{why};
+    return task_failure{why, false, {}, {}};
+  }
+  if (std::exchange(shows_transfer_, false)) task_.progress(0);
+  return std::nullopt;
+}
+
+result<std::vector<v1::NamedFile>> task_files::upload_outputs(bool has_succeeded) {
+  std::vector<v1::NamedFile> files;
+  for (const v1::OutputSpec& output : task_.spec().outputs()) {
+    std::error_code ignored;
+    const bool is_there = std::filesystem::exists(folder_ / output.path(), ignored);
+    if ((!has_succeeded && !output.is_always()) || (!is_there && output.is_optional())) continue;
+    const auto file = is_there ? files_.put(folder_ / output.path(), options_for("storing " + output.name()))
+                               : error{errc::not_found, "the step did not create " + output.path(), {}};
+    if (file) {
+      v1::NamedFile& named = files.emplace_back();
+      named.set_name(output.name());
+      *named.mutable_file() = *file;
+    } else if (has_succeeded) {
+      return error{file.failure().code, "output '" + output.name() + "': " + file.failure().message, {}};
+    }
+  }
+  return files;
+}
+
+task_outcome task_files::store_outputs(task_outcome outcome) {
+  if (auto* const output = std::get_if<task_output>(&outcome.value())) {
+    auto files = upload_outputs(/*has_succeeded=*/true);
+    if (files) {
+      output->files = *std::move(files);
+      return outcome;
+    }
+    if (task_.is_canceled() && !task_.is_time_over()) return task_canceled{};
+    // Without the process's result, whose exit code 0 would let an exit rule complete the step.
+    outcome = task_failure{files.failure().message, false, {}, {}};
+  }
+  if (auto* const failure = std::get_if<task_failure>(&outcome.value())) {
+    if (auto files = upload_outputs(/*has_succeeded=*/false)) failure->files = *std::move(files);
+  }
+  return outcome;
+}
+
+}  // namespace hive::apps

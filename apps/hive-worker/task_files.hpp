@@ -1,0 +1,42 @@
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/files.hpp"
+#include "client/worker.hpp"
+
+namespace hive::apps {
+
+/// The input files and outputs of one attempt of a process. Transfers wait for the store until the task is stopped.
+class task_files {
+ public:
+  /// `cwd` is the payload's. If it is empty, the attempt gets an empty folder of its own below `workplace`.
+  task_files(task_context& task, const file_client& files, const std::string& workplace, const std::string& cwd);
+  /// Removes the attempt's folder, or the inputs that it put into `cwd`.
+  ~task_files();
+  task_files(const task_files&) = delete;
+  task_files& operator=(const task_files&) = delete;
+
+  [[nodiscard]] const std::filesystem::path& folder() const { return folder_; }
+  /// Puts the inputs in place. Returns how the attempt ends if that fails.
+  std::optional<task_outcome> stage_inputs();
+  /// Adds the stored outputs to what the process has left. A missing or unfit output turns a success into a failure.
+  task_outcome store_outputs(task_outcome outcome);
+
+ private:
+  transfer_options options_for(const std::string& activity);
+  result<std::vector<v1::NamedFile>> upload_outputs(bool has_succeeded);
+
+  task_context& task_;
+  const file_client files_;
+  const std::filesystem::path folder_;
+  const bool is_own_folder_;
+  std::vector<std::filesystem::path> staged_;
+  std::chrono::steady_clock::time_point reported_at_ = std::chrono::steady_clock::now();
+  bool shows_transfer_ = false;  // the task's progress message is about a transfer
+};
+
+}  // namespace hive::apps
