@@ -6,7 +6,7 @@ import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from types import TracebackType
-from typing import List, Optional, Type
+from typing import List, Mapping, Optional, Type
 
 from hive_orchestration.testing import Server
 
@@ -14,7 +14,7 @@ from hive_orchestration.testing import Server
 class Cluster:
     """Three nodes that found a cluster. ``url`` names them all."""
 
-    def __init__(self) -> None:
+    def __init__(self, settings: Optional[Mapping[str, str]] = None) -> None:
         endpoints = [f"127.0.0.1:{port}" for port in free_ports(3)]
         peers = ",".join(f"{number}={endpoint}" for number, endpoint in enumerate(endpoints, 1))
         self.nodes: List[Server] = [
@@ -25,6 +25,7 @@ class Cluster:
                     "HIVE_CLUSTER_NODE_ID": str(number),
                     "HIVE_CLUSTER_ENDPOINT": endpoint,
                     "HIVE_CLUSTER_PEERS": peers,
+                    **(settings or {}),
                 }
             )
             for number, endpoint in enumerate(endpoints, 1)

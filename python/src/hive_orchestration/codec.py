@@ -10,6 +10,7 @@ from functools import cached_property
 from typing import Any, Optional
 
 from .errors import InvalidArgumentError
+from .files.references import Referable
 from .step_refs import has_markers
 from .value_types import has_plain_alternative, is_binary, is_model, is_reshaped, is_typed
 
@@ -131,6 +132,8 @@ class Codec:
 
 def plain(value: Any) -> Any:
     """The ``default`` of a JSON encoder for results without an annotation: a dataclass becomes a dict."""
+    if isinstance(value, Referable):
+        return value.reference()
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return dataclasses.asdict(value)
     raise TypeError(f"a {type(value).__name__} is not JSON serializable; annotate the function's return type")

@@ -19,6 +19,7 @@ from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
 import msgspec
 
 from .errors import InvalidArgumentError
+from .files.references import Referable
 from .step_refs import StepRef, StepResult, marker_of
 from .value_types import is_model, is_typed, is_union
 
@@ -114,6 +115,8 @@ def _fields_of(kind: Any) -> list[tuple[str, Any]]:
 def _other_to_plain(value: Any) -> Any:
     if isinstance(value, (StepRef, StepResult)):
         return marker_of(value)
+    if isinstance(value, Referable):
+        return value.reference()
     if is_model(type(value)):
         if hasattr(value, "model_dump"):
             return value.model_dump(mode="json", by_alias=True, round_trip=True)
@@ -129,6 +132,8 @@ def _other_from_plain(kind: Any, plain: Any) -> Any:
         return vars(kind)["build"](plain)
     if is_model(kind):
         return _model_from_plain(kind, plain)
+    if isinstance(kind, type) and issubclass(kind, Referable):
+        return kind.of(plain)
     if isinstance(kind, type) and issubclass(kind, (PurePath, str)) and isinstance(plain, str):
         return kind(plain)
     return plain  # msgspec checks that it is an instance

@@ -10,6 +10,7 @@ from typing import Any, Dict, Generator, Mapping, Optional, Sequence, TypeVar, U
 from urllib.parse import quote, urlencode
 
 from .errors import HiveError, InternalError, InvalidArgumentError, error_of
+from .files.references import Referable
 
 API = "/api/v1"
 
@@ -20,7 +21,12 @@ QueryValue = Union[str, int, bool, Sequence[str]]
 _ROUNDING = 1e-6
 """Of a millisecond: 1.1 s are 1100.0000000000002 of them."""
 
-_encoder = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+
+def _file_to_json(value: Any) -> Any:
+    return value.reference() if isinstance(value, Referable) else json.JSONEncoder().default(value)
+
+
+_encoder = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_file_to_json)
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,7 @@ from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Union
 
 from .errors import InvalidArgumentError
 from .exchange import milliseconds
+from .files.references import Referable, file_refs_in, input_files, output_specs
 from .forks import renew_in_children
 from .platform_fields import FIRST_PHASE, annotations_of
 from .step_refs import StepRef, StepResult
@@ -64,6 +65,9 @@ def task_spec(
     workflow: Any = None,
     current_phase: str = "",
     max_retries: Optional[int] = None,
+    files: Optional[Mapping[str, Any]] = None,
+    outputs: Optional[Mapping[str, Any]] = None,
+    cache: Union[bool, Mapping[str, Any]] = False,
 ) -> Spec:
     """A TaskSpec. Times are seconds; what is 0 or empty takes the node's default."""
     if not isinstance(task_type, str) or not task_type:
@@ -128,11 +132,26 @@ def task_spec(
     elif max_parallel or max_failures is not None or exclude is not None or include is not None:
         name = "exclude" if exclude is not None else "include" if include is not None else "max_parallel"
         raise InvalidArgumentError("only applies to arrays", field=name, next_step="also pass items")
+    if Referable.is_in_use or files or outputs or cache:
+        _put_files(spec, files, outputs, cache)
     return spec
 
 
 TASK_OPTIONS = frozenset(list(inspect.signature(task_spec).parameters)[2:])
 """The keywords of :func:`task_spec`."""
+
+
+def _put_files(spec: Spec, files: Any, outputs: Any, cache: Any) -> None:
+    if named := file_refs_in([spec.get("payload"), spec.get("fan_out")]):
+        spec["files"] = named
+    if files:
+        spec["input_files"] = input_files(files)
+    if outputs:
+        spec["outputs"] = output_specs(outputs)
+    if cache:
+        policy = spec["cache"] = {} if cache is True else dict(cache)
+        if "ttl" in policy:
+            policy["ttl_ms"] = milliseconds(policy.pop("ttl"), "cache.ttl")
 
 
 def _annotations(given: Optional[Mapping[str, Any]], tags: Any, workflow: Any, phase: str) -> Dict[str, str]:

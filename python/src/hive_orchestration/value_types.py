@@ -14,6 +14,8 @@ from pathlib import PurePath
 from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
 
+from .files.references import Referable
+
 _TYPED = (
     datetime.date,
     datetime.time,
@@ -22,6 +24,7 @@ _TYPED = (
     Decimal,
     enum.Enum,
     PurePath,
+    Referable,
     abc.Set,
     bytes,
     bytearray,

@@ -1,0 +1,1 @@
+"""Files and folders as arguments and results of tasks. See :class:`File`."""

@@ -1,0 +1,81 @@
+"""The files of one attempt at a worker."""
+
+from __future__ import annotations
+
+import functools
+import json
+import shutil
+import tempfile
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ..context import Context, TaskError
+from ..errors import HiveError
+from ..settings import Settings
+from .piece_cache import PieceCache
+from .references import file_refs_in
+from .transfer import Progress, Transfer
+
+_piece_cache = functools.cache(PieceCache.of_user)
+
+
+class AttemptFiles:
+    """The folder of an attempt, with its declared inputs and outputs, and the files that its function downloads."""
+
+    def __init__(self, task: Context, spec: Mapping[str, Any], settings: Settings) -> None:
+        self._task = task
+        self._spec = spec
+        self._settings = settings
+        self.scratch = Path(tempfile.mkdtemp(prefix="hive-task-"))
+        self.folder = self.scratch / "work"
+        self.folder.mkdir()
+
+    def transfer(self, progress: Progress | None = None) -> Transfer:
+        """With the worker's credentials, and the rights of this attempt."""
+        return Transfer(self._settings, self._task, _piece_cache(), progress)
+
+    def stage_inputs(self) -> None:
+        """Puts the declared inputs into the folder. Raises TaskError."""
+        with self.transfer() as transfer:
+            for one in self._spec.get("input_files", ()):
+                if "file" not in one:
+                    continue
+                try:
+                    transfer.get(one["file"]["tree"], self.folder / one["path"])
+                except HiveError as failure:
+                    raise TaskError(f"input '{one['path']}': {failure}", is_retryable=False) from None
+
+    def with_files(self, report: bytes) -> bytes:
+        """The last report of the attempt, with its stored outputs and the files that its result names.
+
+        Raises TaskError if an output of a completed attempt is missing or unfit.
+        """
+        fields = json.loads(report)
+        body = fields.get("completed", fields.get("failed"))
+        if body is None:
+            return report
+        named = [{"file": file} for file in file_refs_in(body.get("result"))]
+        files = self._store_outputs(has_completed="completed" in fields) + named
+        if not files:
+            return report
+        return b'%s%s"files":%s}}' % (report[:-2], b"," if body else b"", json.dumps(files).encode())
+
+    def _store_outputs(self, *, has_completed: bool) -> list[dict[str, Any]]:
+        stored = []
+        with self.transfer() as transfer:
+            for output in self._spec.get("outputs", ()):
+                path = self.folder / output["path"]
+                if not (has_completed or output.get("is_always")) or (output.get("is_optional") and not path.exists()):
+                    continue
+                try:
+                    stored.append({"name": output["name"], "file": file_refs_in(transfer.put(path))[0]})
+                except (HiveError, OSError) as failure:
+                    why = failure if path.exists() else f"the step did not create {output['path']}"
+                    if has_completed:
+                        raise TaskError(f"output '{output['name']}': {why}", is_retryable=False) from None
+        return stored
+
+    def close(self) -> None:
+        """Removes the folder and the downloads."""
+        shutil.rmtree(self.scratch, ignore_errors=True)

@@ -1,0 +1,223 @@
+"""Uploads and downloads trees piece by piece. A transfer that is repeated continues where it stopped."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import itertools
+import os
+import time
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+from ..blocking import BlockingConnections
+from ..context import Context
+from ..errors import (
+    DataLossError,
+    DeadlineExceededError,
+    FailedPreconditionError,
+    HiveError,
+    NotLeaderError,
+    PermissionDeniedError,
+    ResourceExhaustedError,
+    UnavailableError,
+)
+from ..exchange import API, Reply, Request, change, get
+from ..retries import Nodes
+from ..settings import Settings
+from .listing import PIECE_BYTES, Entry, check_listing, is_single_file, list_local
+from .piece_cache import PieceCache
+from .references import Reference
+
+Progress = Callable[[int, int], None]
+"""Gets the bytes that are done, and the total."""
+
+_THREADS = 3
+_BATCH_PIECES = 1000
+_BATCH_BYTES = 64 << 20
+_REQUEST_SECONDS = 30.0
+_PAUSE_SECONDS_MAX = 2.0
+_UPLOADS_MAX = 3
+_PASSING = (UnavailableError, NotLeaderError, DeadlineExceededError, ResourceExhaustedError)
+
+
+@dataclass
+class _Piece:
+    path: Path
+    offset: int
+    size: int
+    name: str = ""
+
+    def read(self) -> bytes:
+        with self.path.open("rb") as file:
+            file.seek(self.offset)
+            return file.read(self.size)
+
+
+class Transfer:
+    """A context manager for transfers. For a ``task``, they wait for the store until the task is stopped."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        task: Context | None = None,
+        cache: PieceCache | None = None,
+        progress: Progress | None = None,
+    ) -> None:
+        self._seconds = settings.timeout
+        self._nodes = Nodes(settings.urls)
+        self._connections = BlockingConnections(settings, self._nodes)
+        self._task = task
+        self._cache = cache
+        self._progress = progress
+        self._told = ""
+
+    def __enter__(self) -> Transfer:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._connections.close()
+
+    def put(self, root: Path) -> Reference:
+        """Uploads a file or folder."""
+        entries = list_local(root)
+        for _ in range(_UPLOADS_MAX - 1):
+            try:
+                return self._upload(root, entries)
+            except FailedPreconditionError as failure:  # noqa: PERF203
+                if failure.field not in ("hash", "entries"):  # these say that the hold of a piece has ended
+                    raise
+        return self._upload(root, entries)
+
+    def entries(self, tree: str) -> list[Entry]:
+        """The listing of a tree."""
+        entries: list[Entry] = self._read(f"/files/{tree}").json().get("entries", [])
+        check_listing(entries)
+        return entries
+
+    def get(self, tree: str, destination: Path) -> None:
+        """Downloads a tree to a path that must not exist, and that appears only when it is whole."""
+        if os.path.lexists(destination):
+            raise FileExistsError(f"{destination} already exists")
+        entries = self.entries(tree)
+        root = destination.with_name(
+            f".hive-{hashlib.sha256(os.fsencode(tree + destination.name)).hexdigest()[:16]}.part"
+        )
+        (root.parent if is_single_file(entries) else root).mkdir(parents=True, exist_ok=True)
+        pieces = []
+        for entry in entries:
+            path = root / entry.get("path", "")
+            (path if entry["kind"] == "folder" else path.parent).mkdir(parents=True, exist_ok=True)
+            if entry["kind"] == "file":
+                path.touch(0o777 if entry.get("is_executable") else 0o666)
+                pieces += _pieces_of(path, entry.get("bytes", 0), entry.get("pieces", ()))
+        self._run(lambda piece: self._fetch(tree, piece), pieces, 0, sum(piece.size for piece in pieces))
+        for entry in entries:
+            if entry["kind"] == "link":
+                (root / entry["path"]).unlink(missing_ok=True)
+                (root / entry["path"]).symlink_to(entry["target"])
+        root.rename(destination)
+
+    def _upload(self, root: Path, entries: list[Entry]) -> Reference:
+        files = [(entry, _pieces_of(root / entry["path"], entry["bytes"])) for entry in entries if "pieces" in entry]
+        done, total = 0, sum(entry["bytes"] for entry, _ in files)
+        for batch in _batches(piece for _, pieces in files for piece in pieces):
+            for piece in batch:
+                piece.name = hashlib.sha256(piece.read()).hexdigest()
+            wanted = {"pieces": [{"hash": piece.name, "bytes": piece.size} for piece in batch]}
+            by_name = {piece.name: piece for piece in batch}
+            names = self._send(change("POST", "/pieces", wanted)).json().get("missing", ())
+            missing = [by_name[name] for name in dict.fromkeys(names)]
+            done += sum(piece.size for piece in batch)
+            self._run(self._store, missing, done - sum(piece.size for piece in missing), total)
+        for entry, pieces in files:
+            entry["pieces"] = [piece.name for piece in pieces]
+        added = self._send(change("POST", "/files", {"entries": entries})).json()["file"]
+        return {"$file": added["tree"], "bytes": added.get("bytes", 0)}
+
+    def _store(self, piece: _Piece) -> None:
+        self._send(Request("PUT", f"{API}/pieces/{piece.name}", piece.read()))
+
+    def _fetch(self, tree: str, piece: _Piece) -> None:
+        if hashlib.sha256(piece.read()).hexdigest() == piece.name:
+            return
+        data = self._cache.find(piece.name) if self._cache else None
+        if data is None:
+            data = self._read(f"/files/{tree}/pieces/{piece.name}").body
+            if hashlib.sha256(data).hexdigest() != piece.name:
+                raise DataLossError(f"a piece of file {tree} was damaged on its way from the node")
+            if self._cache:
+                self._cache.keep(piece.name, data)
+        with piece.path.open("r+b") as file:
+            file.seek(piece.offset)
+            file.write(data)
+
+    def _run(self, move: Callable[[_Piece], None], pieces: list[_Piece], done: int, total: int) -> None:
+        """Moves a few pieces at a time, and starts no more after a failure."""
+        waiting = iter(pieces)
+        with ThreadPoolExecutor(_THREADS, "hive-files") as threads:
+            window: deque[tuple[Future[None], int]] = deque()
+            while True:
+                window.extend(
+                    (threads.submit(move, one), one.size) for one in itertools.islice(waiting, _THREADS - len(window))
+                )
+                if self._progress:
+                    self._progress(done, total)
+                if not window:
+                    return
+                moved, size = window.popleft()
+                moved.result()
+                done += size
+
+    def _read(self, path: str) -> Reply:
+        if self._task is not None:
+            with contextlib.suppress(PermissionDeniedError):  # the worker's credentials may be a client's, too
+                return self._send(get(f"/tasks/{self._task.task_id}{path}", {"attempt": self._task.attempt}))
+        return self._send(get(path))
+
+    def _send(self, request: Request) -> Reply:
+        ends_at, pause = time.monotonic() + self._seconds, 0.05
+        while True:
+            if self._task is not None:
+                self._task.raise_if_canceled()
+            url = self._nodes.current
+            try:
+                reply = self._connections.send_to(url, request, min(self._seconds, _REQUEST_SECONDS))
+            except _PASSING as failure:
+                is_full = isinstance(failure, ResourceExhaustedError) and bool(failure.field)
+                if self._task is None and (is_full or time.monotonic() + pause > ends_at):
+                    raise
+                self._nodes.leave(url)
+                self._tell(failure if pause >= 1 else None)
+            else:
+                self._tell(None)
+                return reply
+            time.sleep(pause)
+            pause = min(2 * pause, _PAUSE_SECONDS_MAX)
+
+    def _tell(self, failure: HiveError | None) -> None:
+        message = f"waiting for the file store: {failure.message}" if failure else ""  # explain knows the first words
+        if self._task is not None and bool(message) != bool(self._told):
+            self._told = message
+            self._task.progress(0.0, message)
+
+
+def _pieces_of(path: Path, size: int, names: Iterable[str] = itertools.repeat("")) -> list[_Piece]:
+    offsets = range(0, size, PIECE_BYTES)
+    return [_Piece(path, offset, min(PIECE_BYTES, size - offset), name) for offset, name in zip(offsets, names)]
+
+
+def _batches(pieces: Iterable[_Piece]) -> Iterator[list[_Piece]]:
+    batch: list[_Piece] = []
+    size = 0
+    for piece in pieces:
+        batch.append(piece)
+        size += piece.size
+        if len(batch) == _BATCH_PIECES or size >= _BATCH_BYTES:
+            yield batch
+            batch, size = [], 0
+    if batch:
+        yield batch
