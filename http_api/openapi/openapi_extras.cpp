@@ -49,6 +49,12 @@ void describe_contents(json& paths) {
   };
   paths["/tasks/{task_id}/payload"]["get"] = bytes("GetPayload", "Get a task's raw payload.");
   paths["/tasks/{task_id}/result"]["get"] = bytes("GetResult", "Get a task's raw result.");
+  paths["/files/{tree}/content"]["get"] =
+      operation("GetFileContent", "Download one file of a tree.", "ClusterManager",
+                {describe_parameter("tree", "path", text),
+                 describe_parameter("path", "query", text, "Omit it if the tree is a single file"),
+                 describe_parameter("name", "query", text, "The name under which a browser saves the file")},
+                describe_answers(200, {{"application/octet-stream", json::object()}}));
   json& logs = paths["/tasks/{task_id}/logs"]["get"];
   logs["parameters"].push_back(
       describe_parameter("follow", "query", flag, "Stream the log until the task ends (text/plain only)"));
