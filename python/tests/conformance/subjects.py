@@ -3,7 +3,6 @@
 import itertools
 import json
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -18,9 +17,9 @@ from hive_orchestration.testing import find_program
 HOUR_MS = 3_600_000
 
 KINDS = ("cpp", "hive-worker", "python-threads", "python-processes", "http")
-GUIDE = Path(__file__).parents[3] / "docs/clients/writing-a-worker.md"
+NODE_WORKER = Path(__file__).parents[3] / "examples/node/worker.mjs"
 
-# The guide's worker runs as printed. These lines only let the test see that its function was stopped.
+# The example worker runs unchanged. These lines only let the test see that its function was stopped.
 OBSERVER = """
 import { writeFileSync } from "node:fs";
 const unobserved = greet;
@@ -107,7 +106,7 @@ class Subject:
             return [program("hive-worker"), "--name", self.kind, "--slots", 2]
         if self.kind == "http":
             source = self._folder / "worker.mjs"
-            source.write_text(OBSERVER + re.search(r"^```js\n(.*?)^```", GUIDE.read_text(), re.M | re.S)[1])
+            source.write_text(OBSERVER + NODE_WORKER.read_text())
             return ["node", source]
         return [sys.executable, Path(__file__).with_name("subject_worker.py"), self.kind]
 
