@@ -31,7 +31,7 @@ def offered() -> Iterator[Tuple[str, Any]]:
         thing = getattr(hive_orchestration, name, None) or getattr(testing, name)
         if not inspect.isclass(thing):
             yield name, thing
-        elif not issubclass(thing, (Exception, str, dict, list)):
+        elif not issubclass(thing, (BaseException, str, dict, list)):
             yield name, thing
             for inner, method in inspect.getmembers(thing, inspect.isfunction):
                 if method.__module__.startswith("hive_orchestration"):

@@ -29,6 +29,7 @@ from .answers import (
 from .client import Client, OrchestrationClient, get_client, set_client
 from .context import Context, TaskError, TaskStoppedError, current_context
 from .definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
+from .durable.outcomes import Approval, DivergedError, Restarted, StepFailed, Suspended
 from .errors import (
     AlreadyExistsError,
     DataLossError,
@@ -102,6 +103,7 @@ else:
 __all__ = [
     "AgentEvent",
     "AlreadyExistsError",
+    "Approval",
     "Client",
     "Context",
     "DataLossError",
@@ -109,6 +111,7 @@ __all__ = [
     "Definition",
     "DefinitionRun",
     "Dependencies",
+    "DivergedError",
     "Event",
     "EventBus",
     "Explanation",
@@ -132,13 +135,16 @@ __all__ = [
     "PlanStatus",
     "Record",
     "ResourceExhaustedError",
+    "Restarted",
     "RunStatus",
     "Schedule",
     "ScheduleFiring",
     "Step",
+    "StepFailed",
     "StepRef",
     "StepResult",
     "Subscription",
+    "Suspended",
     "Task",
     "TaskCanceledError",
     "TaskChange",

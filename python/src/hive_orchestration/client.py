@@ -13,6 +13,7 @@ from .bulk_calls import BulkCalls
 from .cluster_calls import ClusterCalls
 from .creating import BlockingCreator, create_alone
 from .definition_calls import DefinitionCalls
+from .durable.client_calls import JournalCalls
 from .exchange import Request, Steps, once
 from .forks import lock_of_module, renew_in_children
 from .lazy_call import LazyCall
@@ -43,6 +44,7 @@ class Client(
     ClusterCalls,
     WebhookCalls,
     PlatformCalls,
+    JournalCalls,
 ):
     """Talks to one node or a cluster. Safe for many threads and event loops at once; one a process is enough.
 

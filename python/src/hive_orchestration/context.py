@@ -8,13 +8,18 @@ import sys
 import threading
 import time
 from datetime import timedelta
-from typing import Any, Dict, Mapping, Optional, Union
+from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union
 
 from .answers import JSON_TYPE, decoded, result_of
+from .durable.calls import DurableCalls
 from .forks import lock_of_module
 from .records import Id
 
+if TYPE_CHECKING:
+    from .durable.front import Front
+
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
+_front_lock = lock_of_module()
 
 Seconds = Union[float, timedelta, str, None]
 
@@ -62,14 +67,14 @@ class _StopEvent(threading.Event):
         return is_set
 
 
-class Context:
+class Context(DurableCalls):
     """A task at work. All methods may be called from any thread. Without a worker, as in a direct call of a task
     function or in a process that it forks, logs go to stderr and nothing is ever canceled.
 
     A test builds one with keywords, and calls task functions inside ``with Context(item="a", attempt=2):``.
     """
 
-    __slots__ = ("_assignment", "_canceled", "_ends_at", "_entered", "_is_canceled", "_was_stop_seen")
+    __slots__ = ("_assignment", "_canceled", "_durable", "_ends_at", "_entered", "_is_canceled", "_was_stop_seen")
 
     def __init__(
         self,
@@ -81,8 +86,11 @@ class Context:
         item_count: int = 0,
         inputs: Optional[Mapping[str, Any]] = None,
         payload: Any = None,
+        signals: Optional[Mapping[str, Iterable[Any]]] = None,
+        approvals: Optional[Mapping[str, Iterable[Any]]] = None,
     ) -> None:
-        """``assignment``: what a worker got from the node. Without one, the keywords set the properties."""
+        """``assignment``: what a worker got from the node. Without one, the keywords set the properties. ``signals``
+        and ``approvals``: for each name, the values or answers that a durable function gets, in order."""
         self._assign(
             assignment
             or {
@@ -97,6 +105,8 @@ class Context:
                 ],
             }
         )
+        if signals or approvals:
+            self._durable: Optional[Front] = self._new_front(signals, approvals)
 
     def __enter__(self) -> Context:
         self._entered = current.set(self)
@@ -109,6 +119,7 @@ class Context:
         self._assignment = assignment
         self._is_canceled = self._was_stop_seen = False
         self._canceled: Optional[_StopEvent] = None
+        self._durable = None
         limit = self._assignment.get("run_limit_ms")
         self._ends_at: Optional[float] = time.monotonic() + limit / 1000 if limit else None
 
@@ -223,6 +234,35 @@ class Context:
             if self._canceled is not None:
                 self._canceled.set()
 
+    def _forget_cancel(self) -> None:
+        with _event_lock:
+            self._is_canceled = self._was_stop_seen = False
+            if self._canceled is not None:
+                self._canceled.clear()
+                self._canceled.was_seen = False
+
+    def _has_seen_stop(self) -> bool:
+        return self._was_stop_seen or (self._canceled is not None and self._canceled.was_seen)
+
+    def _is_retryable(self, failure: BaseException) -> Optional[bool]:  # noqa: ARG002 - a worker's context heeds it
+        return None
+
+    def _front(self) -> Front:
+        if self is _OUTSIDE:  # it is shared, so it keeps no journal
+            return Context()._front()
+        if self._durable is None:
+            with _front_lock:
+                self._durable = self._durable or self._new_front()
+        return self._durable
+
+    def _new_front(self, *given: Any) -> Front:
+        from .durable.front import Front  # these modules need this one
+        from .durable.journal import Journal
+        from .durable.local import LocalLink
+
+        link = LocalLink(*given)
+        return Front(Journal(self, link, link.page()))
+
 
 def _input_of(answer: Mapping[str, Any]) -> Any:
     value = result_of(answer.get("result"))
@@ -235,6 +275,12 @@ current: contextvars.ContextVar[Context] = contextvars.ContextVar("hive_context"
 def current_context() -> Context:
     """The context of the task that runs here, for code that was not handed ``ctx``."""
     return current.get(_OUTSIDE)
+
+
+def context_for_call() -> Context:
+    """The context for a direct call of a task function. Outside a task, each call has its own journal."""
+    context = current.get(_OUTSIDE)
+    return Context() if context is _OUTSIDE else context
 
 
 _OUTSIDE = Context()

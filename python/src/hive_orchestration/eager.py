@@ -8,11 +8,13 @@ import itertools
 import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from typing import Any, Dict, Generator, Iterator, List, Mapping
+from typing import Any, Dict, Generator, Iterator, List, Mapping, cast
 
 from . import tasks
 from .answers import JSON_TYPE, Task
 from .context import Context
+from .durable.link import Link
+from .durable.local import LocalLink
 from .errors import InvalidArgumentError
 from .exchange import encode
 from .handles import Handle
@@ -28,7 +30,11 @@ Attempts = Generator[Run, bytes, Task]
 
 
 class _EagerRun(Run):
-    __slots__ = ()
+    __slots__ = ("link",)
+    link: LocalLink
+
+    def _new_link(self) -> Link:
+        return self.link
 
     def log(self, text: str, stream: str = "stdout") -> None:
         Context.log(self, text, stream)
@@ -55,38 +61,47 @@ def eager() -> Iterator[None]:
 
 
 def _submit(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
-    if function.is_async:
-        with ThreadPoolExecutor(1) as thread:  # this thread may be running an event loop
-            context = contextvars.copy_context()
-            return thread.submit(lambda: context.run(lambda: asyncio.run(_submit_async(function, spec)))).result()
-    attempts = _attempts(function, spec)
-    try:
-        run = next(attempts)
-        while True:
-            with run:
-                report = run.call()
-            run = attempts.send(report)
-    except StopIteration as end:
-        return _handle(function, end.value)
+    return _handle(function, run_in_place(function, spec))
 
 
 async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
-    if not function.is_async:
-        return await asyncio.to_thread(_submit, function, spec)
+    return _handle(function, await _run_async(function, spec))
+
+
+def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
+    """Runs all attempts of a task, and returns the ended task."""
+    if function.is_async:
+        with ThreadPoolExecutor(1) as thread:  # this thread may be running an event loop
+            context = contextvars.copy_context()
+            return thread.submit(lambda: context.run(lambda: asyncio.run(_run_async(function, spec)))).result()
     attempts = _attempts(function, spec)
     try:
         run = next(attempts)
         while True:
             with run:
-                call = asyncio.ensure_future(run.call_async())
+                report = run.execute()
+            run = attempts.send(report)
+    except StopIteration as end:
+        return cast(Task, end.value)
+
+
+async def _run_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
+    if not function.is_async:
+        return await asyncio.to_thread(run_in_place, function, spec)
+    attempts = _attempts(function, spec)
+    try:
+        run = next(attempts)
+        while True:
+            with run:
+                call = asyncio.ensure_future(run.execute_async())
             try:
-                report = await asyncio.shield(call)  # call_async would report the caller's cancellation as a failure
+                report = await asyncio.shield(call)  # the run would report the caller's cancellation as a failure
             except asyncio.CancelledError:
                 run.stop(CANCELED)
                 raise
             run = attempts.send(report)
     except StopIteration as end:
-        return _handle(function, end.value)
+        return cast(Task, end.value)
 
 
 def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
@@ -127,10 +142,22 @@ def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
 def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: Mapping[str, Any]) -> Attempts:
     task_id = f"eager-{next(_numbers)}"
     spec = json.loads(sent)
-    for attempt in range(1, (spec.get("retry", {}).get("max_attempts") or _ATTEMPTS) + 1):
+    attempts_max = spec.get("retry", {}).get("max_attempts") or _ATTEMPTS
+    link = LocalLink(max_attempts=attempts_max)
+    failures = 0
+    for attempt in itertools.count(1):
         assignment = {"task_id": task_id, "attempt": attempt, "spec": json.loads(sent), **place}
-        report = json.loads((yield _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])))
-        if not report.get("failed", {}).get("is_retryable"):
+        if (page := link.page())["entries"] or page["generation"]:
+            assignment["journal"] = page
+        run = _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])
+        run.link = link
+        report = json.loads((yield run))
+        if "restarted" in report:
+            link.restart()
+            sent = encode({**spec, "payload": None, **report["restarted"]})
+            continue
+        failures += 1
+        if failures == attempts_max or not report.get("failed", {}).get("is_retryable"):
             break
     return Task.of({"id": task_id, "spec": spec, **_outcome(report)})
 

@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optio
 
 from .answers import Task, TaskChange
 from .creating import create_all
+from .durable.client_calls import rerun_of
 from .errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
 from .exchange import Steps, get, in_path, once
-from .records import Id
+from .records import Id, Items, Record
 from .specs import Spec
 from .waiting import Deadline, any_end_of, end_of, first_failed_item, item_results
 
@@ -69,6 +70,29 @@ class Handle(Generic[T]):
     def cancel(self) -> TaskChange:
         """Asks the task to stop. Blocks until the node knows, or is awaited in ``async def``."""
         return self.client.cancel_task(self.task_id)
+
+    def journal(self) -> Items[Record]:
+        """The task's journal; see :meth:`Client.get_journal`. This and the next two block, or are awaited."""
+        return self.client.get_journal(self.task_id)
+
+    def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
+        """Sends the task a signal; see :meth:`Client.signal_task`."""
+        return self.client.signal_task(self.task_id, name, value, idempotency_key=idempotency_key)
+
+    def approve(self, name: str = "", *, reject: bool = False, data: Any = None, message: str = "") -> Record:
+        """Answers an open approval; see :meth:`Client.approve_task`."""
+        return self.client.approve_task(self.task_id, name, reject=reject, data=data, message=message)
+
+    def rerun(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
+        """Runs a finished task again from an entry, and returns the new task's handle; see :meth:`Client.rerun_task`.
+        In ``async def`` use :meth:`rerun_async`."""
+        created = self.client.blocking.run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
+        return Handle(created["task_id"], self.client, self._codec)
+
+    async def rerun_async(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
+        """The same for ``async def``."""
+        created = await self.client.here().run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
+        return Handle(created["task_id"], self.client, self._codec)
 
     def __repr__(self) -> str:
         return f"Handle({self.task_id})"

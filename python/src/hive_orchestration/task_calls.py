@@ -162,6 +162,8 @@ class TaskCalls(Calls):
         annotations: Optional[Mapping[str, str]] = None,
         with_payload: bool = False,
         with_result: bool = False,
+        parent_task_id: str = "",
+        waits_for_approval: bool = False,
     ) -> Items[Task]:
         """Tasks that match all that is given, with payload and result only on request. ``worker_id``: those that it has
         now; ``page_token``: that of the list before.
@@ -176,6 +178,8 @@ class TaskCalls(Calls):
             "queue": queue,
             "plan_id": plan_id,
             "array_id": array_id,
+            "parent_task_id": parent_task_id,
+            "waits_for_approval": waits_for_approval,
             "worker_id": worker_id,
             "title_contains": title_contains,
             "newest_first": newest_first,
@@ -251,13 +255,22 @@ class TaskCalls(Calls):
         )
 
     def cancel_task(
-        self, task_id: str, message: str = "", *, grace: Optional[float] = None, expected_revision: str = ""
+        self,
+        task_id: str,
+        message: str = "",
+        *,
+        grace: Optional[float] = None,
+        expected_revision: str = "",
+        now: bool = False,
     ) -> TaskChange:
         """Ends a task that waits at once; one that runs is asked to stop, and ends after ``grace`` seconds at the
-        latest. ``expected_revision``: as in :meth:`update_task_status`."""
+        latest. ``expected_revision``: as in :meth:`update_task_status`. With ``now``, a durable function gets no time to
+        undo its work."""
         body = texts_of(message=message, expected_revision=expected_revision)
         if grace is not None:
             body["grace_ms"] = milliseconds(grace, "grace")
+        if now:
+            body["is_immediate"] = True
         return self.ask(
             change("POST", f"/tasks/{in_path(task_id, 'task_id')}/cancel", body, is_repeatable=True), TaskChange.of
         )

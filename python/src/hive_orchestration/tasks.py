@@ -26,7 +26,7 @@ from typing import (
 )
 
 from .client import Client, client_at, get_client
-from .context import Context, current_context
+from .context import Context, context_for_call
 from .handles import Handle, handles_of
 from .signatures import ITEM_MARKER, Signature
 from .specs import Spec, task_spec
@@ -65,12 +65,13 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.is_default_type = not task_type
         self.options, self._own_options = split_options(options)
         self.signature = Signature(function, self._own_options.get("strict", False))
+        self.fails_on_change = self._own_options.get("on_change") == "fail"
         self.is_async = inspect.iscoroutinefunction(function)
         self._client: Optional[Client] = None
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
         """Runs the function here, without any node."""
-        returned: Returned = self.signature.call(self.function, current_context(), args, kwargs)
+        returned: Returned = self.signature.call(self.function, context_for_call(), args, kwargs)
         return returned
 
     def submit(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
@@ -220,8 +221,9 @@ def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> An
     ``create_task``: ``priority``, ``max_attempts``, ``run_timeout``, ... They apply to ``submit`` and plans, but not to
     ``create_task("name")``, which never sees the function. An unknown option raises here.
 
-    Three more options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
+    Four more options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
     are not. ``strict``: plain JSON arguments and results are checked against their annotations too.
+    ``on_change="fail"``: a durable function fails instead of starting new work while it has skipped recorded entries.
 
     A parameter annotated as :class:`Context`, or a first one named ``ctx``, gets the context.
     """

@@ -27,10 +27,11 @@ from types import TracebackType
 from typing import Mapping, Optional, Sequence, Type, Union
 
 from .client import Client
+from .durable.replaying import Replay, replay
 from .eager import eager
 from .errors import NotFoundError, UnavailableError
 
-__all__ = ["Server", "eager", "find_program"]
+__all__ = ["Replay", "Server", "eager", "find_program", "replay"]
 
 _READY_SECONDS = 20.0
 _END_SECONDS = 10.0
@@ -52,15 +53,17 @@ class Server:
         environment: Optional[Mapping[str, str]] = None,
         *,
         data_dir: Union[str, Path, None] = None,
+        skip_time: bool = False,
     ) -> None:
         """``arguments`` of the program, and its ``environment``, such as ``{"HIVE_WORKERS_GRACE_MS": "500"}``; of this
-        process's variables those for hive are left out. ``data_dir``: a data directory that outlives the server."""
+        process's variables those for hive are left out. ``data_dir``: a data directory that outlives the server.
+        ``skip_time``: the node's clock jumps to its next timer whenever no task is queued or running."""
         self.url = ""
         """Of the HTTP API, once started."""
         self._program = find_program()
         self.folder = Path(tempfile.mkdtemp(prefix="hive-"))
         self._data = self.folder / "data" if data_dir is None else Path(data_dir)
-        self._arguments = list(arguments)
+        self._arguments = [*arguments, *(["--set", "testing.skip_time=true"] if skip_time else [])]
         others = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
         self._environment = {**others, **_FREE_PORTS, **(environment or {})}
         self._process: Optional[subprocess.Popen[bytes]] = None

@@ -85,6 +85,7 @@ class Worker:
         process_memory_max: int = 0,
         kill_grace: float = 2.0,
         capture_output: bool = False,
+        replay_always: bool = False,
     ) -> None:
         """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
         tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions made
@@ -97,7 +98,8 @@ class Worker:
         ``processes``: run tasks in this many child processes, one each at a time; 0: on threads. A child is replaced
         after ``tasks_per_process_max`` tasks, or once it has used more than ``process_memory_max`` bytes; 0: no limit.
         ``kill_grace``: seconds that a task gets to stop when asked; then its process is killed, or its thread logged.
-        ``capture_output``: copy what functions print and log to their task's log."""
+        ``capture_output``: copy what functions print and log to their task's log.
+        ``replay_always``: for tests; durable functions are suspended and replayed after every entry."""
         self.name = name
         self._generated_name = ""
         self._options = WorkerOptions(
@@ -116,6 +118,7 @@ class Worker:
             process_memory_max=process_memory_max,
             kill_grace=kill_grace,
             capture_output=capture_output,
+            replay_always=replay_always,
         )
         self._functions: Dict[str, TaskFunction[Any, Any, Any]] = {}
         self._hooks = Hooks()

@@ -2,12 +2,14 @@
 
 Messages are marshaled tuples. The parent sends an assignment, or nothing to end the child. The child answers its start
 with READY or BROKEN, and each assignment with any number of LOG and PROGRESS messages and then one END. Requests to
-stop a task come on a second connection, so that they are read while the function runs.
+stop a task come on a second connection, so that they are read while the function runs. A durable function also sends
+JOURNAL messages; see :mod:`.durable.relay`.
 """
 
 from __future__ import annotations
 
 import asyncio
+import functools
 import marshal
 import sys
 import threading
@@ -16,6 +18,8 @@ from multiprocessing.connection import Connection
 from typing import Any, Mapping, Optional, Tuple
 
 from .context import current
+from .durable import relay
+from .durable.link import Link
 from .forks import renew_in_children
 from .loop_thread import LoopThread
 from .tasks import TaskFunction
@@ -24,14 +28,19 @@ from .worker_hooks import Hooks
 from .worker_options import WorkerOptions
 from .worker_run import Run
 
-READY, BROKEN, LOG, PROGRESS, END = range(5)
+READY, BROKEN, LOG, PROGRESS, END, JOURNAL = range(6)
 
 
 class _ChildRun(Run):
     """Leaves log and progress to the parent, which has to go on with the log if this process is killed."""
 
-    __slots__ = ("child",)
+    __slots__ = ("child", "link")
     child: Child
+    link: Optional[relay.ChildLink]
+
+    def _new_link(self) -> Link:
+        self.link = self.child.link_of(self)
+        return self.link
 
     def progress(self, fraction: float, message: str = "") -> None:
         if self._tell is not None:
@@ -40,7 +49,7 @@ class _ChildRun(Run):
     def log(self, text: str, stream: str = "stdout") -> None:
         if self._tell is None:
             super().log(text, stream)
-        else:
+        elif self._durable is None or not self._durable.journal.is_replaying:
             self.child.forward(self, LOG, str.__str__(sendable(text)), str.__str__(stream))
 
 
@@ -86,11 +95,25 @@ class Child:
             self._run_tasks()
         self._hooks.run_stop(self._loop)
 
-    def forward(self, run: Run, *message: Any) -> None:
+    def forward(self, run: Run, *message: Any) -> bool:
         """Send a message about ``run``, unless it comes from a thread that has outlived the task."""
         with self._sending:
             if not run.has_ended:
                 self._parent.send_bytes(marshal.dumps(message))
+            return not run.has_ended
+
+    def link_of(self, run: Run) -> relay.ChildLink:
+        """The way from ``run`` to its journal."""
+
+        def exchange(*request: Any) -> Any:
+            with self._sending:
+                if run.has_ended:
+                    return None
+                self._parent.send_bytes(marshal.dumps((JOURNAL, *request)))
+                return marshal.loads(self._parent.recv_bytes())
+
+        send = functools.partial(self.forward, run, JOURNAL)
+        return relay.ChildLink(send, exchange, replays_always=self._options.replay_always)
 
     def _run_tasks(self) -> None:
         count = 0
@@ -98,20 +121,22 @@ class Child:
         while not is_last and (message := self._parent.recv_bytes()):
             run = self._begin(marshal.loads(message))
             if run.function.is_async:
-                report = asyncio.run_coroutine_threadsafe(run.call_async(), self._loop()).result()
+                report = asyncio.run_coroutine_threadsafe(run.execute_async(), self._loop()).result()
             else:
-                report = run.call()
+                report = run.execute()
             count += 1
             is_last = self._is_used_up(count)
             flush_streams()  # a later task may get this process killed
             with self._sending:
                 run.has_ended = True
                 self._parent.send_bytes(marshal.dumps((END, report, is_last)))
+            if run.link is not None:
+                run.link.close()
 
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
         function = self._functions[assignment["spec"]["type"]]
         run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
-        run.child = self
+        run.child, run.link = self, None
         current.set(run)
         with self._stopping:
             self._run = run
@@ -128,9 +153,21 @@ class Child:
         with suppress(EOFError, OSError):
             while True:
                 stop = marshal.loads(self._stops.recv_bytes())
+                if not isinstance(stop[1], str):
+                    self._heed_notice(*stop)
+                    continue
                 with self._stopping:
                     self._last_stop = stop
                     self._apply_stop()
+
+    def _heed_notice(self, name: str, kind: int, *details: Any) -> None:
+        run = self._run
+        if run is None or run.name != name or run.link is None:
+            return
+        if kind == relay.ANSWER:
+            run.link.answer(*details)
+        elif run.note_cancel is not None:
+            run.note_cancel(*details)
 
     def _apply_stop(self) -> None:
         name, reason = self._last_stop

@@ -13,6 +13,7 @@ from concurrent.futures import Future
 from contextlib import ExitStack
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set
 
+from .durable.link import Services
 from .errors import HiveError, InternalError, InvalidArgumentError
 from .forks import renew_in_children
 from .tasks import TaskFunction
@@ -22,7 +23,8 @@ from .worker_hooks import Around, Hooks
 from .worker_options import WorkerOptions
 from .worker_outbox import Outbox, Report
 from .worker_processes import Processes
-from .worker_run import CANCELED, SHUT_DOWN, TIMED_OUT, Run, name_of
+from .worker_reports import name_of
+from .worker_run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
 from .worker_session import Registration
 from .worker_slots import Slots
 
@@ -80,6 +82,14 @@ class Engine:
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
         self._slots = self._open_slots()
         self._around = self._hooks.around_on(self._slots.loop)
+        self._services = Services(
+            self.ask,
+            self.ask_soon,
+            self._registration.fetch,
+            lambda: self.is_ending or self._registration.is_drained_by_node(),
+            self._slots.is_full,
+            options.replay_always,
+        )
         renew_in_children(self)
 
     def _open_slots(self) -> Slots:
@@ -216,8 +226,8 @@ class Engine:
         for attempt in attempts:
             held = self._held.get(name_of(attempt))
             if held is not None and not held.stop_reason:
-                count += 1
-                self._slots.stop(held, CANCELED)
+                self._slots.cancel(held)
+                count += bool(held.stop_reason)
         return count
 
     def _heed_claim(self, answer: Mapping[str, Any], keep: int = 0) -> bool:
@@ -228,7 +238,7 @@ class Engine:
         tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._around
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
-            run = Run(assignment, function, arrived_at, tell, read_inputs, around)
+            run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services)
             if run.name in self._held or run.name in self._released:
                 continue  # it came with the answer to a report while the claim was on its way
             news += 1

@@ -36,6 +36,7 @@ class WorkerOptions:
     process_memory_max: int
     kill_grace: float
     capture_output: bool
+    replay_always: bool = False
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 import marshal
 import signal
@@ -13,10 +14,12 @@ from contextlib import suppress
 from multiprocessing.connection import Connection
 from typing import Any, Callable, Deque, Dict, Mapping, Optional, Sequence, Set, Tuple
 
+from .durable.link import in_background
+from .durable.relay import Relay
 from .errors import HiveError, InternalError
 from .forks import renew_in_children
 from .tasks import TaskFunction
-from .worker_child import BROKEN, END, LOG, PROGRESS, Child
+from .worker_child import BROKEN, END, JOURNAL, LOG, PROGRESS, Child
 from .worker_forker import Forker, kill_group
 from .worker_hooks import Hooks
 from .worker_options import WorkerOptions
@@ -42,7 +45,8 @@ class _Process:
         renew_in_children(self)
         with their_tasks, their_stops:
             self._pid = forker.fork([their_tasks.fileno(), their_stops.fileno()])
-        self._lock = threading.Lock()  # guards _stops and _is_ended
+        self._lock = threading.Lock()  # guards _is_ended
+        self._notifying = threading.Lock()  # guards _stops
         self._is_ended = False
         self.is_ready = False
         self.is_spent = False
@@ -60,8 +64,17 @@ class _Process:
         self.is_ready = True
 
     def ask_to_stop(self, run: Run) -> None:
-        with self._lock, suppress(OSError):
-            self._stops.send_bytes(marshal.dumps((run.name, run.stop_reason)))
+        if self._notifying.locked():  # a large answer waits for the child to read it
+            in_background("hive-stop", lambda: self.notify(run.name, run.stop_reason))
+        else:
+            self.notify(run.name, run.stop_reason)
+
+    def notify(self, *notice: Any) -> None:
+        with self._notifying, suppress(OSError):
+            self._stops.send_bytes(marshal.dumps(notice))
+
+    def reply(self, answer: Any) -> None:
+        self.tasks.send_bytes(marshal.dumps(answer))
 
     def ask_to_exit(self) -> None:
         with suppress(OSError):
@@ -77,7 +90,9 @@ class _Process:
         """Give the child this long to exit, then kill it. Returns its exit code if that is known."""
         with suppress(OSError):
             self.tasks.poll(max(seconds, 0.0))
-        with self._lock:
+        if self._notifying.locked():
+            self.kill()  # or a notice that the child never reads would keep the lock
+        with self._notifying, self._lock:
             self._is_ended = True
             self.renew()
         try:
@@ -210,16 +225,26 @@ class Processes:
         return process
 
     def _follow(self, run: Run, process: _Process) -> bytes:
-        while True:
-            kind, *details = marshal.loads(process.tasks.recv_bytes())
-            if kind == END:
-                if details[1]:
-                    process.is_spent = True
-                return bytes(details[0])
-            if kind == LOG:
-                run.log(*details)
-            elif kind == PROGRESS:
-                run.tell("progress", details[0])
+        relay: Optional[Relay] = None
+        try:
+            while True:
+                kind, *details = marshal.loads(process.tasks.recv_bytes())
+                if kind == END:
+                    if details[1]:
+                        process.is_spent = True
+                    return bytes(details[0])
+                if kind == LOG:
+                    run.log(*details)
+                elif kind == PROGRESS:
+                    run.tell("progress", details[0])
+                elif kind == JOURNAL:
+                    if relay is None:
+                        relay = Relay(run.node_link(), process.reply, functools.partial(process.notify, run.name))
+                        run.note_cancel = relay.note_cancel
+                    relay.serve(*details)
+        finally:
+            if relay is not None:
+                relay.close()
 
     def _release(self, run: Run) -> bool:
         """Whether the task's child was killed."""

@@ -13,18 +13,23 @@ from collections.abc import Coroutine
 from contextlib import AsyncExitStack, ExitStack, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
 
-from .codec import plain
 from .context import Context, TaskError, TaskStoppedError
+from .durable.entries import has_history
+from .durable.link import Link, NodeLink, Services
+from .durable.values import failed_number
 from .errors import InvalidArgumentError
 from .worker_failures import DETAILS, failure_report, sendable, traceback_of
 from .worker_hooks import Around, OnLoop
+from .worker_reports import name_of, report_text
 
 if TYPE_CHECKING:
+    from .durable.front import Front
     from .tasks import TaskFunction
 
 _log = logging.getLogger("hive_orchestration.worker")
 
 _LOG_PIECE_MAX = 48 * 1024
+_STOPS = (TaskStoppedError, asyncio.CancelledError)
 
 # Why a task is asked to stop.
 CANCELED = "canceled"  # by the node, for any reason
@@ -38,22 +43,16 @@ Tell = Callable[["Run", str, bytes], None]
 """Takes a report on its way: the run, what kind of report, and its JSON."""
 
 
-_encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain).encode
-
-
-def name_of(attempt: Mapping[str, Any]) -> str:
-    """Task and attempt as they stand in reports, and in the list of what a worker holds."""
-    return f'"task_id":"{attempt["task_id"]}","attempt":{attempt["attempt"]}'
-
-
 class Run(Context):
     """An assignment and what becomes of it."""
 
     __slots__ = (
         "_around",
+        "_link",
         "_log_bytes",
         "_log_lock",
         "_read_inputs",
+        "_services",
         "_tell",
         "arrived_at",
         "began_at",
@@ -61,6 +60,7 @@ class Run(Context):
         "has_ended",
         "is_overdue",
         "name",
+        "note_cancel",
         "stop_asked_at",
         "stop_reason",
         "task",
@@ -75,6 +75,7 @@ class Run(Context):
         tell: Tell,
         read_inputs: ReadInputs,
         around: Sequence[Around] = (),
+        services: Optional[Services] = None,
     ) -> None:
         self._assign(assignment)
         self.function = function
@@ -92,10 +93,14 @@ class Run(Context):
         self._tell: Optional[Tell] = tell
         self._read_inputs = read_inputs
         self._around = around
+        self._services = services
+        self._link: Optional[NodeLink] = None
+        self.note_cancel: Optional[Callable[[int], None]] = None
+        """Tells the function's journal that a cancel is pending; None while it uses none."""
         self._log_bytes = 0
         self._log_lock = threading.Lock()
 
-    def call(self) -> bytes:
+    def execute(self) -> bytes:
         """Runs a plain function and returns the report of its end. Does not raise."""
         self.thread_id = threading.get_ident()
         try:
@@ -108,18 +113,22 @@ class Run(Context):
                     value = self._begin()
             else:
                 value = self._begin()
-            report = self._completed(value)
+            if self._durable is not None:
+                self._durable.finish()
+            report = self._last_report(value, None)
         except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
-            report = self.failed(failure)
+            if self._durable is not None and self._tell is not None:
+                self._durable.finish()
+            report = self._last_report(None, failure)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
             os._exit(0 if self._is_kind(report, b"completed") else 1)
         return report
 
-    async def call_async(self) -> bytes:
+    async def execute_async(self) -> bytes:
         """The same for an async function."""
         self.task = asyncio.current_task()
         try:
-            if self._lacks_inputs():
+            if self._lacks_inputs() or self._lacks_entries():
                 await asyncio.to_thread(self.complete_assignment)
             if self._around:
                 value = None
@@ -128,11 +137,70 @@ class Run(Context):
                     value = await self._begin()
             else:
                 value = await self._begin()
-            return self._completed(value)
+            if self._durable is not None:
+                await self._durable.finish_async()
+            return self._last_report(value, None)
         except BaseException as failure:
-            return self.failed(failure)
+            if self._durable is not None:
+                with suppress(asyncio.CancelledError):
+                    await self._durable.finish_async()
+            return self._last_report(None, failure)
         finally:
             self.task = None
+
+    def _last_report(self, value: Any, failure: Optional[BaseException]) -> bytes:
+        if self._durable is None:
+            return self._completed(value) if failure is None else self.failed(failure)
+        journal = self._durable.journal
+        kind, body = journal.ending or ("", {})
+        number = 0
+        if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
+            report = self.failed(failure)
+        elif kind == "stopped" or (not kind and journal.ledger.canceled_number and isinstance(failure, _STOPS)):
+            report = self.stopped()
+        elif kind:
+            report = self._failed(body) if kind == "failed" else self.report(kind, body)
+        elif failure is None:
+            report = self._completed(value)
+        else:
+            report, number = self.failed(failure), failed_number(failure, with_causes=True)
+        journal.stop()  # for threads and tasks that the function has left behind
+        return journal.with_note(report, is_last=True, failed_number=number)
+
+    def node_link(self) -> NodeLink:
+        """The way from this attempt to its journal."""
+        assert self._services is not None
+        self._link = self._link or NodeLink(self._services, self)
+        return self._link
+
+    def _new_link(self) -> Link:
+        return self.node_link()
+
+    def _new_front(self, *_: Any) -> Front:
+        from .durable.front import Front  # it needs task functions, which need this module
+        from .durable.journal import Journal
+
+        page = self._assignment.get("journal", {})
+        journal = Journal(self, self._new_link(), page, fails_on_change=self.function.fails_on_change)
+        front = self._durable = Front(journal, self.function.signature, self.thread_id)
+        front.main = self.task
+        self.note_cancel = journal.note_cancel
+        if self.stop_reason:
+            journal.stop()
+        return front
+
+    def check_cancel(self, stop: Callable[[], None]) -> bool:
+        """Takes the node's notice of a cancel, if the task has a journal. Calls ``stop`` if the attempt is over."""
+        if self.note_cancel is None and not has_history(self._assignment):
+            return False
+        if not self.has_ended:
+            self.node_link().check_cancel(lambda number: self.note_cancel and self.note_cancel(number), stop)
+        return True
+
+    def _is_retryable(self, failure: BaseException) -> Optional[bool]:
+        if self._durable is not None and failed_number(failure, with_causes=False):
+            return False  # a replay would meet the same entry
+        return self.function.is_retryable(failure)
 
     def stop(self, reason: str) -> None:
         """Ask the function to stop: by its context, and by CancelledError if it is async. The first reason counts."""
@@ -140,6 +208,8 @@ class Run(Context):
             return
         self.stop_asked_at = time.monotonic()
         self.stop_reason = reason
+        if self._durable is not None:
+            self._durable.journal.stop()
         self.cancel()
         task = self.task  # a function that has not begun checks for itself
         if task is not None:
@@ -150,9 +220,6 @@ class Run(Context):
         if self.task is not None:
             self._was_stop_seen = True
             self.task.cancel()
-
-    def _has_seen_stop(self) -> bool:
-        return self._was_stop_seen or (self._canceled is not None and self._canceled.was_seen)
 
     async def _enter_async(self, hooks: AsyncExitStack) -> None:
         for hook in self._around:
@@ -165,6 +232,8 @@ class Run(Context):
     def _begin(self) -> Any:
         self.raise_if_canceled()
         function = self.function
+        if "journal" in self._assignment and has_history(self._assignment):
+            self._front()
         return function.function(**function.signature.call_arguments(self, self.payload, self.inputs))
 
     def _lacks_inputs(self) -> bool:
@@ -173,10 +242,15 @@ class Run(Context):
         inputs = assignment.get("inputs")
         return bool(assignment.get("inputs_omitted") or (inputs and any(one.get("is_truncated") for one in inputs)))
 
+    def _lacks_entries(self) -> bool:
+        return "journal" in self._assignment and bool(self._assignment["journal"].get("next_page_token"))
+
     def complete_assignment(self) -> Mapping[str, Any]:
         """The assignment, with the inputs that did not come with it, and with the run time that is left now."""
         if self._lacks_inputs():
             self._assignment = {**self._assignment, "inputs": self._read_inputs(self), "inputs_omitted": 0}
+        if self._lacks_entries():
+            self._assignment = {**self._assignment, "journal": self.node_link().whole(self._assignment["journal"])}
         if self._ends_at is None:
             return self._assignment
         return {**self._assignment, "run_limit_ms": max((self._ends_at - time.monotonic()) * 1000, 1)}
@@ -211,7 +285,7 @@ class Run(Context):
             return self.report("failed", {"message": sendable(type(failure).__name__), "is_retryable": True})
 
     def _report_of(self, failure: BaseException) -> bytes:
-        if self._is_canceled and isinstance(failure, (TaskStoppedError, asyncio.CancelledError)):
+        if self._is_canceled and isinstance(failure, _STOPS):
             return self.stopped()
         text = traceback_of(failure)
         is_expected = isinstance(failure, TaskError) and failure.__cause__ is None
@@ -219,7 +293,7 @@ class Run(Context):
             self.log(text, "stderr")
         if self.stop_reason == TIMED_OUT or self._has_seen_stop():
             return self.stopped()
-        is_retryable = None if isinstance(failure, TaskError) else self.function.is_retryable(failure)
+        is_retryable = None if isinstance(failure, TaskError) else self._is_retryable(failure)
         return self._failed(failure_report(failure, text, is_retryable), None if is_expected else failure)
 
     def _failed(self, body: Mapping[str, Any], failure: Optional[BaseException] = None) -> bytes:
@@ -255,7 +329,7 @@ class Run(Context):
 
     def report(self, kind: str, body: Mapping[str, Any]) -> bytes:
         """A report as JSON. Raises TypeError or ValueError for what JSON cannot hold."""
-        return f'{{{self.name},"{kind}":{_encode(body)}}}'.encode()
+        return report_text(self.name, kind, body)
 
     def leave_worker(self) -> None:
         """In a forked process nobody tells the node anything: logs go to stderr."""
@@ -277,6 +351,8 @@ class Run(Context):
     def log(self, text: str, stream: str = "stdout") -> None:
         if self._tell is None:
             super().log(text, stream)
+            return
+        if self._durable is not None and self._durable.journal.is_replaying:
             return
         for piece in _pieces(sendable(text if text.endswith("\n") else text + "\n")):
             with self._log_lock:  # pieces leave in the order of their offsets, whichever threads log them

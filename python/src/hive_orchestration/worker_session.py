@@ -191,6 +191,10 @@ class Registration:
         """The results of all steps that ``run`` needs, whole."""
         return self._connections.run(_inputs_of(run.task_id, run.attempt))
 
+    def fetch(self, steps: Steps[Any]) -> Any:
+        """Carries out reads for a task, at any node."""
+        return self._connections.run(steps)
+
     def drain(self) -> None:
         """Asks the node for nothing new, once a session."""
         session = self._session
@@ -205,6 +209,11 @@ class Registration:
         """Whether no node hands this worker anything more."""
         session = self._session
         return session is None or session.is_drained
+
+    def is_drained_by_node(self) -> bool:
+        """Whether the node has said that this worker drains, as it does when an operator asks."""
+        session = self._session
+        return session is not None and session.is_drained
 
     def end(self) -> None:
         """Deregisters, if the node can be reached, and ends attempts to register."""

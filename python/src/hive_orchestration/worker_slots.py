@@ -20,7 +20,7 @@ from typing import Callable, Deque, Iterable, List, Optional, Set
 from .context import current
 from .loop_thread import LoopThread
 from .worker_processes import Processes
-from .worker_run import Run
+from .worker_run import CANCELED, Run
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -102,6 +102,15 @@ class Slots:
                 return taken
             taken.append(run)
 
+    def is_full(self) -> bool:
+        """Whether every slot is in use."""
+        return not self._free
+
+    def cancel(self, run: Run) -> None:
+        """Pass on the node's notice of a cancel. A durable function may get time to undo its work."""
+        if not run.check_cancel(lambda: self.stop(run, CANCELED)):
+            self.stop(run, CANCELED)
+
     def stop(self, run: Run, reason: str) -> None:
         """Ask a task to stop."""
         run.stop(reason)
@@ -156,7 +165,7 @@ class Slots:
 
     def _work(self) -> None:
         """A thread: waits for a task, runs it and all that follow in its slot."""
-        call = Run.call if self._processes is None else self._processes.call
+        call = Run.execute if self._processes is None else self._processes.call
         run = self._plain.get()
         while run is not None:
             while run is not None and not (run.function.is_async and self._has_loop):
@@ -175,7 +184,7 @@ class Slots:
 
     async def _work_async(self, run: Run) -> None:
         self._note_start(run)
-        self._note_end(run, await run.call_async(), may_block=False)
+        self._note_end(run, await run.execute_async(), may_block=False)
         following = self._next()
         if following is None:
             return

@@ -1,0 +1,50 @@
+"""The arguments of ``ctx.call`` as the API has them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Callable, NamedTuple
+
+from ..codec import Codec
+from ..errors import InvalidArgumentError
+from ..plan_builder import PlanBuilder
+from ..specs import task_spec
+from ..tasks import TaskFunction
+
+
+class Child(NamedTuple):
+    """A child that a function asks for. ``call`` encodes it, which a replay does not need."""
+
+    name: str
+    codec: Codec | None
+    call: Callable[[], dict[str, Any]]
+
+
+def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Child:
+    """Raises InvalidArgumentError if ``target`` is no task function, type or plan."""
+    is_parameter = isinstance(target, TaskFunction) and target.signature.accepts("detach")
+    flags = {"is_detached": True} if not is_parameter and kwargs.pop("detach", False) else {}
+    if isinstance(target, TaskFunction):
+
+        def call() -> dict[str, Any]:
+            payload, options = target.parts_of(tuple(args), kwargs)
+            return {**_task(target.task_type, payload, **options), **flags}
+
+        return Child(target.task_type, target.signature.result_codec, call)
+    if isinstance(target, str):
+        return Child(target, None, lambda: {**_task(target, *args, **kwargs), **flags})
+    if isinstance(target, PlanBuilder) and not args and not kwargs:
+        document = target.document()
+        return Child(document.get("name") or "plan", None, lambda: {"plan": document, **flags})
+    raise InvalidArgumentError(
+        f"must be a task function, a task type, or a plan without arguments, got {target!r:.200}",
+        field="child",
+        next_step="decorate the function with @task, or run it with ctx.step",
+    )
+
+
+def _task(task_type: str, payload: Any = None, **options: Any) -> dict[str, Any]:
+    spec = task_spec(task_type, payload, **options)
+    if not options.get("idempotency_key"):  # the entry already makes the child unique
+        del spec["idempotency_key"]
+    return {"task": spec, "has_priority": "priority" in options}

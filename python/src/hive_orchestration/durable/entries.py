@@ -1,0 +1,80 @@
+"""Journal entries as the HTTP API has them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any, NamedTuple
+
+from ..errors import InvalidArgumentError
+
+STEP, SLEEP, APPROVAL, SIGNAL, CALL, TIMEOUT = "step", "sleep", "approval", "signal", "call", "timeout"
+COMPLETED, FAILED, TIMED_OUT, CANCELED = "completed", "failed", "timed_out", "canceled"
+
+_NAME = re.compile(r"[^#\x00-\x1f\x7f\ud800-\udfff]+")
+_NAME_BYTES_MAX = 128
+
+
+class Key(NamedTuple):
+    """Identifies an entry. ``ordinal`` is its position among the entries of this kind and name, from 1."""
+
+    kind: str
+    name: str
+    ordinal: int
+
+    def __str__(self) -> str:
+        return self.name if self.ordinal == 1 else f"{self.name}#{self.ordinal}"
+
+    def json(self) -> dict[str, Any]:
+        """The JournalKey."""
+        return {"kind": self.kind, "name": self.name, "count": self.ordinal}
+
+    @classmethod
+    def of(cls, key: Mapping[str, Any]) -> Key:
+        """Reads a JournalKey."""
+        return cls(key["kind"], key["name"], key["count"])
+
+
+FIRST_CANCEL = Key(SIGNAL, "#cancel", 0)
+"""In a worker's copy of a journal, another name for the canceled entry with the lowest number."""
+
+
+class Entry:
+    """A JournalEntry. ``number`` is 0 while it is open."""
+
+    __slots__ = ("fields", "key", "number", "outcome")
+
+    def __init__(self, fields: Mapping[str, Any]) -> None:
+        self.fields = fields
+        self.key = Key.of(fields["key"])
+        self.number: int = fields.get("number", 0)
+        self.outcome: str = fields.get("outcome", "")
+
+    def seconds_to_due(self, now: str) -> float | None:
+        """How long until the wait ends or the next try is due, by the node's clock ``now``; None: it has no time."""
+        due = self.fields.get("due_at")
+        return (_time_of(due) - _time_of(now)).total_seconds() if due and now else None
+
+
+def has_history(assignment: Mapping[str, Any]) -> bool:
+    """Whether a function has used the task's journal. A task can get signals without being a durable function."""
+    page = assignment.get("journal")
+    return page is not None and bool(
+        page.get("is_cancel_pending")
+        or page.get("next_page_token")
+        or any(one["key"]["kind"] != SIGNAL or one.get("outcome") == CANCELED for one in page.get("entries", ()))
+    )
+
+
+def check_name(name: str) -> None:
+    """Raises InvalidArgumentError unless ``name`` can name an entry."""
+    if not isinstance(name, str) or not _NAME.fullmatch(name) or len(name.encode()) > _NAME_BYTES_MAX:
+        raise InvalidArgumentError(
+            f"must be a string of 1 to {_NAME_BYTES_MAX} bytes without '#' or control characters, got {name!r:.200}",
+            field="name",
+        )
+
+
+def _time_of(text: str) -> datetime:
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))

@@ -1,0 +1,91 @@
+"""A worker's copy of one journal."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from .entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
+
+
+class Ledger:
+    """The entries that the node has told of. The caller holds the journal's lock.
+
+    ``closed`` has no holes up to ``known_number``. An entry that arrives ahead of others is held back, or the function
+    could see it earlier than a replay would.
+    """
+
+    def __init__(self, page: Mapping[str, Any]) -> None:
+        self.closed: dict[Key, Entry] = {}
+        self.open: dict[Key, Entry] = {}
+        self.due: dict[Key, float] = {}
+        """When open entries are due, by ``time.monotonic()``."""
+        self.known_number = self.last_number = 0
+        self.canceled_number = 0
+        """The highest number of an entry that a cancel has closed."""
+        self._early: dict[Key, Entry] = {}
+        self._pending_since = -1
+        self.add_page(page)
+
+    @property
+    def is_cancel_pending(self) -> bool:
+        """Whether the task was canceled, and no entry says so yet."""
+        return self._pending_since >= self.canceled_number
+
+    def note_cancel(self, last_number: int) -> None:
+        """A cancel was pending when the journal ended at this number. Answers can overtake each other."""
+        self._pending_since = max(self._pending_since, last_number)
+
+    def recorded(self) -> set[Key]:
+        """The entries that the function has asked for in earlier attempts."""
+        return {key for key in (*self.closed, *self.open) if key.kind != SIGNAL}
+
+    def add_page(self, page: Mapping[str, Any]) -> list[Key]:
+        """Takes in a JournalPage that continues from ``known_number`` or earlier. Returns the newly closed keys."""
+        entries = [Entry(fields) for fields in page.get("entries", ())]
+        complete = max((entry.number for entry in entries), default=0)
+        return self._add(entries, complete, page)
+
+    def add_answer(self, answer: Mapping[str, Any], *, is_quiet: bool) -> list[Key]:
+        """The same for a JournalAnswer."""
+        entries = [Entry(fields) for fields in answer.get("closed", ())]
+        if "entry" in answer:
+            entries.append(Entry(answer["entry"]))
+        return self._add(entries, 0 if is_quiet else answer.get("known_number", 0), answer)
+
+    def _add(self, entries: Iterable[Entry], complete: int, source: Mapping[str, Any]) -> list[Key]:
+        for entry in entries:
+            if entry.key in self.closed:
+                continue
+            if entry.number:
+                self._early[entry.key] = entry
+                if entry.outcome == CANCELED:
+                    self.canceled_number = max(self.canceled_number, entry.number)
+            else:
+                self._add_open(entry, source.get("now_at", ""))
+        self.last_number = max(self.last_number, source.get("last_number", 0))
+        if source.get("is_cancel_pending"):
+            self.note_cancel(source.get("last_number", 0))
+        if complete <= self.known_number:
+            return []
+        self.known_number = complete
+        keys = [key for key, entry in self._early.items() if entry.number <= complete]
+        for key in keys:
+            self.closed[key] = self._early.pop(key)
+            if self.open.pop(key, None) is not None:
+                self.due.pop(key, None)
+        if self.canceled_number and FIRST_CANCEL not in self.closed:
+            canceled = [self.closed[key] for key in keys if self.closed[key].outcome == CANCELED]
+            if canceled:
+                self.closed[FIRST_CANCEL] = min(canceled, key=lambda entry: entry.number)
+                keys.append(FIRST_CANCEL)
+        return keys
+
+    def _add_open(self, entry: Entry, now: str) -> None:
+        self.open[entry.key] = entry
+        seconds = entry.seconds_to_due(now)
+        if seconds is None:
+            self.due.pop(entry.key, None)
+        else:
+            self.due[entry.key] = time.monotonic() + seconds

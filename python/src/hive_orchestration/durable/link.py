@@ -1,0 +1,151 @@
+"""How a journal reaches its node."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Mapping, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass
+from typing import Any, Callable, Protocol
+
+from ..errors import HiveError
+from ..exchange import QueryValue, Request, Steps, get, in_path, once
+from .entries import Key
+
+Item = Mapping[str, Any]
+"""The node's answer to one report: ``journal``, or ``status`` if it was refused."""
+
+NOT_OURS = ("failed_precondition", "not_found")
+
+_NUMBER_MAX = 2**32 - 1
+_CHECK_SECONDS = 0.25
+
+
+class Link(Protocol):
+    """The way from one attempt to the node. Any thread may call it. Failures are HiveErrors."""
+
+    is_local: bool
+    """There is no node, so nothing can end a suspension."""
+    replays_always: bool
+
+    def ask(self, report: bytes) -> Item:
+        """Sends a report and waits for the answer."""
+
+    def ask_soon(self, report: bytes) -> Future[Any]:
+        """Sends a report, in order with the others. The future gives the answer."""
+
+    def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
+        """A page of the journal."""
+
+    def is_draining(self) -> bool:
+        """Whether the worker wants to stop."""
+
+    def is_full(self) -> bool:
+        """Whether the worker has no free slot."""
+
+    def introduce(self, key: Key, child: Any) -> None:
+        """Names the function behind a call, for a link that runs children itself."""
+
+    def skip_time(self, awaited: Sequence[Key]) -> Mapping[str, Any] | None:
+        """Ends the earliest of these waits, if the link keeps the time itself. Returns a page that says so."""
+
+
+@dataclass(frozen=True)
+class Services:
+    """What a worker does for the journals of all its tasks."""
+
+    ask: Callable[[Any, bytes], Item]
+    ask_soon: Callable[[Any, bytes], Future[Any]]
+    fetch: Callable[[Steps[Any]], Any]
+    is_draining: Callable[[], bool]
+    is_full: Callable[[], bool]
+    replays_always: bool
+
+
+class NodeLink:
+    """The link of an attempt in the worker's own process."""
+
+    is_local = False
+
+    def __init__(self, services: Services, run: Any) -> None:
+        self._services = services
+        self._run = run
+        self._checks_at = 0.0
+        self.replays_always = services.replays_always
+
+    def ask(self, report: bytes) -> Item:
+        return self._services.ask(self._run, report)
+
+    def ask_soon(self, report: bytes) -> Future[Any]:
+        return self._services.ask_soon(self._run, report)
+
+    def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
+        page: Mapping[str, Any] = self._services.fetch(once(page_request(self._run.task_id, query)))["journal"]
+        return page
+
+    def is_draining(self) -> bool:
+        return self._services.is_draining()
+
+    def is_full(self) -> bool:
+        return self._services.is_full()
+
+    def introduce(self, key: Key, child: Any) -> None:
+        """The node finds the child's function."""
+
+    def skip_time(self, awaited: Sequence[Key]) -> None:
+        """The node keeps the time."""
+
+    def whole(self, first: Mapping[str, Any]) -> Mapping[str, Any]:
+        """The journal of which an assignment has brought the ``first`` page."""
+        page: Mapping[str, Any] = self._services.fetch(with_later_pages(self._run.task_id, first))
+        return page
+
+    def check_cancel(self, undo: Callable[[int], object], stop: Callable[[], None]) -> None:
+        """Asks the node what a cancel notice means, without waiting. Calls ``undo`` with the journal's last number if
+        the function is to be told, and ``stop`` if the attempt is over. Skips notices that repeat too soon."""
+        if time.monotonic() < self._checks_at:
+            return
+        self._checks_at = time.monotonic() + _CHECK_SECONDS
+
+        def heed(answered: Future[Any]) -> None:
+            item = answer_of(answered)
+            if item.get("status", {}).get("code") in (*NOT_OURS, "invalid_argument"):
+                stop()
+            elif item.get("journal", {}).get("is_cancel_pending"):
+                undo(item["journal"].get("last_number", 0))
+
+        self.ask_soon(self._run.report("record", {"known_number": _NUMBER_MAX})).add_done_callback(heed)
+
+
+def page_request(task_id: str, query: Mapping[str, QueryValue]) -> Request:
+    """The request for one page of a journal. A ``wait_ms`` in the query is at most a second."""
+    return get(f"/tasks/{in_path(task_id, 'task_id')}/journal", query, 1.0 if "wait_ms" in query else 0.0)
+
+
+def with_later_pages(task_id: str, page: Mapping[str, Any]) -> Steps[Mapping[str, Any]]:
+    """One page with all entries from ``page`` on."""
+    entries = list(page.get("entries", ()))
+    while token := page.get("next_page_token"):
+        page = (yield from once(page_request(task_id, {"page_token": token})))["journal"]
+        entries += page.get("entries", ())
+    return {**page, "entries": entries}
+
+
+def in_background(name: str, work: Callable[[], object]) -> None:
+    """Runs ``work`` on a thread that does not keep the process alive."""
+    threading.Thread(target=work, name=name, daemon=True).start()
+
+
+def answer_of(done: Future[Any]) -> Item:
+    """The answer in a finished future of :meth:`Link.ask_soon`."""
+    try:
+        item: Item = done.result()
+    except HiveError as failure:
+        return refusal_of(failure)
+    return item
+
+
+def refusal_of(failure: HiveError) -> Item:
+    """The answer that stands for a request that could not be made."""
+    return {"status": {"code": "not_found", "message": str(failure)}}

@@ -1,0 +1,126 @@
+"""A journal in memory, for functions that run without a node."""
+
+from __future__ import annotations
+
+import contextvars
+import json
+import threading
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any
+
+from ..exchange import QueryValue
+from ..tasks import TaskFunction
+from .entries import APPROVAL, CALL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, Key
+from .journal import in_step
+from .link import Item
+from .outcomes import Approval
+from .values import encoded
+
+_TRIES = 3  # the node's default
+
+
+class LocalLink:
+    """Retries steps without a pause, runs children in place, and skips time when nothing else can happen."""
+
+    is_local = True
+    replays_always = False
+
+    def __init__(
+        self,
+        signals: Mapping[str, Iterable[Any]] | None = None,
+        approvals: Mapping[str, Iterable[bool | Approval]] | None = None,
+        max_attempts: int = 0,
+    ) -> None:
+        self._lock = threading.RLock()
+        self._approvals = {name: list(answers) for name, answers in (approvals or {}).items()}
+        self._tries_max = max_attempts or _TRIES
+        self._closed: list[dict[str, Any]] = []
+        self._timers: dict[Key, int] = {}
+        self._now_ms = 0
+        self._generation = 0
+        self._children: dict[Key, Any] = {}
+        self._executor: ThreadPoolExecutor | None = None
+        for name, sent in (signals or {}).items():
+            for ordinal, value in enumerate(sent, 1):
+                self._close(Key(SIGNAL, name, ordinal), outcome=COMPLETED, **encoded(value, None))
+
+    def page(self) -> Mapping[str, Any]:
+        """The journal for the next attempt."""
+        return {"entries": json.loads(json.dumps(self._closed)), "generation": self._generation}
+
+    def restart(self) -> None:
+        """Empties the journal."""
+        self._closed, self._timers = [], {}
+        self._generation += 1
+
+    def introduce(self, key: Key, child: Any) -> None:
+        self._children[key] = child
+
+    def ask(self, report: bytes) -> Item:
+        record = json.loads(report)["record"]
+        key = Key.of(record["key"]) if "key" in record else None
+        child = self._run_child(key, record["call"]) if key is not None and key.kind == CALL else {}
+        with self._lock:
+            entry = {} if key is None else {"entry": self._close(key, **child) if child else self._apply(key, record)}
+            closed = [] if record.get("is_quiet") else self._closed[record.get("known_number", 0) :]
+            last = len(self._closed)
+            return {"journal": {**entry, "closed": closed, "known_number": last, "last_number": last}}
+
+    def ask_soon(self, report: bytes) -> Future[Any]:
+        """A child blocks, and a plain one must not run where an event loop does. So a thread takes the reports."""
+        with self._lock:
+            self._executor = self._executor or ThreadPoolExecutor(1, "hive-local")
+        variables = contextvars.copy_context()
+        variables.run(in_step.set, None)
+        return self._executor.submit(lambda: variables.run(self.ask, report))
+
+    def skip_time(self, awaited: Sequence[Key]) -> Mapping[str, Any] | None:
+        with self._lock:
+            key = min((key for key in awaited if key in self._timers), key=self._timers.__getitem__, default=None)
+            if key is None:
+                return None
+            self._now_ms = max(self._now_ms, self._timers.pop(key))
+            self._close(key, outcome=TIMED_OUT if key.kind == APPROVAL else COMPLETED)
+            return {"last_number": len(self._closed)}
+
+    def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:  # noqa: ARG002 - part of Link
+        return self.page()
+
+    def is_draining(self) -> bool:
+        return False
+
+    def is_full(self) -> bool:
+        return True
+
+    def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
+        self._closed.append({**fields, "key": key.json(), "number": len(self._closed) + 1})
+        return self._closed[-1]
+
+    def _apply(self, key: Key, record: Mapping[str, Any]) -> Mapping[str, Any]:
+        if key.kind == STEP:
+            step = record["step"]
+            tries_max = step.get("retry", {}).get("max_attempts") or self._tries_max
+            if step.get("is_retryable") and step["try_number"] < tries_max:
+                return {"key": key.json(), "tries": step["try_number"]}
+            return self._close(key, **step)
+        if key.kind == APPROVAL and key.ordinal <= len(self._approvals.get(key.name, ())):
+            answer = self._approvals[key.name][key.ordinal - 1]
+            value = vars(answer) if isinstance(answer, Approval) else {"approved": answer}
+            return self._close(key, outcome=COMPLETED, value=value)
+        if key.kind != APPROVAL or "duration_ms" in record["wait"]:
+            self._timers.setdefault(key, self._now_ms + record["wait"].get("duration_ms", 0))
+        return {"key": key.json()}
+
+    def _run_child(self, key: Key, call: Mapping[str, Any]) -> dict[str, Any]:
+        from ..eager import run_in_place  # eager mode needs this module
+
+        function = self._children.pop(key)
+        if not isinstance(function, TaskFunction):
+            return {"outcome": FAILED, "message": "only a task function can be called without a node"}
+        task = run_in_place(function, call["task"])
+        fields = {"child_task_id": task.id, "child_state": task.state, "child_reason": task.reason}
+        if task.state != COMPLETED:
+            return {**fields, "outcome": FAILED, "message": task.message, "error": task.error}
+        value = {"items": task.item_counts} if task.item_counts else encoded(task.result, None)
+        return {**fields, "outcome": COMPLETED, **value}

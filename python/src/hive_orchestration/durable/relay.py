@@ -1,0 +1,129 @@
+"""Process mode: the journal lives in the child, and its requests go through the parent's session."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from typing import Any, Callable
+
+from ..errors import HiveError, UnavailableError
+from ..exchange import QueryValue
+from .entries import Key
+from .link import Item, NodeLink, answer_of, in_background, refusal_of
+
+BEGIN, ASK, ASK_SOON, READ, STATE = range(5)
+"""Requests of a child. The parent answers ASK and STATE at once, on the same connection."""
+
+ANSWER, CANCEL = range(2)
+"""Notices of the parent, which travel with the requests to stop."""
+
+
+class ChildLink:
+    """The child's end. ``send`` passes a request on; ``exchange`` also waits for the answer, or returns None."""
+
+    is_local = False
+
+    def __init__(self, send: Callable[..., bool], exchange: Callable[..., Any], *, replays_always: bool) -> None:
+        self.replays_always = replays_always
+        self._send = send
+        self._exchange = exchange
+        self._numbers = itertools.count()
+        self._waiting: dict[int, Future[Any]] = {}
+        self._is_draining = False
+        send(BEGIN)
+
+    def ask(self, report: bytes) -> Item:
+        item: Item
+        item, self._is_draining = self._exchange(ASK, report) or (refusal_of(_ENDED), False)
+        return item
+
+    def ask_soon(self, report: bytes) -> Future[Any]:
+        return self._request(ASK_SOON, report)
+
+    def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
+        page: Mapping[str, Any] = self._request(READ, dict(query)).result()
+        return page
+
+    def is_draining(self) -> bool:
+        """As of the parent's last answer."""
+        return self._is_draining
+
+    def is_full(self) -> bool:
+        is_full, self._is_draining = self._exchange(STATE) or (True, False)
+        return bool(is_full)
+
+    def introduce(self, key: Key, child: Any) -> None:
+        """The node finds the child's function."""
+
+    def skip_time(self, awaited: Sequence[Key]) -> None:
+        """The node keeps the time."""
+
+    def answer(self, number: int, value: Any, is_draining: bool) -> None:
+        """Takes the parent's answer to ASK_SOON or READ."""
+        self._is_draining = is_draining
+        if (waiting := self._waiting.pop(number, None)) is not None:
+            waiting.set_result(value)
+
+    def close(self) -> None:
+        """The attempt has ended, and no more answers come."""
+        while self._waiting:
+            self._waiting.popitem()[1].set_exception(_ENDED)
+
+    def _request(self, kind: int, body: Any) -> Future[Any]:
+        number = next(self._numbers)
+        future = self._waiting[number] = Future()
+        if not self._send(kind, number, body):
+            self.close()
+        return future
+
+
+_ENDED = UnavailableError("the attempt has ended")
+
+
+class Relay:
+    """The parent's end. Notices leave on a thread of their own, so that a child that does not read blocks nobody."""
+
+    def __init__(self, link: NodeLink, reply: Callable[[Any], None], notify: Callable[..., None]) -> None:
+        self._link = link
+        self._reply = reply
+        self._notify = notify
+        self._notices = ThreadPoolExecutor(1, "hive-relay")
+
+    def serve(self, kind: int, *details: Any) -> None:
+        """Carries out one request of the child."""
+        link = self._link
+        if kind == ASK:
+            try:
+                item = link.ask(details[0])
+            except HiveError as failure:
+                item = refusal_of(failure)
+            self._reply((item, link.is_draining()))
+        elif kind == STATE:
+            self._reply((link.is_full(), link.is_draining()))
+        elif kind == ASK_SOON:
+            link.ask_soon(details[1]).add_done_callback(lambda done: self._answer(details[0], answer_of(done)))
+        elif kind == READ:
+            in_background("hive-journal", lambda: self._answer(details[0], self._read(details[1])))
+
+    def note_cancel(self, last_number: int) -> None:
+        """Tells the child that a cancel is pending."""
+        self._post(CANCEL, last_number)
+
+    def close(self) -> None:
+        """Call when the attempt has ended."""
+        self._notices.shutdown(wait=False, cancel_futures=True)
+
+    def _read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
+        try:
+            return self._link.read(query)
+        except HiveError:
+            return {}
+
+    def _answer(self, number: int, value: Any) -> None:
+        self._post(ANSWER, number, value, self._link.is_draining())
+
+    def _post(self, *notice: Any) -> None:
+        with suppress(RuntimeError):  # closed
+            self._notices.submit(self._notify, *notice)

@@ -1,0 +1,234 @@
+"""What a function waits for, and the order in which results reach it.
+
+A function must see the same results in the same order when it runs live and when it is replayed. So a result is
+handed over only while the function waits for it, and the lowest journal number always goes first.
+"""
+
+from __future__ import annotations
+
+import heapq
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Callable, Optional
+
+from .entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
+
+Outcome = Callable[[Entry], Any]
+"""Gives the function's view of an entry, or raises its failure."""
+
+
+class CancelReached(BaseException):
+    """The result is the task's cancel. Handles turn this into the exception that suits their kind of function."""
+
+
+class Wait:
+    """A result that a function can wait for. ``number`` is 0 until the result has been handed over."""
+
+    __slots__ = ("listeners", "number")
+
+    def __init__(self) -> None:
+        self.number = 0
+        self.listeners: list[Callable[[Wait], None]] = []
+
+    def value(self) -> Any:
+        """The result. Raises the failure, if that is what was handed over."""
+        raise NotImplementedError
+
+
+class Single(Wait):
+    """A step, sleep, approval or call."""
+
+    __slots__ = ("entry", "key", "outcome")
+
+    def __init__(self, key: Key, outcome: Outcome) -> None:
+        super().__init__()
+        self.key = key
+        self.outcome = outcome
+        self.entry: Optional[Entry] = None
+
+    def value(self) -> Any:
+        assert self.entry is not None
+        if self.entry.outcome == CANCELED:
+            raise CancelReached
+        return self.outcome(self.entry)
+
+
+class Signal(Single):
+    """The next signal of a name. ``key`` is the entry of its timeout, if it has one.
+
+    The node does not know of this wait, so it cannot cancel it. The first cancel after ``seen_number`` ends it too."""
+
+    __slots__ = ("seen_number",)
+
+    def __init__(self, key: Key, outcome: Outcome, seen_number: int) -> None:
+        super().__init__(key, outcome)
+        self.seen_number = seen_number
+
+
+class Group(Wait):
+    """All of several waits, or the first of them."""
+
+    __slots__ = ("is_all", "left", "members", "outcome", "winner")
+
+    def __init__(self, members: Sequence[Wait], outcome: Callable[[Group], Any], *, is_all: bool) -> None:
+        super().__init__()
+        self.members = members
+        self.outcome = outcome
+        self.is_all = is_all
+        self.left: dict[Wait, None] = {}
+        self.winner: Optional[Wait] = None
+
+    def value(self) -> Any:
+        return self.outcome(self)
+
+
+class Agenda:
+    """The results that are ready for one event loop, or for one blocked thread."""
+
+    __slots__ = ("ready", "wake")
+
+    def __init__(self, wake: Callable[[], None]) -> None:
+        self.ready: list[tuple[int, int, Wait]] = []
+        self.wake = wake
+
+
+class Waits:
+    """Matches closed entries with the waits of one attempt. The caller holds the journal's lock."""
+
+    def __init__(self, closed: dict[Key, Entry]) -> None:
+        self._closed = closed
+        self._watching: dict[Key, dict[tuple[Wait, Agenda], int]] = {}
+        self._turns = itertools.count()
+        self.signals_taken: dict[str, int] = {}
+
+    def listen(self, wait: Wait, listener: Callable[[Wait], None], agenda: Agenda) -> None:
+        """Calls ``listener`` when the result has its turn on ``agenda``, also if it was handed over before."""
+        wait.listeners.append(listener)
+        if isinstance(wait, Group) and not wait.number and wait.members:
+            if len(wait.listeners) == 1:
+                wait.left = dict.fromkeys(wait.members)
+                for member in wait.left:
+                    self.listen(member, _Membership(self, wait), agenda)
+        else:
+            self._place(next(self._turns), wait, agenda)
+
+    def withdraw(self, wait: Wait, listener: Callable[[Wait], None]) -> None:
+        """Ends :meth:`listen`. A signal that nobody listens for is not taken."""
+        if listener in wait.listeners:
+            wait.listeners.remove(listener)
+        if isinstance(wait, Group) and not wait.listeners:
+            self._release(wait)
+
+    def note_closed(self, key: Key) -> None:
+        """Call after adding an entry to ``closed``."""
+        for (wait, agenda), turn in self._watching.pop(key, {}).items():
+            if wait.listeners:
+                self._place(turn, wait, agenda)
+                agenda.wake()
+
+    def next_number(self, agenda: Agenda) -> int:
+        """The number of the result whose turn it is, or 0."""
+        while agenda.ready:
+            number, turn, wait = agenda.ready[0]
+            if wait.listeners and self._number_of(wait) == number:
+                return number
+            heapq.heappop(agenda.ready)
+            if wait.listeners:  # another wait has taken its signal
+                self._place(turn, wait, agenda)
+        return 0
+
+    def hand_over(self, agenda: Agenda) -> None:
+        """Hands over the result that :meth:`next_number` has found."""
+        number, _, wait = heapq.heappop(agenda.ready)
+        if isinstance(wait, Single) and not wait.number:
+            entry = wait.entry = self._entry_of(wait)
+            if entry is not None and entry.key.kind == SIGNAL and entry.outcome != CANCELED:
+                self.signals_taken[entry.key.name] = entry.key.ordinal
+        self._settle(wait, number)
+
+    def keys_of(self, wait: Single) -> tuple[Key, ...]:
+        """The entries of which any ends the wait."""
+        if not isinstance(wait, Signal):
+            return (wait.key,)
+        signal = Key(SIGNAL, wait.key.name, self.signals_taken.get(wait.key.name, 0) + 1)
+        while signal in self._closed and self._closed[signal].outcome == CANCELED:
+            signal = signal._replace(ordinal=signal.ordinal + 1)
+        return signal, wait.key
+
+    def awaited(self, roots: Sequence[Wait], retries: Sequence[Key]) -> tuple[list[Key], bool]:
+        """The entries to name in a suspension, and whether all must close. ``retries`` wake the function too."""
+        if not retries and len(roots) == 1 and isinstance(roots[0], Group) and roots[0].is_all:
+            members = [member for member in roots[0].left if type(member) is Single]
+            if len(members) == len(roots[0].left):
+                return [member.key for member in members], True
+        return list(dict.fromkeys([*self._deciding_keys(roots), *retries])), False
+
+    def _deciding_keys(self, waits: Iterable[Wait]) -> Iterator[Key]:
+        for wait in waits:
+            if isinstance(wait, Single):
+                yield from self.keys_of(wait)
+            elif isinstance(wait, Group):
+                # A group that needs all its members cannot end before the last one, so the others need not wake it.
+                yield from self._deciding_keys(itertools.islice(reversed(wait.left), 1 if wait.is_all else None))
+
+    def _entry_of(self, wait: Single) -> Optional[Entry]:
+        if not isinstance(wait, Signal):
+            return self._closed.get(wait.key)
+        found = [self._closed[key] for key in self.keys_of(wait) if key in self._closed]
+        if (cancel := self._closed.get(FIRST_CANCEL)) is not None and cancel.number > wait.seen_number:
+            found.append(cancel)
+        return min(found, key=lambda entry: entry.number) if found else None
+
+    def _number_of(self, wait: Wait) -> int:
+        if wait.number or not isinstance(wait, Single):
+            return wait.number or _AT_ONCE
+        entry = self._entry_of(wait)
+        return 0 if entry is None else entry.number
+
+    def _place(self, turn: int, wait: Wait, agenda: Agenda) -> None:
+        number = self._number_of(wait)
+        if number:
+            heapq.heappush(agenda.ready, (number, turn, wait))
+        elif isinstance(wait, Single):
+            for key in (*self.keys_of(wait), FIRST_CANCEL) if isinstance(wait, Signal) else (wait.key,):
+                self._watching.setdefault(key, {})[wait, agenda] = turn
+
+    def _settle(self, wait: Wait, number: int) -> None:
+        wait.number = number
+        listeners, wait.listeners = wait.listeners, []
+        for listener in listeners:
+            listener(wait)
+
+    def _note_member(self, group: Group, member: Wait) -> None:
+        group.left.pop(member, None)
+        if not group.number and not (group.is_all and group.left):
+            group.winner = member
+            self._release(group)
+            self._settle(group, member.number)
+
+    def _release(self, group: Group) -> None:
+        for member in group.left:
+            self.withdraw(member, _Membership(self, group))
+        group.left = {}
+
+
+_AT_ONCE = -1  # the number of an empty group
+
+
+class _Membership:
+    """The listener that a group has at each of its members."""
+
+    __slots__ = ("_group", "_waits")
+
+    def __init__(self, waits: Waits, group: Group) -> None:
+        self._waits = waits
+        self._group = group
+
+    def __call__(self, member: Wait) -> None:
+        self._waits._note_member(self._group, member)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Membership) and other._group is self._group
+
+    def __hash__(self) -> int:
+        return id(self._group)

@@ -1,0 +1,419 @@
+"""Durable functions that sleep, wait for signals and approvals, call children, and are canceled."""
+
+import asyncio
+import datetime
+import threading
+from contextlib import suppress
+
+import pytest
+from durable_scene import in_all_modes, only_async, only_plain, outcomes, result, scene  # noqa: F401
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import (
+    FailedPreconditionError,
+    PlanBuilder,
+    Suspended,
+    TaskCanceledError,
+    TaskError,
+    TaskFailedError,
+    TaskStoppedError,
+    Worker,
+    task,
+)
+from hive_orchestration.testing import Server
+
+# ruff: noqa: F811 - the fixture is imported
+
+CANCELS = (asyncio.CancelledError, TaskStoppedError)
+HOUR = 3600
+
+
+@in_all_modes
+def test_one_slot_completes_a_tree_of_calls(scene):
+    @scene.task
+    def leaves(ctx, depth: int) -> int:
+        if not depth:
+            return 1
+        return sum((yield ctx.all([ctx.start(leaves, depth - 1) for _ in range(2)])))
+
+    scene.work()
+    assert leaves.submit(3).result(SECONDS) == 8
+
+
+@in_all_modes
+def test_a_short_wait_keeps_the_slot_if_another_is_free(scene):
+    @scene.task
+    def function(ctx):
+        yield ctx.sleep("short", datetime.timedelta(milliseconds=1))
+        return ctx.attempt
+
+    scene.work(slots=2)
+    assert eventually(lambda: function.submit().result(SECONDS) == 1, "a function has waited in place")
+
+
+def test_a_function_that_holds_a_limit_gives_it_back_while_it_waits(scene):
+    scene.client.set_limit("one", max_running=1)
+
+    @scene.task(limits=["one"])
+    def function(ctx):
+        return (yield ctx.signal("go"))
+
+    scene.work(slots=4)
+    first, second = function.submit(), function.submit()
+    scene.wait_suspended(first)
+    second.signal("go", 2)
+    assert second.result(SECONDS) == 2
+
+
+def test_a_function_is_not_suspended_while_a_step_runs(scene):
+    release = threading.Event()
+
+    @scene.task
+    def function(ctx):
+        slow = ctx.start(ctx.step, "slow", lambda: scene.note("ran") and release.wait(SECONDS))
+        yield ctx.sleep("beside", 0.01)
+        release.set()
+        return (yield result(slow)), ctx.attempt
+
+    scene.work()
+    assert (function.submit().result(SECONDS), scene.notes()) == ([True, 1], ["ran"])
+
+
+@in_all_modes
+def test_a_draining_worker_hands_a_function_over_at_its_next_step(scene):
+    @scene.task
+    def function(ctx):
+        yield ctx.step("first", lambda: scene.note("first") and scene.wait_note("draining"))
+        return (yield ctx.step("second", lambda: ctx.attempt))
+
+    old = scene.work()
+    handle = function.submit()
+    scene.wait_note("first")
+    old.drain()
+    scene.note("draining")
+    assert old.wait(SECONDS)
+    assert outcomes(handle) == [("first", "completed")]
+    scene.work()
+    assert (handle.result(SECONDS), scene.notes()) == (2, ["first", "draining"])
+
+
+def test_a_suspension_cannot_be_caught_and_finally_runs_its_step_at_the_true_end(scene):
+    @scene.task
+    def function(ctx):
+        try:
+            with suppress(Exception):
+                yield ctx.signal("go")
+            scene.note("woken")
+        finally:
+            with suppress(Suspended):
+                yield ctx.step("cleanup", scene.note, "cleanup")
+            return "returned"  # noqa: B012 - this must not end a suspended task
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    assert scene.notes() == []
+    handle.signal("go")
+    assert (handle.result(SECONDS), scene.notes()) == ("returned", ["woken", "cleanup"])
+
+
+@only_async
+def test_tasks_and_semaphores_of_asyncio_work_with_journal_calls(scene, caplog):
+    @scene.task
+    async def function(ctx):
+        two = asyncio.Semaphore(2)
+
+        async def limited(number):
+            async with two:
+                await ctx.sleep("pause", 0.001)
+                return await asyncio.create_task(ctx.step("number", int, number))
+
+        forgotten = asyncio.create_task(limited(9))
+        racers = [asyncio.create_task(call) for call in (ctx.signal("never"), ctx.sleep("race", 0.001))]
+        done, _ = await asyncio.wait(racers, return_when="FIRST_COMPLETED")
+        return len(done), await ctx.all([limited(number) for number in range(4)]), await forgotten
+
+    scene.work()
+    assert function.submit().result(SECONDS) == [1, [0, 1, 2, 3], 9]
+    assert [record for record in caplog.records if record.name == "asyncio"] == []
+
+
+def test_signals_are_kept_in_order_and_each_is_taken_once(scene):
+    @scene.task(unique="inbox")
+    def function(ctx):
+        first = yield ctx.signal("mail")
+        return [first, *(yield ctx.all([ctx.start(ctx.signal, "mail") for _ in range(2)]))]
+
+    handle = function.submit()
+    assert [handle.signal("mail", "a", idempotency_key="a").is_replay for _ in range(2)] == [False, True]
+    scene.client.signal_task(None, "mail", {"b": 1}, unique_key="inbox")
+    scene.work()
+    scene.wait_suspended(handle)
+    handle.signal("mail")
+    assert handle.result(SECONDS) == ["a", {"b": 1}, None]
+    with pytest.raises(FailedPreconditionError):
+        handle.signal("mail")
+
+
+def test_a_timeout_wins_for_ever_and_the_late_signal_goes_to_the_next_wait(scene):
+    @scene.task
+    def function(ctx):
+        first = yield ctx.signal("steer", timeout=0.01, default="timed out")
+        scene.note(first)
+        return first, (yield ctx.signal("steer", timeout=HOUR))
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_note("timed out")
+    handle.signal("steer", "late")
+    assert handle.result(SECONDS) == ["timed out", "late"]
+
+
+def test_new_code_does_not_move_the_end_of_a_sleep(scene):
+    @scene.task
+    def function(ctx):
+        nap = ctx.start(ctx.sleep, "nap", HOUR if ctx.attempt == 1 else 0)
+        poke = ctx.start(ctx.signal, "poke")
+        yield ctx.first(nap, poke)
+        short = ctx.start(ctx.sleep, "short", datetime.datetime.now() + datetime.timedelta(milliseconds=20))
+        return (yield ctx.first([nap, short])) is short
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("poke")
+    assert handle.result(SECONDS) is True  # and the open sleep has not delayed the end
+
+
+def test_first_gives_the_lowest_number_and_leaves_a_losing_signal(scene):
+    @scene.task
+    def function(ctx):
+        late, early = ctx.start(ctx.signal, "late"), ctx.start(ctx.signal, "early")
+        winner = yield ctx.first(late, early)
+        return winner is early, winner.result(), (yield ctx.signal("late")), (yield result(late))
+
+    handle = function.submit()
+    for name, value in (("early", 1), ("late", 2), ("late", 3)):
+        handle.signal(name, value)
+    scene.work()
+    assert handle.result(SECONDS) == [True, 1, 2, 3]
+
+
+def test_an_answer_closes_one_approval(scene):
+    @scene.task
+    def function(ctx):
+        answers = []
+        for timeout in (None, HOUR, 0.01):
+            answer = yield ctx.approval("release", prompt="Ship it?", timeout=timeout)
+            answers.append([answer.approved, answer.timed_out, answer.data, bool(answer.by and answer.at)])
+        return answers
+
+    handle = function.submit()
+    with pytest.raises(FailedPreconditionError):
+        handle.approve("release")
+    scene.work()
+    scene.wait_open(handle, "release")
+    assert [one.id for one in scene.client.list_tasks(waits_for_approval=True)] == [handle.task_id]
+    assert handle.approve("release", reject=True, message="no").name == "release"
+    scene.wait_open(handle, "release#2")
+    handle.approve(data={"tag": "v1"})
+    assert handle.result(SECONDS) == [
+        [False, False, None, True],
+        [True, False, {"tag": "v1"}, True],
+        [False, True, None, False],
+    ]
+
+
+@only_async
+def test_a_rerun_asks_for_approvals_again_unless_it_keeps_them(scene):
+    @scene.task
+    async def function(ctx):
+        answer = await ctx.approval("release")
+        return answer.approved, await ctx.step("deploy", lambda: ctx.task_id)
+
+    async def rerun_and_wait():
+        return await (await handle.rerun_async("deploy", keep_approvals=True))
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_open(handle, "release")
+    assert scene.client.signal_task(handle.task_id, "unused", idempotency_key="once").is_replay is False
+    scene.client.approve_task(handle.task_id, name="release", reject=True, answered_as="the team")
+    assert handle.result(SECONDS) == [False, handle.task_id]
+    assert handle.journal()[1].value["answered_as"] == "the team"
+    kept = handle.rerun("deploy", keep_approvals=True)
+    assert kept.result(SECONDS) == [False, kept.task_id]
+    assert asyncio.run(rerun_and_wait())[0] is False
+    twice = [scene.client.rerun_task(handle.task_id, "deploy", keep_approvals=False, idempotency_key="k") for _ in "ab"]
+    assert twice[0].task_id == twice[1].task_id
+    scene.wait_open(function.handle(twice[0].task_id), "release")
+
+
+@in_all_modes
+def test_the_log_is_silent_during_replay(scene):
+    @scene.task
+    def function(ctx):
+        for name in "abc":
+            ctx.log(f"before {name}")
+            yield ctx.step(name, ctx.log, f"in {name}")
+        ctx.log("end")
+
+    scene.work(replay_always=True)
+    handle = function.submit()
+    handle.result(SECONDS)
+    lines = [f"{place} {name}" for name in "abc" for place in ("before", "in")]
+    assert scene.client.get_task_logs(handle.task_id).splitlines() == [*lines, "end"]
+
+
+def test_a_child_is_a_typed_function_a_type_an_array_or_a_plan(scene):
+    @scene.task
+    def later(day: datetime.date, detach: int = 1) -> datetime.date:
+        return day + datetime.timedelta(detach)
+
+    @scene.task
+    def function(ctx):
+        day = datetime.date(2026, 1, 1)
+        plan = PlanBuilder("twice", result="steps.later.json")
+        plan.call(later, day)
+        counts = yield ctx.call(later.with_options(items=[day, day]))
+        return [
+            (yield ctx.call(later, day, detach=2)).day,
+            (yield ctx.call("later", {"day": "2026-01-05"}, priority=3)),
+            counts.completed,
+            (yield ctx.call(plan)),
+        ]
+
+    scene.work()
+    handle = function.submit()
+    assert handle.result(SECONDS) == [3, "2026-01-06", 2, "2026-01-02"]
+    assert len(scene.client.list_tasks(parent_task_id=handle.task_id)) == 4
+
+
+def test_a_call_raises_what_became_of_its_child(scene):
+    @scene.task
+    def child():
+        raise TaskError("broken", is_retryable=False)
+
+    @scene.task(max_attempts=5)
+    def function(ctx):
+        calls = [ctx.start(child), ctx.start("nobody"), ctx.start("refused", max_attempts=5000)]
+        for failure in (yield ctx.all(calls, return_exceptions=True)):
+            scene.note(f"{type(failure).__name__} {failure.error_type.rpartition('.')[2]}".strip())
+        yield ctx.all(calls)
+
+    scene.work()
+    handle = function.submit()
+    (orphan,) = eventually(lambda: scene.client.list_tasks(task_type="nobody"), "the child exists")
+    scene.client.cancel_task(orphan.id)
+    with pytest.raises(TaskFailedError, match="broken"):
+        handle.result(SECONDS)
+    assert scene.notes() == ["TaskFailedError TaskError", TaskCanceledError.__name__, "TaskFailedError"]
+
+
+def test_all_wakes_the_function_once_and_only_detached_children_outlive_it(scene):
+    @scene.task
+    def square(number):
+        return number * number
+
+    @scene.task
+    def function(ctx):
+        total = sum((yield ctx.all([ctx.start(square, number) for number in range(50)])))
+        ctx.start("bound")
+        ctx.start("detached", detach=True)
+        return total, ctx.attempt
+
+    scene.work()
+    assert function.submit().result(SECONDS) == [40425, 2]
+
+    def state_of(task_type):
+        return [one.state for one in scene.client.list_tasks(task_type=task_type)]
+
+    eventually(lambda: state_of("bound") == ["canceled"], "the child is canceled")
+    assert state_of("detached") == ["queued"]
+
+
+def undoing(scene, wait, **options):
+    @scene.task(**options)
+    def function(ctx):
+        yield ctx.step("reserve", int)
+        try:
+            yield wait(ctx)
+        except CANCELS:
+            yield ctx.signal("never", timeout=0)  # the cancel has closed a signal of this name
+            yield ctx.sleep("settle", 0.01)
+            yield ctx.step("release", lambda: scene.note(f"released, canceled: {ctx.is_canceled}"))
+            raise
+
+    scene.work(kill_grace=0)
+    return function.submit()
+
+
+def check_undone(scene, handle, state="canceled"):
+    assert scene.ended(handle).state == state
+    assert scene.notes()[-1:] == ["released, canceled: False"]
+    assert outcomes(handle)[-2:] == [("settle", "completed"), ("release", "completed")]
+
+
+WAITS = {
+    "sleep": lambda ctx: ctx.sleep("long", HOUR),
+    "signal": lambda ctx: ctx.signal("never"),
+    "call": lambda ctx: ctx.call("nobody"),
+    "first": lambda ctx: ctx.first(ctx.start(ctx.signal, "never", timeout=HOUR), ctx.start(ctx.approval, "no")),
+    "all": lambda ctx: ctx.all([ctx.start(ctx.signal, "a"), ctx.start(ctx.signal, "b"), ctx.start("nobody")]),
+    "retry": lambda ctx: ctx.step("failing", lambda: 1 / 0, backoff=HOUR, backoff_max=HOUR),
+}
+
+
+@pytest.mark.parametrize("wait", WAITS)
+def test_a_cancel_reaches_a_suspended_function_once_and_it_can_undo_things(scene, wait):
+    handle = undoing(scene, WAITS[wait])
+    scene.wait_suspended(handle)
+    handle.cancel()
+    check_undone(scene, handle)
+
+
+@in_all_modes
+def test_a_cancel_stops_the_running_step(scene):
+    async def hang():
+        scene.note("running")
+        await asyncio.Event().wait()
+
+    def wait(ctx):
+        if scene.mode.startswith("async"):
+            return ctx.step("hang", hang)
+        return ctx.step("hang", lambda: scene.note("running") and ctx.canceled.wait() and None)
+
+    handle = undoing(scene, wait)
+    scene.wait_note("running")
+    handle.cancel()
+    check_undone(scene, handle)
+    assert (scene.notes().count("running"), outcomes(handle)[1]) == (1, ("hang", "canceled"))
+
+
+@only_plain
+def test_a_step_that_finishes_anyway_is_kept_and_the_cancel_meets_the_next_entry(scene):
+    def wait(ctx):
+        ctx.step("stubborn", lambda: scene.note("running") and ctx.canceled.wait())
+        ctx.step("next", scene.note, "next")
+
+    handle = undoing(scene, wait)
+    scene.wait_note("running")
+    handle.cancel()
+    check_undone(scene, handle)
+    assert outcomes(handle)[1:3] == [("stubborn", "completed"), ("next", "canceled")]
+    assert "next" not in scene.notes()
+
+
+@only_async
+def test_a_total_timeout_lets_the_function_undo_things(scene):
+    check_undone(scene, undoing(scene, WAITS["sleep"], total_timeout=1), "failed")
+
+
+def test_a_test_node_skips_a_sleep_of_30_days():
+    @task
+    async def month(ctx):
+        await ctx.sleep("month", datetime.timedelta(days=30))
+        return "over"
+
+    with Server(skip_time=True) as server, Worker(tasks=[month], url=server.url, token=""):
+        assert month.with_options(client=server.client).submit().result(SECONDS) == "over"
