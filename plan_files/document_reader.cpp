@@ -1,15 +1,18 @@
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <functional>
 #include <optional>
 #include <utility>
 
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
+#include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/text_rules.hpp"
 #include "plan_files/default_limits.hpp"
 #include "plan_files/file_text.hpp"
+#include "plan_files/included_files.hpp"
 #include "plan_files/plan_checks.hpp"
 #include "plan_files/plan_files.hpp"
 #include "plan_files/steps/rule_fields.hpp"
@@ -29,13 +32,19 @@ v1::FailurePolicy read_failure_policy(const field& where) {
 using key_names = std::vector<std::pair<std::string, std::vector<const char*>>>;
 
 /// What a step of a file calls the fields that the rules refuse, most likely first.
-const key_names step_field_names = {{".condition", {"if"}},
+const key_names step_field_names = {{".sub_plan", {"plan"}},
+                                    {".arguments", {"params", "plan"}},
+                                    {".input_files", {"files"}},
+                                    {".outputs", {"outputs"}},
+                                    {".cache", {"cache"}},
+                                    {".timeouts", {"timeouts"}},
+                                    {".condition", {"if"}},
                                     {".repeat.until", {"repeat"}},
                                     {".retry_", {"retry"}},
                                     {".failure_condition", {"allow_failure"}},
                                     {".priority", {"priority"}},
                                     {".title", {"title", "wait", "message"}},
-                                    {".payload", {"run", "argv", "script", "payload", "env", "stdin", "cwd"}},
+                                    {".payload", {"run", "argv", "script", "payload", "env", "stdin", "cwd", "params"}},
                                     {".required_capabilities", {"requires"}},
                                     {".worker_selector", {"worker_labels"}},
                                     {".limits", {"limits"}},
@@ -62,16 +71,24 @@ const key_names parameter_field_names = {{".default_value", {"default"}}, {".all
                                          {".pattern", {"pattern"}},       {".is_secret", {"secret"}}};
 
 /// Reads a file from its beginning to its end, step by step, so that the tree of all of it is never there.
+// NOLINTBEGIN(misc-no-recursion): sub-plans have a bounded depth
 class plan_reader {
  public:
-  plan_reader(std::string_view text, std::string_view file_name) : text_(text), file_name_(file_name) {}
+  /// `depth`: how many plans enclose this one.
+  plan_reader(std::string_view text, std::string_view file_name, included_files& files, std::uint32_t depth)
+      : text_(text), file_name_(file_name), files_(files), depth_(depth) {}
+  /// Reads a plan that is written in a step.
+  plan_reader(const field& in_place, included_files& files, std::uint32_t depth)
+      : file_name_(in_place.file_name), files_(files), depth_(depth), in_place_(in_place) {}
 
   packed_plan read() {
-    const field root{file_name_, {}, walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); })};
+    const field root = root_of(walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); }));
     read_head(root);
     if (late_defaults_) {  // they stand behind the steps: once more, with them
       plan_ = packed_plan{};
       refused_.reset();
+      calls_.clear();
+      in_place_bytes_ = 0;
       walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); });
       read_head(root);
     }
@@ -80,6 +97,7 @@ class plan_reader {
     graph_fault fault;
     if (!check_graph(plan_, fault)) refuse_graph(fault);
     check_rules();
+    for (const std::size_t index : calls_) check_call(index);
     return std::move(plan_);
   }
 
@@ -88,12 +106,15 @@ class plan_reader {
 
   static std::vector<std::string> keys() {
     return {"name",  "failure_policy", "deadline", "max_parallel",    "limits",      "params", "defaults",
-            "steps", "finally",        "result",   "finally_timeout", "description", "labels"};
+            "steps", "finally",        "result",   "finally_timeout", "description", "labels", "outputs"};
   }
 
-  static std::string path_of(std::size_t step) { return "steps[" + std::to_string(step) + "]"; }
+  [[nodiscard]] std::string prefix() const { return in_place_ ? in_place_->path + "." : std::string{}; }
+  [[nodiscard]] std::string path_of(std::size_t step) const { return prefix() + "steps[" + std::to_string(step) + "]"; }
+  [[nodiscard]] field root_of(const yaml_node& root) const { return in_place_.value_or(field{file_name_, {}, root}); }
 
   yaml_node walk(std::function<void(std::size_t, const yaml_node&)> on_step) {
+    if (in_place_) return in_place_->node;
     const tree_visitor visitor{[this](const yaml_node& key, const yaml_node& value) { see_entry(key, value); },
                                std::move(on_step)};
     return read_tree(text_, file_name_, visitor);
@@ -113,7 +134,7 @@ class plan_reader {
              "a plan can have at most " + std::to_string(limits.plan_steps_max) + " steps");
     }
     try {
-      add(read_step({file_name_, path_of(i), step}, defaults_));
+      add({file_name_, path_of(i), step}, /*is_finally=*/false);
     } catch (refusal& refused) {
       refused_ = std::move(refused.failure);
     }
@@ -143,6 +164,13 @@ class plan_reader {
     for (std::size_t i = 0; !late_defaults_ && i < items.size(); ++i) add_step(i, items[i].node);
     if (const auto params = map.find_filled("params")) read_parameters(*params, head);
     if (const auto result = map.find("result")) head.set_result(read_expression(*result));
+    if (const auto outputs = map.find_filled("outputs")) {
+      for (const auto& [name, value] : read_entries(*outputs)) {
+        v1::Label& output = *head.add_outputs();
+        output.set_key(name);
+        output.set_value(read_expression(value));
+      }
+    }
     const auto last = map.find_filled("finally");
     if (const auto timeout = map.find("finally_timeout")) {
       if (!last) refuse(*timeout, "needs steps under 'finally'");
@@ -161,14 +189,42 @@ class plan_reader {
 
   void add_finally(const field& where) {
     first_finally_ = plan_.size();
-    for (const field& item : read_items(where)) {
-      v1::PlanStepSpec step = read_step(item, defaults_);
-      step.set_is_finally(true);
-      add(step);
-    }
+    for (const field& item : read_items(where)) add(item, /*is_finally=*/true);
   }
 
-  void add(const v1::PlanStepSpec& step) {
+  void read_sub_plan(const field& where, v1::SubPlan& sub_plan) {
+    if (depth_ == core::sub_plan_depth_max) refuse(where, core::sub_plans_too_deep({}).message);
+    if (!sub_plan.name().empty()) sub_plan.set_name(files_.path_of(sub_plan.name()));
+    if (sub_plan.has_document()) {
+      *sub_plan.mutable_document() = plan_reader{where, files_, depth_ + 1}.read().document();
+      // Aliases can repeat a document many times over.
+      in_place_bytes_ += sub_plan.document().ByteSizeLong();
+      if (auto wrong = core::check_document_bounds(0, in_place_bytes_)) refuse(where, wrong->message);
+    }
+    if (sub_plan.definition().empty()) calls_.push_back(plan_.size());
+  }
+
+  /// Reads the file that a step names, if any, and compares the step's `params` with the parameters of its sub-plan.
+  void check_call(std::size_t index) {
+    const v1::PlanStepSpec step = plan_.step(index);
+    const std::string path = "steps[" + std::to_string(index) + "].";
+    const auto parse = [this](std::string_view text, const std::string& file_name) {
+      const auto converted = json_as_yaml(text);
+      plan_reader reader{converted ? std::string_view{*converted} : text, file_name, files_, depth_ + 1};
+      return reader.read().document();
+    };
+    const v1::SubPlan& sub_plan = step.sub_plan();
+    const auto document = sub_plan.has_document() ? result<const v1::PlanDocument*>{&sub_plan.document()}
+                                                  : files_.load(sub_plan.name(), parse);
+    if (!document) refuse_field({errc::invalid_argument, document.failure().message, path + "sub_plan"});
+    if (auto wrong = core::check_sub_plan_arguments(step.task().payload(), plan_.head(), **document, limits))
+      refuse_field({errc::invalid_argument, wrong->message, path + "arguments.*"});
+  }
+
+  void add(const field& where, bool is_finally) {
+    v1::PlanStepSpec step = read_step(where, defaults_);
+    step.set_is_finally(is_finally);
+    if (step.has_sub_plan()) read_sub_plan(map_reader{where, step_keys()}.require("plan"), *step.mutable_sub_plan());
     has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
     plan_.add(step);
   }
@@ -176,12 +232,13 @@ class plan_reader {
   /// What steps and parameters say beyond names and needs.
   void check_rules() {
     const v1::PlanDocument& head = plan_.head();
-    if (!has_rules_ && head.result().empty() && head.parameters().empty()) return;
+    if (!has_rules_ && head.result().empty() && head.outputs().empty() && head.parameters().empty()) return;
     if (const auto checked = core::check_plan(plan_, limits); !checked) refuse_field(checked.failure());
   }
 
   [[nodiscard]] std::string path_at(std::size_t index) const {
-    return index < first_finally_ ? path_of(index) : "finally[" + std::to_string(index - first_finally_) + "]";
+    return index < first_finally_ ? path_of(index)
+                                  : prefix() + "finally[" + std::to_string(index - first_finally_) + "]";
   }
 
   /// Names the line of a field that the rules refuse: steps[3].condition is what the file calls `if`.
@@ -193,7 +250,7 @@ class plan_reader {
       refuse(find_named(map, step_field_names, why.field).value_or(map.where()), why.message);
     }
     const yaml_node root = walk([](std::size_t, const yaml_node&) {});
-    const map_reader map{{file_name_, {}, root}, keys(), extension};
+    const map_reader map{root_of(root), keys(), extension};
     if (std::sscanf(why.field.c_str(), "parameters[%zu]", &index) == 1) {
       const field parameter = read_entries(map.require("params"))[index].second;
       if (!parameter.node.is_mapping()) refuse(parameter, why.message);
@@ -253,6 +310,11 @@ class plan_reader {
 
   std::string_view text_;
   std::string_view file_name_;
+  included_files& files_;
+  std::uint32_t depth_;
+  std::optional<field> in_place_;
+  std::vector<std::size_t> calls_;  // the steps that run a file, or a plan in place
+  std::uint64_t in_place_bytes_ = 0;
   packed_plan plan_;
   step_defaults defaults_;
   bool has_defaults_ = false;
@@ -262,18 +324,34 @@ class plan_reader {
   std::optional<error> refused_;  // the first step that is
   std::size_t first_finally_ = SIZE_MAX;
 };
+// NOLINTEND(misc-no-recursion)
 
 }  // namespace
 
-result<packed_plan> read_plan(std::string_view text, const std::string& file_name) {
+result<packed_plan> read_plan_with_includes(std::string_view text, const std::string& file_name,
+                                            const include_reader& read) {
   try {
     const auto converted = json_as_yaml(text);
-    return plan_reader{converted ? std::string_view{*converted} : text, file_name}.read();
+    included_files files{file_name, read};
+    packed_plan plan = plan_reader{converted ? std::string_view{*converted} : text, file_name, files, 0}.read();
+    files.move_into(plan.head());
+    return plan;
   } catch (const refusal& refused) {
     return refused.failure;
   }
 }
 
-result<packed_plan> read_plan_file(const std::string& path) { return read_named_file(path, read_plan); }
+result<packed_plan> read_plan(std::string_view text, const std::string& file_name) {
+  return read_plan_with_includes(text, file_name, {});
+}
+
+result<packed_plan> read_plan_file(const std::string& path) {
+  const include_reader beside = [folder = std::filesystem::path{path}.parent_path()](const std::string& included) {
+    return read_file_text((folder / (included == "-" ? "./-" : included)).string());
+  };
+  return read_named_file(path, [&](std::string_view text, const std::string& file_name) {
+    return read_plan_with_includes(text, file_name, beside);
+  });
+}
 
 }  // namespace hive::plan_files

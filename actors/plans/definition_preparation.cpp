@@ -4,6 +4,7 @@
 
 #include "base/edition.hpp"
 #include "core/machine/rules_level.hpp"
+#include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/definition_rows.hpp"
@@ -23,6 +24,25 @@ constexpr std::size_t returned_document_bytes_max = 2 << 20;
 result<plan_commands> validate_request(const service_context& context, v1::CreatePlanRequest request) {
   const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   return prepare_plan(std::move(request), context.limits, nullptr);
+}
+
+/// A dry run also looks up the definitions that the plan runs as sub-plans, as the rules will.
+result<plan_commands> validate_and_link(const service_context& context, v1::CreatePlanRequest request) {
+  auto commands = validate_request(context, std::move(request));
+  if (!commands) return commands;
+  v1::BeginPlan& begin = commands->begin;
+  const auto linked = core::link_definitions(*context.store->read(), *begin.mutable_documents(),
+                                             begin.document().arguments(), context.limits);
+  return linked ? std::move(commands) : result<plan_commands>{linked.failure()};
+}
+
+/// Refuses a definition that runs its own newest version. A longer cycle shows when the definition is started.
+result<void> check_not_own_sub_plan(const v1::DefinePlan& command) {
+  for (const v1::PreparedPlan& plan : command.create_plan().begin().documents().plans()) {
+    if (plan.reference().definition() == command.name() && plan.reference().version() == 0)
+      return core::invalid_field("sub_plans", "definition " + core::in_quotes(command.name()) + " includes itself");
+  }
+  return {};
 }
 
 void make_parameters_optional(v1::PlanDocument& document) {
@@ -94,7 +114,8 @@ result<prepared_submission<v1::SubmitPlanFileResponse>> prepare_plan_file(const 
   *prepared.response.mutable_document() = fits ? plan.document() : read->head();
   if (!fits) prepared.response.add_warnings("the plan is larger than 2 MiB, so this response leaves out its steps");
   if (request.skip_arguments()) make_parameters_optional(*plan.mutable_document());
-  if (const auto valid = validate_request(context, std::move(plan)); !valid) return valid.failure();
+  const auto valid = (request.skip_arguments() ? validate_request : validate_and_link)(context, std::move(plan));
+  if (!valid) return valid.failure();
   return prepared;
 }
 
@@ -118,7 +139,7 @@ result<prepared_submission<v1::RunDefinitionResponse>> prepare_run(const service
     prepared.plan = std::move(plan);
     return prepared;
   }
-  const auto valid = validate_request(context, std::move(plan));
+  const auto valid = validate_and_link(context, std::move(plan));
   if (!valid) return valid.failure();
   prepared.response.mutable_warnings()->Assign(valid->warnings.begin(), valid->warnings.end());
   return prepared;
@@ -144,6 +165,7 @@ result<prepared_definition> prepare_definition(const service_context& context, c
   if (!commands) return commands.failure();
   *command.mutable_create_plan()->mutable_begin() = std::move(commands->begin);
   for (auto& step : commands->steps) *command.mutable_create_plan()->add_steps() = std::move(step);
+  if (auto acyclic = check_not_own_sub_plan(command); !acyclic) return acyclic.failure();
 
   v1::DefinePlanResponse& response = prepared.response;
   for (std::string& line : plan_files::find_warnings(*read)) response.add_warnings(std::move(line));

@@ -110,6 +110,15 @@ void append_next(intake_pointer self) {
     finish(self, make_error(node_is_stopping()));
     return;
   }
+  if (state.next_step == state.commands.steps.size() && state.origin.rerun && !state.has_reused) {
+    command.mutable_reuse_steps()->set_plan_id(state.plan);
+    command.mutable_reuse_steps()->set_source_revision(state.origin.rerun_revision);
+    submit_staged(self, std::move(command), [self](const v1::Outcome& outcome) {
+      self->state.has_reused = outcome.count() == 0;
+      append_next(self);
+    });
+    return;
+  }
   if (state.next_step == state.commands.steps.size()) {
     command.mutable_commit_plan()->set_plan_id(state.plan);
     submit_staged(self, std::move(command), [self](const v1::Outcome& outcome) {
@@ -225,6 +234,8 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   *document.mutable_no_cache() = request.document().no_cache();
   *document.mutable_labels() = request.document().labels();
   *document.mutable_limits() = held;
+  *document.mutable_outputs() = request.document().outputs();
+  if (validated->documents.ByteSizeLong() != 0) *begin.mutable_documents() = std::move(validated->documents);
   begin.set_step_count(static_cast<std::uint32_t>(validated->steps.size()));
   begin.set_edge_count(validated->edge_count);
   prepared.steps = std::move(validated->steps);
@@ -249,7 +260,9 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());
                 const edition_scope of_cluster{node.rules_level >= core::level_20 ? edition::second : edition::first};
-                auto prepared = prepare_plan(std::move(*request), node.limits, snapshot.get());
+                const auto& rerun = self->state.origin.rerun;
+                auto prepared = rerun ? result<plan_commands>{std::move(*rerun)}
+                                      : prepare_plan(std::move(*request), node.limits, snapshot.get());
                 if (!prepared) {
                   self->quit();
                   return make_error(prepared.failure());
@@ -261,7 +274,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                   finish(self, make_error(node_is_stopping()));
                   return self->state.promise;
                 }
-                const bool is_small = self->state.commands.steps.size() <= whole_steps_max;
+                const bool is_small = !rerun && self->state.commands.steps.size() <= whole_steps_max;
                 is_small ? create_whole(self) : begin_staged(self);
                 return self->state.promise;
               }),

@@ -38,11 +38,13 @@ struct plan_commands {
 result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
                                    const core::table_reader* queue_defaults);
 
-/// The definition that a plan is started from; empty for other plans.
+/// The definition that a plan is started from, or the plan that it runs again; empty for other plans.
 struct plan_origin {
   std::string definition;
   std::uint32_t version = 0;
-  std::uint64_t content_hash = 0;  // of the request to run it, which the idempotency key stands for
+  std::uint64_t content_hash = 0;             // of the request to run it, which the idempotency key stands for
+  std::shared_ptr<plan_commands> rerun = {};  // takes the place of the request
+  std::string rerun_revision = {};            // of the plan that it runs again
 };
 
 struct plan_intake_state {
@@ -55,6 +57,7 @@ struct plan_intake_state {
   std::uint64_t plan = 0;
   std::size_t next_step = 0;
   bool has_begun_again = false;
+  bool has_reused = false;  // a rerun has copied its results
   caf::typed_response_promise<v1::CreatePlanResponse> promise;
 };
 

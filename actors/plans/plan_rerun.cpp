@@ -1,11 +1,99 @@
 #include "actors/plans/plan_rerun.hpp"
 
-#include "actors/front/front_actor.hpp"
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "actors/context/new_trace.hpp"
+#include "actors/plans/plan_intake.hpp"
+#include "actors/plans/prepare_then.hpp"
+#include "core/machine/rules_level.hpp"
+#include "core/rerun/reuse_choice.hpp"
+#include "core/tables/content_hash.hpp"
 
 namespace hive {
+namespace {
 
-caf::result<v1::RerunPlanResponse> rerun_plan(plan_supervisor_state&, v1::RerunPlanRequest&) {
-  return make_error(error{errc::failed_precondition, "reruns are not available", {}});
+struct prepared_rerun {
+  plan_origin origin;  // empty in a dry run
+  v1::RerunPlanResponse response;
+};
+
+/// The new plan from the request's document, under a parent task like the earlier one.
+result<plan_commands> prepare_new_version(const service_context& context, const core::table_reader& tables,
+                                          const core::stored_plan& earlier, const v1::RerunPlanRequest& request) {
+  v1::CreatePlanRequest create;
+  v1::PlanDocument& document = *create.mutable_document() = request.document();
+  if (auto carried = core::carry_arguments(earlier, request, document, context.limits); !carried)
+    return carried.failure();
+  *create.mutable_parent_spec() = earlier.draft.begin.parent_spec();
+  create.mutable_parent_spec()->clear_labels();  // they would win over those of the document
+  return prepare_plan(std::move(create), context.limits, &tables);
+}
+
+result<plan_commands> prepare_same_version(const service_context& context, const core::stored_plan& earlier,
+                                           const v1::RerunPlanRequest& request) {
+  auto draft = core::draft_again(earlier, request, context.limits);
+  if (!draft) return draft.failure();
+  return plan_commands{std::move(draft->begin), std::move(draft->steps), {}};
+}
+
+std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
+  request.clear_on_behalf_of();
+  core::content_hash hash;
+  hash.add(request.SerializeAsString());
+  return hash.value();
+}
+
+result<prepared_rerun> prepare_rerun(const service_context& context, const v1::RerunPlanRequest& request) {
+  if (auto checked = core::check_rerun_request(request); !checked) return checked.failure();
+  if (context.rules_level < core::level_20) {
+    return error{
+        errc::failed_precondition, "a node in this cluster is too old for this feature: upgrade all nodes first", {}};
+  }
+  const auto tables = context.store->read();
+  const auto earlier = core::read_stored_plan(*tables, plan_id{request.plan_id()});
+  if (!earlier) return earlier.failure();
+  auto commands = request.has_document() ? prepare_new_version(context, *tables, *earlier, request)
+                                         : prepare_same_version(context, *earlier, request);
+  if (!commands) return commands.failure();
+  core::plan_draft draft{std::move(commands->begin), std::move(commands->steps)};
+  auto response = core::choose_reuse(*tables, *earlier, request, draft, context.limits);
+  if (!response) return response.failure();
+  prepared_rerun prepared{{}, *std::move(response)};
+  prepared.response.mutable_warnings()->Assign(commands->warnings.begin(), commands->warnings.end());
+  if (request.dry_run()) return prepared;
+  draft.begin.set_idempotency_key(request.idempotency_key());
+  if (!request.idempotency_key().empty()) draft.begin.set_content_hash(hash_of_rerun(request));
+  begin_trace(context, *draft.begin.mutable_parent_spec());
+  if (const std::string& trace = draft.begin.parent_spec().trace_parent(); !trace.empty()) {
+    for (v1::PlannedStep& step : draft.steps) step.mutable_task()->set_trace_parent(trace);
+  }
+  prepared.origin.rerun =
+      std::make_shared<plan_commands>(plan_commands{std::move(draft.begin), std::move(draft.steps), {}});
+  prepared.origin.rerun_revision = earlier->revision;
+  return prepared;
+}
+
+}  // namespace
+
+caf::result<v1::RerunPlanResponse> rerun_plan(plan_supervisor_state& state, v1::RerunPlanRequest& request) {
+  const auto proceed = [&state](prepared_rerun&& prepared, const std::string& who,
+                                caf::typed_response_promise<v1::RerunPlanResponse> promise) {
+    if (!prepared.origin.rerun) {
+      promise.deliver(std::move(prepared.response));
+      return;
+    }
+    state.start_intake(
+        {}, who, std::move(prepared.origin),
+        [promise, response = std::move(prepared.response)](v1::CreatePlanResponse&& plan) mutable {
+          response.set_plan_id(plan.plan_id());
+          response.set_is_replay(plan.is_replay());
+          promise.deliver(std::move(response));
+        },
+        [promise](caf::error failure) mutable { promise.deliver(std::move(failure)); });
+  };
+  return prepare_then<v1::RerunPlanResponse>(state, request, prepare_rerun, proceed);
 }
 
 }  // namespace hive

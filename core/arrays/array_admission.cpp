@@ -42,6 +42,7 @@ bool admit_array(context& on, task_id id, const v1::TaskStatus& status) {
 }
 
 bool admit_item(context& on, task_id id, v1::TaskStatus& status) {
+  if (status.reason() == v1::REASON_SUB_PLAN) return true;  // it is running already
   array_record array = require_array(on, status.array_id());
   if (is_active_function(status)) {  // it counts as running
     if (array.row.has_ending()) undo_item(on, id, status, array.row);

@@ -93,6 +93,10 @@ void end_array(context& on, const v1::Array& row) {
   if (is_stopped) return finish_task(on, id, status, {how.state(), how.reason(), text_of(how)});
   const bool is_unanswered = row.are_items_queued() && row.skipped() == row.count() &&
                              require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_wait();
+  if (is_unanswered && !require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).wait().signal().empty())
+    return finish_task(
+        on, id, status,
+        {v1::TASK_STATE_SKIPPED, v1::REASON_NO_SIGNAL, hive_text(on, "the signal did not arrive in time")});
   if (is_unanswered)
     return finish_task(on, id, status,
                        {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED,

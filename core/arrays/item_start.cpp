@@ -68,6 +68,7 @@ v1::TaskSpec require_shared_spec(const context& on, std::uint64_t array) {
 void forget_attempts(context& on, task_id id, v1::TaskStatus& status) {
   if (status.has_result()) on.tables.erase(table::task_result, key{}.u64(id.value));
   status.set_has_result(false);
+  status.clear_reused_task_id();
   status.set_failures(0);
   status.set_workers_lost(0);
   status.set_returns(0);
@@ -141,6 +142,7 @@ std::optional<started_item> item_source::start_next() {
     started_item started{id, was ? require_step(on_, id) : new_item(on_, array_.id, head_, has_attempt_rules_),
                          common_};
     if (was == item_kind::bad) forget_attempts(on_, id, started.status);
+    if (step_.sub_plan() != 0) started.status.mutable_sub_plan();
     const expr::value item = values_.at(index);
     name_item(array_.row, item, index, started.message);
     v1::TaskSpec& spec = *started.message.mutable_spec();
@@ -151,10 +153,16 @@ std::optional<started_item> item_source::start_next() {
     } else if (has_item_values(step_)) {
       made = fill_item(on_, step_, id, started.status, {item, index, array_.row}, spec);
     }
-    if (was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, nullptr);
-    if (made) return started;
+    if (made) {
+      if (was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, nullptr);
+      return started;
+    }
     // It fails without an attempt, and the next one has its turn.
-    if (!was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, &spec);
+    if (step_.sub_plan() == 0) {
+      enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, was ? nullptr : &spec);
+    } else if (started.status.state() != v1::TASK_STATE_BLOCKED) {
+      transition(on_, id, started.status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
+    }
     store();
     finish_task(on_, id, started.status,
                 {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on_, made.failure())});
@@ -190,7 +198,7 @@ void queue_items(context& on, const array_record& array) {
     if (item->status.state() == v1::TASK_STATE_UNSPECIFIED) {
       enter_ready(on, item->id, item->status, v1::REASON_WAITS_FOR_WORKER, {}, &item->message.spec());
     }
-    emit_task(on, "task.queued", item->id, item->status);
+    emit_task(on, item->status.has_sub_plan() ? "task.started" : "task.queued", item->id, item->status);
     store_status(on, item->id, item->status);
   }
   items.store();

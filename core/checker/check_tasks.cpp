@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/checker/check_run.hpp"
+#include "core/checker/check_sub_plans.hpp"
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/records/step_limits.hpp"
@@ -54,6 +55,7 @@ bool is_reason_of(v1::TaskState state, v1::Reason reason) {
              reason == v1::REASON_WAITS_FOR_APPROVAL || reason == v1::REASON_PLAN_PARALLEL ||
              reason == v1::REASON_SAME_KEY_RUNNING || reason == v1::REASON_RESTARTING ||
              reason == v1::REASON_PLAN_LIMITS || reason == v1::REASON_PLAN_CANCELED || reason == v1::REASON_BACKFILL ||
+             reason == v1::REASON_SUSPENDED || reason == v1::REASON_COPYING_JOURNAL ||
              reason == v1::REASON_RETRIED_BY_CLIENT;
     case v1::TASK_STATE_LEASED:
       return reason == v1::REASON_ASSIGNED || reason == v1::REASON_CANCEL_REQUESTED || reason == v1::REASON_TIMED_OUT;
@@ -225,6 +227,7 @@ void check_one(const task_subject& on) {
   check_holder(on);
   check_times(on);
   check_stored_annotations(on);
+  check_sub_plan_task(on.run, on.id, on.status);
   on.expect(on.status.has_result() == on.run.has(table::task_result, key{}.u64(on.id)),
             "the status and table task_result contradict each other");
   on.expect(on.status.log_bytes() == 0 || on.run.has(table::task_log, key{}.u64(on.id).u64(0)),

@@ -9,6 +9,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -150,6 +151,8 @@ void on_child_ended(context& on, task_id child, const v1::TaskStatus& status) {
   end_call(on, child, status);
 }
 
-void on_child_end_timer(context& /*on*/, task_id /*child*/) {}
+void on_child_end_timer(context& on, task_id child) {
+  if (const auto status = load_status(on, child)) on_sub_plan_ended(on, task_id{status->parent().task_id()});
+}
 
 }  // namespace hive::core

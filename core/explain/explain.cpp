@@ -4,6 +4,7 @@
 #include "core/explain/explain_expressions.hpp"
 #include "core/explain/explain_files.hpp"
 #include "core/explain/explain_journal.hpp"
+#include "core/explain/explain_sub_plans.hpp"
 #include "core/explain/worker_fit.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
@@ -418,6 +419,7 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
       break;
   }
   if (status->has_journal() || status->has_parent()) explain_journal(tables, id, *status, now_unix_ms, answer);
+  explain_sub_plans(tables, id, *status, now_unix_ms, answer);
   if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))
     explain_expressions(tables, id, *status, now_unix_ms, answer);
   explain_files(tables, id, *status, answer);

@@ -9,6 +9,7 @@
 #include "core/files/trees.hpp"
 #include "core/machine/rules.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/sub_plans/sub_plan_record.hpp"
 
 namespace hive::core {
 namespace {
@@ -37,7 +38,8 @@ void add_item_output(v1::TreeListing& all, std::uint32_t index, const v1::Output
 }  // namespace
 
 void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status) {
-  const v1::TaskSpec spec = views::read_shared_spec(on.tables, status.array_id()).value_or(v1::TaskSpec{});
+  v1::TaskSpec spec = views::read_shared_spec(on.tables, status.array_id()).value_or(v1::TaskSpec{});
+  if (status.plan_id() != 0) add_sub_plan_outputs(on, status, spec);
   if (spec.outputs().empty()) return;
   const std::uint32_t started = read_array(on.tables, status.array_id()).next();
   const bool has_too_many = started > static_cast<std::uint32_t>(tree_paths_max);

@@ -22,8 +22,17 @@ void hold_spec_files(context& on, const file_owner& owner, const v1::TaskSpec& s
   for (const v1::FileInput& input : spec.input_files()) hold_tree(on, owner, input.file().tree());
 }
 
+void hold_document_files(context& on, const file_owner& owner, const v1::PlanDocuments& documents) {
+  for (const v1::PreparedPlan& document : documents.plans()) {
+    for (const v1::PlanParameter& parameter : document.head().parameters())
+      hold_files_named_in(on, owner, parameter.default_value());
+    for (const v1::PlannedStep& step : document.steps()) hold_spec_files(on, owner, step.task());
+  }
+}
+
 void hold_plan_files(context& on, const file_owner& owner, const v1::CreatePlan& plan) {
   hold_files_named_in(on, owner, plan.begin().document().arguments());
+  hold_document_files(on, owner, plan.begin().documents());
   for (const v1::PlannedStep& step : plan.steps()) hold_spec_files(on, owner, step.task());
 }
 

@@ -26,6 +26,8 @@ inline bool names_files(const v1::TaskSpec& spec) { return !spec.files().empty()
 /// `tree` is in hexadecimal.
 void hold_tree(context& on, const file_owner& owner, std::string_view tree);
 void hold_spec_files(context& on, const file_owner& owner, const v1::TaskSpec& spec);
+/// Holds the trees that the documents of sub-plans name.
+void hold_document_files(context& on, const file_owner& owner, const v1::PlanDocuments& documents);
 /// Holds the trees of the arguments and of the steps.
 void hold_plan_files(context& on, const file_owner& owner, const v1::CreatePlan& plan);
 /// Holds the tree of every {"$file": HASH} in the text.

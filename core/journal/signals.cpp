@@ -7,6 +7,7 @@
 #include "base/json_scanner.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/machine/rules.hpp"
+#include "core/steps/signal_waits.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -169,6 +170,7 @@ v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command)
                   key{}.u32(signal.key().count()));
   }
   store_status(on, *id, *status);
+  on_task_signaled(on, *id, *status, command.name());
   v1::Outcome outcome = accept(*id, *status);
   outcome.set_count(signal.key().count());
   return outcome;

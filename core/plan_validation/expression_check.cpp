@@ -87,6 +87,9 @@ class expression_checker {
       if (auto checked = check_step(at); !checked) return within("steps" + index_path(at) + ".", checked.failure());
     }
     own_names_ = {};
+    for (const v1::Label& output : graph_.steps.head().outputs()) {
+      if (auto checked = check_expression(output.value(), nullptr, "outputs"); !checked) return checked;
+    }
     return check_expression(graph_.steps.head().result(), nullptr, "result");
   }
 
@@ -169,6 +172,10 @@ class expression_checker {
   }
 
   [[nodiscard]] std::string without_variables(const v1::PlanStepSpec& step) const {
+    if (step.has_sub_plan()) {
+      return without_secret_arguments(step.task().payload(),
+                                      [this](const std::string& name) { return secrets_.contains(name); });
+    }
     if (step.task().type() != "process") return step.task().payload();
     return without_secret_variables(step.task().payload(),
                                     [this](const std::string& name) { return secrets_.contains(name); });
@@ -253,6 +260,7 @@ class expression_checker {
     }
     if (reference.size() > 3 && reference[2] == "output") return "output is a string; use json to read its fields";
     if (reference.size() > 2 && reference[2] == "files") {
+      if (graph_.index.has_sub_plan[found->second]) return {};  // a definition is looked up later
       const auto outputs = graph_.index.outputs.find(found->second);
       return output_fault(reference, outputs == graph_.index.outputs.end() ? nullptr : &outputs->second);
     }

@@ -16,6 +16,7 @@ struct step_index {
   std::unordered_map<std::string_view, std::uint32_t> positions;  // by name
   std::vector<bool> is_finally;
   std::vector<bool> has_items;
+  std::vector<bool> has_sub_plan;
   std::unordered_map<std::uint32_t, std::vector<std::string>> outputs;  // their names, by position
 };
 

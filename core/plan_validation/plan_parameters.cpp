@@ -245,6 +245,32 @@ v1::PlanParameter::Type type_of(const v1::PlanParameter& parameter) {
   return parameter.pattern().empty() ? type::TYPE_UNSPECIFIED : type::TYPE_STRING;
 }
 
+void set_given_arguments(expr::map values, v1::PlanDocument& document) {
+  for (const v1::PlanParameter& parameter : document.parameters()) {
+    const auto given = values.find(parameter.name());
+    if (parameter.is_secret() && given != values.end() && is_secret_reference(given->second))
+      given->second = given->second.member("secret");
+  }
+  auto& spellings = *document.mutable_number_spellings();
+  const auto is_replaced = [&](const v1::Label& one) { return values.contains(one.key()); };
+  spellings.erase(std::remove_if(spellings.begin(), spellings.end(), is_replaced), spellings.end());
+  document.set_arguments(expr::write_json(expr::value{std::move(values)}, expr::whole_double::with_point));
+}
+
+void infer_parameters(const std::string& arguments, v1::PlanDocument& document) {
+  expr::budget cost = value_budget();
+  const auto values = expr::read_json(arguments, cost);
+  if (!values || !values->is_map()) return;
+  for (const auto& [name, value] : values->as_map()) {
+    v1::PlanParameter& parameter = *document.add_parameters();
+    parameter.set_name(name);
+    parameter.set_is_secret(is_secret_reference(value));
+    if (value.is_null()) continue;
+    parameter.set_default_value(
+        expr::write_json(parameter.is_secret() ? value.member("secret") : value, expr::whole_double::with_point));
+  }
+}
+
 result<void> check_parameters(const v1::PlanDocument& document, const core_limits& limits) {
   if (document.parameters_size() > parameters_max) {
     return invalid("parameters", "at most " + std::to_string(parameters_max) + " parameters");

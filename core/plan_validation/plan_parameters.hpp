@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/result.hpp"
+#include "core/expr/value.hpp"
 #include "core/validation/limits.hpp"
 #include "hive/v1/plan.pb.h"
 
@@ -18,6 +19,13 @@ struct plan_arguments {
 /// An empty text if the plan has none. invalid_argument, with the path of the field, for a parameter that contradicts
 /// itself, and for values that are not among `parameters`, are missing, or do not fit.
 result<plan_arguments> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits);
+
+/// Sets the document's arguments to values that another plan has, in which a secret is {"secret": REFERENCE}. The
+/// spellings of the defaults that they replace are dropped.
+void set_given_arguments(expr::map values, v1::PlanDocument& document);
+
+/// Adds a parameter for each of the arguments that a PlanSpec has, with that value as its default.
+void infer_parameters(const std::string& arguments, v1::PlanDocument& document);
 
 /// Whether the parameters contradict themselves; without their values.
 result<void> check_parameters(const v1::PlanDocument& document, const core_limits& limits);

@@ -1,4 +1,5 @@
 #include "core/plan_validation/plan_validator.hpp"
+#include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/spec_rules.hpp"
 
 #include <algorithm>
@@ -113,6 +114,7 @@ result<step_index> check_steps(plan_steps& steps, const core_limits& limits) {
     if (auto checked = check_step(step, limits); !checked) return within(step_path(at) + ".", checked.failure());
     index.is_finally.push_back(step.is_finally());
     index.has_items.push_back(step.task().has_fan_out());
+    index.has_sub_plan.push_back(step.has_sub_plan());
     for (const v1::OutputSpec& output : step.task().outputs()) index.outputs[at].push_back(output.name());
   }
   return index;
@@ -278,12 +280,14 @@ result<void> check_head(const v1::PlanDocument& document, const core_limits& lim
   if (auto checked = normalize_spec(held, limits, {}); !checked) return checked;
   if (document.description().size() > description_bytes_max)
     return invalid("description", "is longer than " + std::to_string(description_bytes_max) + " bytes");
+  if (auto wrong = check_plan_outputs(document, limits)) return *wrong;
   if (auto checked = check_duration(document.finally_timeout_ms(), "finally_timeout_ms"); !checked) return checked;
   return check_duration(document.deadline_ms(), "deadline_ms");
 }
 
 result<void> check_step(v1::PlanStepSpec& step, const core_limits& limits) {
   if (auto checked = check_name(step.name(), limits.name_bytes_max, "name"); !checked) return checked;
+  if (auto wrong = step.has_sub_plan() ? check_sub_plan_step(step) : std::nullopt) return *wrong;
   if (auto wrong = check_no_work(step)) return *wrong;
   v1::TaskSpec& task = *step.mutable_task();
   if (auto checked = normalize_spec(task, limits, {}); !checked) return within("task.", checked.failure());
@@ -305,7 +309,7 @@ result<void> check_plan(const packed_plan& plan, const core_limits& limits) {
   return sorted ? result<void>{} : sorted.failure();
 }
 
-result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_limits& limits) {
+result<validated_plan> validate_document(v1::PlanDocument&& document, const core_limits& limits) {
   plan_steps steps{document};
   auto sorted = check_all(steps, limits);
   if (!sorted) return sorted.failure();

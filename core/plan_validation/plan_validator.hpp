@@ -18,6 +18,7 @@ struct validated_plan {
   std::string arguments;  // as PlanSpec has them
   google::protobuf::RepeatedPtrField<v1::Label> number_spellings;
   std::uint64_t edge_count = 0;
+  v1::PlanDocuments documents;  // its parameters and sub-plans; definitions have not been looked up
 };
 
 /// Checks names, needs, task fields and the graph; sorts the steps topologically, keeping the
@@ -28,6 +29,16 @@ struct validated_plan {
 /// parameters, and limits are refused. `finally` steps come last. Task specs are normalized as by
 /// normalize_spec(). The steps are moved out of `document`.
 result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_limits& limits);
+
+/// The same for one document by itself: the steps that run sub-plans keep these in `document`, and get no numbers.
+result<validated_plan> validate_document(v1::PlanDocument&& document, const core_limits& limits);
+
+/// Fills `documents.calls` from the steps of the outermost plan.
+void list_sub_plan_calls(const std::vector<v1::PlannedStep>& steps, v1::PlanDocuments& documents);
+
+/// Gives a step of a sub-plan its retry policy as `document` has it. The defaults are filled in when the sub-plan
+/// starts, because only then is its queue known.
+void keep_written_retry(const v1::PlanDocument& document, v1::PlannedStep& planned);
 
 /// The same checks without the values of parameters, which need not be there yet. Takes little memory beside the plan.
 result<void> check_plan(const packed_plan& plan, const core_limits& limits);

@@ -13,7 +13,8 @@ std::string_view trim(std::string_view text) {
   return text.substr(first, text.find_last_not_of(' ') - first + 1);
 }
 
-/// "token" for "${{ params.token }}"; empty for anything else.
+}  // namespace
+
 std::string_view parameter_of(std::string_view text) {
   constexpr std::string_view open = "${{";
   constexpr std::string_view close = "}}";
@@ -22,8 +23,6 @@ std::string_view parameter_of(std::string_view text) {
   const std::string_view name = trim(text.substr(open.size(), text.size() - open.size() - close.size()));
   return name.starts_with(root) ? name.substr(root.size()) : std::string_view{};
 }
-
-}  // namespace
 
 bool is_secret_reference(const expr::value& value) {
   return value.is_map() && value.as_map().size() == 1 && value.as_map().contains("secret");
@@ -44,6 +43,18 @@ std::string without_secret_variables(const std::string& payload,
   });
   env->second = std::move(variables);
   return expr::write_json(expr::value{std::move(root)});
+}
+
+std::string without_secret_arguments(const std::string& payload,
+                                     const std::function<bool(const std::string& parameter)>& is_secret) {
+  expr::budget cost;
+  const auto parsed = expr::read_json(payload, cost);
+  if (!parsed || !parsed->is_map()) return payload;
+  expr::map arguments = parsed->as_map();
+  std::erase_if(arguments, [&](const auto& argument) {
+    return argument.second.is_string() && is_secret(std::string{parameter_of(argument.second.as_string())});
+  });
+  return expr::write_json(expr::value{std::move(arguments)});
 }
 
 result<void> with_own_secrets_only(const std::string& source, const std::string& arguments, std::string& filled,

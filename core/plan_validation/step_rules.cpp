@@ -15,19 +15,25 @@ constexpr std::uint32_t exit_code_max = 255;
 constexpr std::uint32_t rounds_max = 10'000;
 constexpr int approvers_max = 100;
 constexpr std::uint64_t approver_bytes_max = 256;
+constexpr std::uint64_t signal_bytes_max = 128;
 
 std::optional<error> check_wait(const v1::StepWait& wait, const std::string& path) {
   const int kinds = (wait.duration_ms() != 0 ? 1 : 0) + (wait.until_unix_ms() != 0 ? 1 : 0) +
-                    (wait.until_cron().empty() ? 0 : 1) + (wait.is_approval() ? 1 : 0);
+                    (wait.until_cron().empty() ? 0 : 1) + (wait.is_approval() ? 1 : 0) +
+                    (wait.signal().empty() ? 0 : 1);
   if (kinds != 1)
-    return invalid(path, reworded("needs exactly one of a duration, a time, a cron line or an approval",
+    return invalid(path, reworded("needs exactly one of a duration, a time, a cron line, an approval or a signal",
                                   "is for exactly one of a duration, a time, a cron line and an approval"));
   if (auto checked = check_duration(wait.duration_ms(), path + ".duration_ms"); !checked) return checked.failure();
   if (wait.until_unix_ms() < 0) return invalid(path + ".until_unix_ms", "is negative");
   if (auto checked = check_duration(wait.timeout_ms(), path + ".timeout_ms"); !checked) return checked.failure();
   const bool has_timeout = wait.timeout_ms() != 0 || wait.on_timeout() != v1::ON_LIMIT_UNSPECIFIED;
-  if (has_timeout && !wait.is_approval())
-    return invalid(path + ".timeout_ms", reworded("applies only to approvals", "is for approvals only"));
+  if (!wait.signal().empty()) {
+    if (auto named = check_name(wait.signal(), signal_bytes_max, path + ".signal"); !named) return named.failure();
+    if (wait.signal().find('#') != std::string::npos || wait.signal().find("${{") != std::string::npos)
+      return invalid(path + ".signal", "cannot contain '#' or an expression");
+  } else if (has_timeout && !wait.is_approval())
+    return invalid(path + ".timeout_ms", reworded("applies only to approvals and signals", "is for approvals only"));
   if (!wait.approvers().empty() && !wait.is_approval())
     return invalid(path + ".approvers", reworded("applies only to approvals", "is for approvals only"));
   if (wait.allows_early_answer() && !wait.is_approval())
@@ -91,7 +97,7 @@ std::array<std::pair<const char*, const std::string*>, 4> templates_of(const v1:
 }
 
 bool has_step_rules(const v1::PlanStep& step) {
-  if (step.is_cached()) return true;
+  if (step.is_cached() || step.sub_plan() != 0 || step.has_reuse()) return true;
   return !step.condition().empty() || step.has_templates() || step.has_wait() || !step.on_exit().empty() ||
          step.needs_no_worker() || step.has_repeat() || !step.retry_condition().empty() || step.fails_plan() ||
          step.is_left_out() || has_placement_rules(step);
@@ -106,13 +112,36 @@ bool has_requirement_templates(const v1::TaskSpec& task) {
                      [&](const v1::LimitUse& use) { return is_template(use.key()); });
 }
 
+void copy_requirements(const v1::TaskSpec& from, v1::TaskSpec& to) {
+  *to.mutable_required_capabilities() = from.required_capabilities();
+  *to.mutable_worker_selector() = from.worker_selector();
+  *to.mutable_limits() = from.limits();
+}
+
+void copy_placement(const v1::StepPlacement& placement, const v1::TaskSpec& from, v1::TaskSpec& to) {
+  if (!placement.type().empty()) to.set_type(from.type());
+  if (!placement.queue().empty()) to.set_queue(from.queue());
+  if (!placement.priority().empty()) to.set_priority(from.priority());
+  if (placement.fairness_key().empty()) return;
+  to.clear_fairness();
+  if (from.has_fairness()) *to.mutable_fairness() = from.fairness();
+}
+
+void restore_templates(const v1::PlanStep& step, v1::TaskSpec& task) {
+  const v1::TaskSpec& source = step.made_from();
+  task.set_title(source.title());
+  task.set_payload(source.payload());
+  if (has_requirement_templates(source)) copy_requirements(source, task);
+  copy_placement(step.placement(), source, task);
+}
+
 bool is_ruled(const v1::PlanStep& step) {
   return has_step_rules(step) || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
          step.is_finally() || step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
 }
 
 bool has_rules(const v1::PlanStepSpec& step) {
-  if (step.task().has_cache()) return true;
+  if (step.task().has_cache() || step.has_sub_plan()) return true;
   return !step.condition().empty() || step.trigger() != v1::STEP_TRIGGER_UNSPECIFIED || step.allow_failure() ||
          step.has_templates() || step.is_finally() || step.has_wait() || !step.on_exit().empty() ||
          step.ends_plan() != v1::PLAN_END_UNSPECIFIED || step.has_repeat() || !step.retry_condition().empty() ||

@@ -24,6 +24,13 @@ v1::PlanStep rules_of(const v1::PlanStepSpec& step);
 /// to start.
 bool has_requirement_templates(const v1::TaskSpec& task);
 
+/// Copies the capabilities, the worker selector and the limits.
+void copy_requirements(const v1::TaskSpec& from, v1::TaskSpec& to);
+/// Copies the fields for which `placement` has a template.
+void copy_placement(const v1::StepPlacement& placement, const v1::TaskSpec& from, v1::TaskSpec& to);
+/// Puts the templates that `step.made_from` has kept back into the step's task.
+void restore_templates(const v1::PlanStep& step, v1::TaskSpec& task);
+
 /// The type of a step whose placement has not said one yet. No worker gets it.
 inline constexpr const char* undecided_type = "plan.undecided";
 /// Each with the name of its field.

@@ -6,6 +6,7 @@
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/uniqueness.hpp"
 
 namespace hive::core {
@@ -258,26 +259,32 @@ void adopt_parent(context& on, task_id id, v1::TaskStatus& status) {
   emit_task(on, "task.started", id, status);
 }
 
-v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {
-  auto plan = load_plan(on, plan_id{command.plan_id()});
-  if (!plan || is_hidden(*plan)) return refuse(no_such_plan(plan_id{command.plan_id()}));
-  const stored_text message = user_text(command.message());
-  switch (command.action()) {
+v1::Outcome control_plan(context& on, plan_record& plan, v1::ControlPlan::Action action, const stored_text& message) {
+  switch (action) {
     case v1::ControlPlan::ACTION_PAUSE:
-      return pause(on, *plan, message);
+      return pause(on, plan, message);
     case v1::ControlPlan::ACTION_RESUME:
-      return unpause(on, *plan, message);
+      return unpause(on, plan, message);
     case v1::ControlPlan::ACTION_CANCEL:
-      return cancel(on, *plan, message, false);
+      return cancel(on, plan, message, false);
     case v1::ControlPlan::ACTION_CANCEL_ALL:
-      return cancel(on, *plan, message, true);
+      return cancel(on, plan, message, true);
     case v1::ControlPlan::ACTION_RETRY:
-      return retry(on, *plan, message);
+      return retry(on, plan, message);
     default:
       break;
   }
-  return refuse(errc::invalid_argument, "unknown action " + std::to_string(static_cast<int>(command.action())),
-                "action");
+  return refuse(errc::invalid_argument, "unknown action " + std::to_string(static_cast<int>(action)), "action");
+}
+
+v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {
+  auto plan = load_plan(on, plan_id{command.plan_id()});
+  if (!plan || is_hidden(*plan)) return refuse(no_such_plan(plan_id{command.plan_id()}));
+  const v1::ControlPlan::Action action = command.action();
+  const bool is_cancel = action == v1::ControlPlan::ACTION_CANCEL || action == v1::ControlPlan::ACTION_CANCEL_ALL;
+  if (plan->spec.parent_step_id() != 0 && (is_cancel || action == v1::ControlPlan::ACTION_RETRY))
+    return refuse(belongs_to_step(on, plan->id, is_cancel ? "canceled" : "retried"));
+  return control_plan(on, *plan, action, user_text(command.message()));
 }
 
 void cancel_plan_of_parent(context& on, plan_id id, v1::Reason reason, const stored_text& text) {

@@ -5,8 +5,11 @@
 #include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
+#include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/plan_documents/document_rows.hpp"
+#include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
@@ -179,6 +182,11 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_finally_timeout_ms(document.finally_timeout_ms());
   plan.spec.set_description(document.description());
   if (on.has_level_20()) *plan.spec.mutable_no_cache() = document.no_cache();
+  if (on.has_level_20()) {
+    *plan.spec.mutable_outputs() = document.outputs();
+    plan.spec.set_rerun_of_plan_id(command.rerun_of_plan_id());
+    plan.spec.set_has_documents(command.has_documents());
+  }
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());
   if (on.has_level_20()) {
@@ -188,14 +196,27 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   return plan;
 }
 
+/// The plan's documents, with the definitions that its steps run as they are now.
+result<v1::PlanDocuments> linked_documents(const context& on, const plan_record& plan, const v1::BeginPlan& command) {
+  if (!plan.spec.has_documents()) return v1::PlanDocuments{};
+  v1::PlanDocuments documents = command.documents();
+  if (auto linked = link_definitions(on.tables, documents, plan.spec.arguments(), on.state.limits); !linked)
+    return within("document.", linked.failure());
+  return documents;
+}
+
 /// Hands out the ids and writes the staged plan.
-void write_begin(context& on, plan_record& plan) {
+void write_begin(context& on, plan_record& plan, const v1::PlanDocuments& documents) {
   if (!plan.id.is_set()) plan.id = take_task_ids(on);
   plan.spec.set_first_step_task_id(take_task_ids(on, plan.spec.step_count()).value);
   plan.status.set_state(v1::PLAN_STATE_STAGED);
   plan.status.set_created_unix_ms(on.now);
   plan.status.set_created_by(std::string{on.by});
   put_message(on, table::plan, plan_key(plan.id), plan.spec);
+  if (plan.spec.has_documents()) {
+    put_documents(on.tables, plan.id.value, documents);
+    hold_document_files(on, task_owner(plan.id), documents);
+  }
   arm_timer(on, due_after(on.now, on.state.limits.plan_upload_ms), timer_kind::plan_upload, plan.id.value);
 }
 
@@ -218,6 +239,7 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   status.set_trigger(step.trigger());
   status.set_allows_failure(step.allow_failure());
   status.set_has_rules(has_step_rules(step) || status.is_array());
+  if (step.sub_plan() != 0 && !status.is_array()) status.mutable_sub_plan();
   status.set_plan_id(plan.id.value);
   status.set_step_index(index);
   insert_status(on, id, status);
@@ -264,11 +286,14 @@ bool takes_turns(const context& on) { return on.made_for != nullptr && on.made_f
 
 /// The parent is made at the commit, under the id that was kept for it. It runs at once, unless the plan has to wait
 /// for the end of `after`, or for its limits. True: it runs.
-bool create_parent(context& on, task_id id, const v1::TaskSpec& spec, task_id after) {
+bool create_parent(context& on, const plan_record& plan, task_id after) {
+  const task_id id = plan.id;
+  const v1::TaskSpec& spec = plan.spec.staged_parent();
   insert_spec(on, id, spec);
   v1::TaskStatus status = new_status(on, spec);
   ask_for_limits(on, id, status, &spec);
   status.set_is_plan_parent(true);
+  status.set_is_sub_plan(plan.spec.parent_step_id() != 0);
   const v1::Reason obstacle = takes_turns(on)  ? v1::REASON_BACKFILL
                               : after.is_set() ? v1::REASON_RESTARTING
                                                : find_plan_obstacle(on, status);
@@ -282,6 +307,11 @@ bool create_parent(context& on, task_id id, const v1::TaskSpec& spec, task_id af
     status.set_leased_unix_ms(on.now);
     status.set_started_unix_ms(on.now);
     take_units(on, status);
+  }
+  if (status.is_sub_plan()) {
+    v1::ParentLink link;
+    link.set_task_id(plan.spec.parent_step_id());
+    link_child(on, id, status, link);
   }
   put_index(on, id, status);
   count_task(on, status, 1);
@@ -308,7 +338,7 @@ v1::Outcome start_plan(context& on, plan_record& plan, task_id after) {
   }
   plan.status.clear_staged_counts();
   if (plan.spec.has_staged_parent()) {
-    runs = create_parent(on, plan.id, plan.spec.staged_parent(), after);
+    runs = create_parent(on, plan, after);
     plan.spec.clear_staged_parent();
     put_message(on, table::plan, plan_key(plan.id), plan.spec);
   } else {
@@ -365,7 +395,9 @@ v1::Outcome apply_begin_plan(context& on, const v1::BeginPlan& command) {
   if (auto known = find_by_key(on, command.idempotency_key(), command.content_hash())) return *std::move(known);
   auto plan = check_begin(on, command);
   if (!plan) return refuse(plan.failure());
-  write_begin(on, *plan);
+  const auto documents = linked_documents(on, *plan, command);
+  if (!documents) return refuse(documents.failure());
+  write_begin(on, *plan, *documents);
   store_plan(on, *plan);
   return accept_plan(*plan);
 }
@@ -403,6 +435,8 @@ v1::Outcome apply_commit_plan(context& on, const v1::CommitPlan& command) {
   if (status.edges_arrived() != plan->spec.edge_count()) {
     return refuse(incomplete("needs", status.edges_arrived(), plan->spec.edge_count()));
   }
+  if (plan->spec.rerun_of_plan_id() != 0 && status.reuse_next() != plan->spec.step_count())
+    return refuse(incomplete("reused results", status.reuse_next(), plan->spec.step_count()));
   if (auto known = find_by_key(on, plan->spec.idempotency_key(), plan->spec.content_hash())) {
     // Two came with this key at the same time and the other one was first. What is refused leaves no trace, so another
     // plan than that one stays staged until it is dropped.
@@ -436,9 +470,12 @@ v1::Outcome apply_create_plan(context& on, const v1::CreatePlan& command) {
     return refuse(*wrong);
   }
   if (auto wrong = check_part_units(on, plan->spec.staged_parent().limits(), command.steps())) return refuse(*wrong);
+  if (plan->spec.rerun_of_plan_id() != 0) return refuse(invalid("rerun_of_plan_id", "a rerun must be staged"));
+  const auto documents = linked_documents(on, *plan, begin);
+  if (!documents) return refuse(documents.failure());
   task_id after;
   if (auto taken = find_by_unique_key(on, *plan, after)) return *std::move(taken);
-  write_begin(on, *plan);
+  write_begin(on, *plan, *documents);
   write_part(on, *plan, command.steps());
   return start_plan(on, *plan, after);
 }

@@ -7,6 +7,7 @@
 #include "core/records/plan_outcome.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/step_values.hpp"
+#include "core/sub_plans/sub_plan_record.hpp"
 
 namespace hive::core {
 namespace {
@@ -77,15 +78,24 @@ void explain_failure(const context& on, plan_record& plan) {
   set_reason_text(status, hive_text(on, counts));
 }
 
+result<void> store_plan_result(context& on, const plan_record& plan, v1::TaskStatus& parent) {
+  if (!plan.spec.result().empty()) {
+    const result<std::string> made = step_values{on, plan}.evaluate_json(plan.spec.result());
+    if (!made) return made.failure();
+    put_result(on, plan.id, parent, *made, "application/json");
+  } else if (plan.spec.parent_step_id() != 0) {
+    put_default_result(on, plan, parent);
+  }
+  return plan.spec.outputs().empty() ? result<void>{} : put_plan_outputs(on, plan, parent);
+}
+
 /// Stores the value of the plan's `result` as its parent's. Returns false if it has none, and the plan has to fail.
 /// Below level 20 the plan completes all the same.
 bool put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
-  if (plan.spec.result().empty() || plan.status.state() != v1::PLAN_STATE_COMPLETED) return true;
-  const result<std::string> made = step_values{on, plan}.evaluate_json(plan.spec.result());
-  if (made) {
-    put_result(on, plan.id, parent, *made, "application/json");
-    return true;
-  }
+  if (plan.status.state() != v1::PLAN_STATE_COMPLETED) return true;
+  const result<void> made = store_plan_result(on, plan, parent);
+  if (made) return true;
+  if (on.has_level_20()) put_result(on, plan.id, parent, {}, {});
   plan.status.set_reason(v1::REASON_BAD_EXPRESSION);
   set_reason_text(plan.status,
                   hive_text(on, reworded("the plan's result could not be evaluated: ", "it has no result: ") +

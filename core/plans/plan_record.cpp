@@ -6,6 +6,7 @@
 
 #include "core/records/plan_outcome.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/sub_plans/sub_plan_record.hpp"
 
 namespace hive::core {
 
@@ -61,7 +62,9 @@ v1::Outcome accept_plan(const plan_record& plan, bool is_replay) {
 }
 
 void set_plan_state(context& on, plan_record& plan, v1::PlanState to) {
+  tell_sub_plans(on, plan);
   if (plan.status.state() == to) return;
+  plan.status.clear_is_paused_by_parent();
   const auto is_counted = [](v1::PlanState state) {
     return state != v1::PLAN_STATE_STAGED && state != v1::PLAN_STATE_UNSPECIFIED;
   };

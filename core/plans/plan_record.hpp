@@ -164,6 +164,8 @@ void arm_deadline(context& on, plan_record& plan);
 /// Takes a final plan out of its final state, for a retry. The caller has retaken the parent's unique key, and stores
 /// the plan. Returns false if the plan has to wait for its limits.
 bool reopen_plan(context& on, plan_record& plan, v1::TaskStatus& parent, const stored_text& message);
+/// Pauses, resumes, cancels or retries the plan, and stores it. Unlike the command, this may change any sub-plan.
+v1::Outcome control_plan(context& on, plan_record& plan, v1::ControlPlan::Action action, const stored_text& message);
 /// A staged plan goes: its upload timer first, then its rows in chunks.
 void drop_staged(context& on, plan_record& plan);
 

@@ -5,12 +5,15 @@
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
 #include "core/definitions/definitions.hpp"
+#include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
 #include "core/machine/row_budget.hpp"
+#include "core/plan_documents/document_rows.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/waits.hpp"
+#include "core/sub_plans/sub_plans.hpp"
 
 namespace hive::core {
 namespace {
@@ -91,7 +94,7 @@ void stop_step(context& on, plan_record& plan, std::uint32_t index, std::deque<e
     if (!stop_items(on, plan, index, status)) return;
   } else if (is_held(status.state())) {
     if (plan.status.sweep() == v1::PlanStatus::SWEEP_FAIL) return;
-    if (status.worker_id() != 0) {
+    if (status.worker_id() != 0 || status.has_sub_plan()) {
       return request_cancel(on, id, status, cancel_reason_of(plan), reason_text_of(plan.status));
     }
     end_step(on, plan, index, status, {v1::TASK_STATE_CANCELED, cancel_reason_of(plan)});
@@ -146,7 +149,9 @@ void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status, 
     mark_reopened(on, status);
   } else if (end_of(status) != need_end::bad || is_finally(plan, status.step_index())) {
     drop_array(on, status);
+    drop_sub_plan(on, status);
   }
+  status.clear_reused_task_id();
   status.set_round(0);
   if (plan.status.has_rules()) status.set_total_since_unix_ms(0);  // counts anew when the plan has started
   keep_last_attempt(on, status);
@@ -160,6 +165,13 @@ void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status, 
   status.set_cancel_requested(false);
   status.set_progress_ppm(0);
   status.clear_progress_message();
+}
+
+/// A step of a rerun that is set back has to run for itself.
+void forget_reuse(context& on, const plan_record& plan, std::uint32_t index) {
+  v1::PlanStep step = require_plan_step(on, plan.id, index);
+  step.mutable_reuse()->Clear();
+  replace_message(on, table::plan_step, step_key(plan.id, index), step);
 }
 
 /// RETRY: what did not end well waits again; its needs are counted anew. Returns the rows looked at.
@@ -179,6 +191,7 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
     renew_journal(on, id, status);
   if (is_revived) revive(on, plan, id, status, is_for_items);
   if (is_revived && step.has_early_answer()) forget_early_answer(on, status, step);
+  if (is_revived && step.reuse().task_id() != 0) forget_reuse(on, plan, index);
   if (is_revived && !step.failure_condition().empty() && !is_reopened(on, status)) status.set_allows_failure(false);
   status.set_unmet_needs(is_finally(plan, index) ? 1 : 0);  // these wait for all others, too
   status.set_is_upstream_failed(false);
@@ -199,6 +212,7 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
     if (ended.is_completed && is_longer(ended, status.path_ms(), status.path_steps())) set_path(status, ended);
   }
   if (is_revived && !is_for_items && status.array_id() != 0 && has_new_need(on, plan, step)) drop_array(on, status);
+  if (is_revived && status.has_sub_plan() && has_new_need(on, plan, step)) drop_sub_plan(on, status);
   store_status(on, id, status);
   if (is_revived) emit_task(on, "task.blocked", id, status);
   return rows;
@@ -299,6 +313,8 @@ void erase_head(context& on, const plan_record& plan, bool is_purge) {
     if (const auto parent = load_status(on, plan.id)) erase_task(on, plan.id, *parent);
   }
   unindex_definition_run(on, plan.id, plan.spec);
+  if (plan.spec.has_documents()) erase_documents(on.tables, plan.id.value);
+  if (plan.spec.has_documents() && !is_purge && plan.spec.has_staged_parent()) release_files(on, task_owner(plan.id));
   on.tables.erase(table::plan, plan_key(plan.id));
   on.tables.erase(table::plan_status, plan_key(plan.id));
 }

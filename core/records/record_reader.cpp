@@ -140,6 +140,9 @@ v1::StepView make_step_view(std::uint64_t id, const v1::PlanStep& step, const v1
   if (status.has_ran_ms()) view.set_ran_ms(status.ran_ms());
   view.set_condition(step.condition());
   view.set_trigger(step.trigger());
+  view.set_sub_plan_id(status.sub_plan().plan_id());
+  view.set_reused_task_id(status.reused_task_id());
+  if (!step.wait().signal().empty()) view.set_signal(step.wait().signal());
   view.set_is_finally(step.is_finally());
   return view;
 }

@@ -20,6 +20,7 @@ need_end end_of(const v1::TaskStatus& status) {
     case v1::REASON_NOT_TARGETED:
       return need_end::passed_over;
     case v1::REASON_NOT_APPROVED:
+    case v1::REASON_NO_SIGNAL:
     case v1::REASON_OUT_OF_ROUNDS:
       return status.state() == v1::TASK_STATE_SKIPPED ? need_end::passed_over : need_end::bad;
     default:

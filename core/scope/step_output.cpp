@@ -76,6 +76,8 @@ result<expr::value> read_output(const v1::TaskResult& left, std::string_view typ
     if (!output) return output.failure();
   }
   if (field == "exit_code") return expr::value{};
+  if (left.content_type() == omitted_result_type)
+    return unreadable("is missing: the sub-plan's outputs are too large or not text; give the sub-plan a `result`");
   if (!is_utf8(*output)) return unreadable("is not UTF-8");
   if (field == "output") return expr::value{*std::move(output)};
   auto parsed = read_printed_json(*output, cost);

@@ -9,6 +9,9 @@
 
 namespace hive::core {
 
+/// The content type of the null that a sub-plan without `result` gives if its outputs cannot be handed on.
+inline constexpr const char* omitted_result_type = "application/vnd.hive.omitted+json";
+
 /// What a task of type `type` has left, as expressions see it. `field` is one of
 ///   output     a process's standard output without the newline at its end; else the result as text
 ///   json       that text parsed

@@ -4,14 +4,20 @@
 
 #include "core/machine/machine_state.hpp"
 
-/// Internal to core: steps and items that wait for a signal to their plan.
+/// Internal to core: steps and items that wait for a signal. A signal goes to the plan's parent task, where the waits
+/// take one each, in the order of their ids. It can also go to one step or item.
 namespace hive::core {
 
-/// The plan's parent task has kept another signal of this name. Only arms a timer.
-void on_plan_signaled(context& on, plan_id plan, std::string_view name);
+/// The task has kept another signal of this name. Only arms a timer.
+void on_task_signaled(context& on, task_id id, const v1::TaskStatus& status, std::string_view name);
 
-/// The task has stopped waiting for its signal, for whatever reason. Called with each change of its state.
+/// The step or item waits for this signal from now on. A signal that is there already reaches it with the next tick.
+void enter_signal_wait(context& on, task_id id, const v1::TaskStatus& status, std::string_view name);
+/// The task stops waiting for its signal, for whatever reason.
 void leave_signal_wait(context& on, task_id id, const v1::TaskStatus& status);
+
+/// [stores] Completes a waiting step or item with a signal to it or to its plan. False: there is none.
+bool end_with_signal(context& on, task_id id, v1::TaskStatus& status, std::string_view name);
 
 /// Timer signal_wait.
 void on_signal_timer(context& on, std::string_view prefix);

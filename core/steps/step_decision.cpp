@@ -6,6 +6,7 @@
 #include "core/arrays/item_retry.hpp"
 #include "core/cache/step_cache.hpp"
 #include "core/plan_validation/step_rules.hpp"
+#include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/step_values.hpp"
@@ -80,13 +81,14 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
                     step_values& values) {
   if (status.array_id() != 0) return {};
   const task_id id = step_task(plan, status.step_index());
-  const v1::TaskSpec spec = require_spec(on, id);
+  v1::TaskSpec spec = require_spec(on, id);
   const result<item_values> items = values.list(spec.fan_out());
   if (!items) return items.failure();
   const bool goes_on = plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE;
   const bool queues_items = step.has_wait() || step.has_placement() || step.is_cached() ||
                             (step.has_templates() && has_requirement_templates(spec));
-  if (queues_items && items->count > queued_items_max) {
+  const bool has_sub_plan = step.sub_plan() != 0;
+  if (queues_items && !has_sub_plan && items->count > queued_items_max) {
     return error{errc::resource_exhausted,
                  "has " + std::to_string(items->count) + " items; at most " + std::to_string(queued_items_max) +
                      (step.has_wait()    ? " can wait"
@@ -99,7 +101,10 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
                  "foreach"};
   }
   const bool takes_places = plan.spec.max_parallel() != 0 && !step.has_wait();
-  put_array(on, id, status, spec, *items, {goes_on, step.allow_failure(), takes_places, queues_items});
+  if (const std::uint32_t asked = spec.fan_out().max_parallel();
+      has_sub_plan && (asked == 0 || asked > sub_plan_items_max))
+    spec.mutable_fan_out()->set_max_parallel(sub_plan_items_max);
+  put_array(on, id, status, spec, *items, {goes_on, step.allow_failure(), takes_places, queues_items || has_sub_plan});
   return {};
 }
 
@@ -125,6 +130,19 @@ bool evaluate_step(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskS
   if (made) made = status.is_array() ? expand(on, plan, step, status, values) : values.fill(step, status);
   if (!made) fail_undone(on, plan, step, status, made.failure(), ended);
   return made.has_value();
+}
+
+/// Ends a step of a rerun as the earlier step ended. Its result was copied while the plan was staged.
+void end_reused(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskStatus& status,
+                std::deque<ended_step>& ended) {
+  const v1::StepReuse reuse = step.reuse();
+  if (reuse.state() == v1::TASK_STATE_FAILED && !step.failure_condition().empty()) status.set_allows_failure(true);
+  if (reuse.state() != v1::TASK_STATE_SKIPPED && !status.is_array()) {
+    // Its type says how its result is read. A template without a value leaves the step as it was written.
+    static_cast<void>(step_values{on, plan, status, step_task(plan, status.step_index())}.fill(step, status));
+  }
+  status.set_reused_task_id(reuse.task_id());
+  end_undone(on, plan, status, {reuse.state(), reuse.reason()}, ended);
 }
 
 /// fail_fast has struck while it waited.
@@ -198,6 +216,7 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
   if (is_reopened(on, status)) return begin_step(on, plan, index, status, ended);  // it was decided before
   v1::PlanStep step;
   if (status.has_rules()) step = require_plan_step(on, plan.id, index);
+  if (is_final(step.reuse().state())) return end_reused(on, plan, step, status, ended);
   find_unapproved_need(on, plan, status);
   const v1::Reason why = step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);
   if (why != v1::REASON_UNSPECIFIED) {

@@ -17,6 +17,7 @@
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
+#include "core/sub_plans/sub_plan_record.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -24,22 +25,6 @@ namespace hive::core {
 namespace {
 
 error in_field(const error& failure, std::string field) { return {failure.code, failure.message, std::move(field)}; }
-
-void copy_requirements(const v1::TaskSpec& from, v1::TaskSpec& to) {
-  *to.mutable_required_capabilities() = from.required_capabilities();
-  *to.mutable_worker_selector() = from.worker_selector();
-  *to.mutable_limits() = from.limits();
-}
-
-/// The fields that `placement` has a word in.
-void copy_placement(const v1::StepPlacement& placement, const v1::TaskSpec& from, v1::TaskSpec& to) {
-  if (!placement.type().empty()) to.set_type(from.type());
-  if (!placement.queue().empty()) to.set_queue(from.queue());
-  if (!placement.priority().empty()) to.set_priority(from.priority());
-  if (placement.fairness_key().empty()) return;
-  to.clear_fairness();
-  if (from.has_fairness()) *to.mutable_fairness() = from.fairness();
-}
 
 result<bool> to_bool(const result<expr::value>& value, const char* field) {
   if (!value) return value.failure();
@@ -106,12 +91,8 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
     if (has_requirement_templates(spec)) copy_requirements(spec, source);
     copy_placement(step.placement(), spec, source);
   }
-  const v1::TaskSpec& source = step.made_from();
-  spec.set_title(source.title());
-  spec.set_payload(source.payload());
-  const bool has_requirements = has_requirement_templates(source);
-  if (has_requirements) copy_requirements(source, spec);
-  copy_placement(step.placement(), source, spec);
+  restore_templates(step, spec);
+  const bool has_requirements = has_requirement_templates(step.made_from());
   if (auto filled = fill(step, spec); !filled) return filled;
   if (has_requirements || step.has_placement() || !spec.files().empty()) {
     if (auto failure = place_task(on_, step, status, spec)) return *failure;
@@ -257,6 +238,7 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
   merge_limit_uses(*spec.mutable_limits());
   // Only now is it known which keys they are.
   if (!spec.limits().empty()) leave_out_held(on_, require_spec(on_, plan_.id).limits(), *spec.mutable_limits());
+  leave_out_outer_limits(plan_.spec, *spec.mutable_limits());
   auto failure = check_spec(on_.state.limits, spec, {});
   if (!failure) failure = check_asks(on_, spec, {});
   if (!failure) return {};

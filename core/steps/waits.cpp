@@ -10,13 +10,13 @@
 #include "core/machine/rules.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/steps/signal_waits.hpp"
 #include "core/steps/step_values.hpp"
+#include "core/validation/approvers.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
-
-constexpr std::uint64_t answered_as_bytes_max = 256;
 
 v1::PlanStep step_of(const context& on, const v1::TaskStatus& status) {
   return require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
@@ -28,21 +28,6 @@ void store_step(context& on, const v1::TaskStatus& status, const v1::PlanStep& s
 
 error answered_already(const std::string& how) {
   return {errc::failed_precondition, "the approval was already answered: " + how, {}};
-}
-
-/// permission_denied if others have to answer. `by`: "token ci"; approvers may leave out what kind of name it is.
-std::optional<error> check_approver(const v1::StepWait& wait, std::string_view by) {
-  if (wait.approvers().empty()) return std::nullopt;
-  const std::string_view name = by.substr(std::min(by.find(' ') + 1, by.size()));
-  std::string allowed;
-  for (const std::string& approver : wait.approvers()) {
-    if (!by.empty() && (approver == by || approver == name)) return std::nullopt;
-    allowed += (allowed.empty() ? "" : ", ") + approver;
-  }
-  return error{errc::permission_denied,
-               "only " + allowed + " may answer, not " +
-                   (by.empty() ? std::string{"an unauthenticated caller"} : std::string{by}),
-               {}};
 }
 
 result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus& update) {
@@ -108,6 +93,11 @@ void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanS
     } else {
       emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
     }
+  } else if (!wait.signal().empty()) {
+    status.set_reason(v1::REASON_WAITS_FOR_SIGNAL);
+    if (wait.timeout_ms() > 0) status.set_due_unix_ms(due_after(on.now, wait.timeout_ms()));
+    enter_signal_wait(on, id, status, wait.signal());
+    emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
   } else {
     transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_WAITS_FOR_TIME);
     status.set_due_unix_ms(end_of_wait(step, on.now));
@@ -118,11 +108,17 @@ void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanS
 
 bool end_wait(context& on, task_id id, v1::TaskStatus& status) {
   const bool is_for_time = status.reason() == v1::REASON_WAITS_FOR_TIME;
-  if (!is_for_time && status.reason() != v1::REASON_WAITS_FOR_APPROVAL) return false;
+  const bool is_for_signal = status.reason() == v1::REASON_WAITS_FOR_SIGNAL;
+  if (!is_for_time && !is_for_signal && status.reason() != v1::REASON_WAITS_FOR_APPROVAL) return false;
   if (status.due_unix_ms() == 0 || status.due_unix_ms() > on.now) return true;
   if (is_for_time) {
     finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
-  } else if (const v1::PlanStep step = step_of(on, status); step.has_early_answer()) {
+  } else if (const v1::PlanStep step = step_of(on, status); is_for_signal) {
+    if (end_with_signal(on, id, status, step.wait().signal())) return true;
+    finish_task(on, id, status,
+                ending_at_limit(step.wait().on_timeout(), v1::REASON_NO_SIGNAL,
+                                hive_text(on, "the signal did not arrive in time")));
+  } else if (step.has_early_answer()) {
     forget_early_answer(on, status, step);
     end_with(on, id, status, step.early_answer());
   } else {
@@ -150,7 +146,7 @@ std::optional<error> check_unanswered(const v1::TaskStatus& status) {
 v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update) {
   v1::PlanStep step = step_of(on, status);
   if (step.has_early_answer()) return refuse(answered_already(step.early_answer().text()));
-  if (const auto refused = check_approver(step.wait(), on.by)) return refuse(*refused);
+  if (const auto refused = check_approver(step.wait().approvers(), on.by)) return refuse(*refused);
   const auto answer = read_answer(on, update);
   if (!answer) return refuse(answer.failure());
   if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) {

@@ -1,14 +1,231 @@
 #include "core/sub_plans/sub_plans.hpp"
 
-namespace hive::core {
+#include <algorithm>
+#include <string>
+#include <vector>
 
-void open_sub_plan(context&, task_id, v1::TaskStatus&) {}
-void stop_sub_plan(context&, task_id, v1::TaskStatus&, v1::Reason, const stored_text&) {}
-void drop_sub_plan(context&, v1::TaskStatus&) {}
-void on_sub_plan_ended(context&, task_id) {}
-error belongs_to_step(const context&, plan_id, std::string_view) { return {errc::failed_precondition, {}, {}}; }
-void on_sub_plan_timer(context&, timer_kind, std::uint64_t, std::string_view) {}
-v1::Outcome apply_reuse_steps(context&, const v1::ReuseSteps&) { return refuse(errc::not_found, "no plan", "plan_id"); }
-bool uses_sub_plans(const v1::Command&) { return false; }
+#include "core/arrays/arrays.hpp"
+#include "core/machine/row_budget.hpp"
+#include "core/machine/rules.hpp"
+#include "core/plans/plan_rules.hpp"
+#include "core/steps/repetition.hpp"
+#include "core/sub_plans/sub_plan_record.hpp"
+
+namespace hive::core {
+namespace {
+
+key running_key(const v1::TaskStatus& status, task_id id) { return key{}.u64(status.plan_id()).u64(id.value); }
+
+void look_again(context& on, std::uint64_t id) { arm_timer(on, on.now, timer_kind::sub_plan, id); }
+
+/// The plan's steps and items that run a sub-plan, from the task `from` on.
+std::vector<task_id> read_running(const context& on, plan_id plan, std::uint64_t from, std::size_t count_max) {
+  std::vector<task_id> steps;
+  on.tables.scan(table::sub_plan, key{}.u64(plan.value).u64(from), [&](std::string_view at, std::string_view) {
+    if (read_u64(at, 0) != plan.value) return false;
+    steps.push_back(task_id{read_u64(at, 8)});
+    return steps.size() < count_max;
+  });
+  return steps;
+}
+
+bool is_timeout(v1::Reason reason) { return reason == v1::REASON_RUN_TIMEOUT || reason == v1::REASON_TOTAL_TIMEOUT; }
+
+/// Whether the step's plan, which may be on its way to its end, still lets it run.
+bool is_still_wanted(const context& on, const plan_record& outer, const v1::TaskStatus& status) {
+  return may_still_run(outer, is_item(status) ? require_step(on, step_task(outer, status.step_index())) : status);
+}
+
+/// The step is about to leave the state `running`. Returns why it was being stopped, if it was.
+v1::Reason leave_running(context& on, task_id id, v1::TaskStatus& status) {
+  on.tables.erase(table::sub_plan, running_key(status, id));
+  const v1::Reason reason = status.sub_plan().stop_reason();
+  status.mutable_sub_plan()->clear_stop_reason();
+  return reason;
+}
+
+void end_stopped(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason) {
+  const stored_text text = reason_text_of(status);
+  if (reason == v1::REASON_RUN_TIMEOUT)
+    return fail_attempt(on, id, status, {reason, text, may_retry_out_of_time(on, id, status), false});
+  finish_task(on, id, status, {is_timeout(reason) ? v1::TASK_STATE_FAILED : v1::TASK_STATE_CANCELED, reason, text});
+}
+
+void end_attempt_with(context& on, task_id id, v1::TaskStatus& status, const plan_record& plan) {
+  const v1::Reason stop = leave_running(on, id, status);
+  const bool is_completed = plan.status.state() == v1::PLAN_STATE_COMPLETED;
+  copy_result(on, plan.id, id, status);
+  // Work that was finished in time counts, but no further round may follow it.
+  const bool is_done_in_time =
+      is_completed && !require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_repeat();
+  if (stop != v1::REASON_UNSPECIFIED && !is_done_in_time) return end_stopped(on, id, status, stop);
+  if (is_completed) {
+    if (!end_round(on, id, status)) finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
+    return;
+  }
+  const stored_text text = hive_text(on, "its sub-plan " + to_string(plan.status.state()), "sub_plan")
+                               .followed_by(": ", reason_text_of(plan.status));
+  fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, text, may_retry(on, id, status, true), false});
+}
+
+/// The attempt has no running sub-plan yet.
+void begin_or_give_up(context& on, task_id id, v1::TaskStatus& status, const plan_record& outer, bool is_staged) {
+  if (status.sub_plan().stop_reason() != v1::REASON_UNSPECIFIED || !is_still_wanted(on, outer, status)) {
+    if (is_staged) drop_sub_plan(on, status);
+    const v1::Reason stop = leave_running(on, id, status);
+    if (stop != v1::REASON_UNSPECIFIED) return end_stopped(on, id, status, stop);
+    const bool is_canceled = outer.status.state() == v1::PLAN_STATE_CANCELING;
+    return end_stopped(on, id, status, is_canceled ? cancel_reason_of(outer) : v1::REASON_PLAN_FAILED);
+  }
+  if (outer.status.state() == v1::PLAN_STATE_PAUSED && !is_staged) return;
+  const result<void> started = start_sub_plan(on, outer, id, status);
+  if (started) return;
+  leave_running(on, id, status);
+  const error& why = started.failure();
+  const stored_text text =
+      hive_text(on, "its sub-plan could not start: " + why.message, "start," + hive::to_string(why.code));
+  fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, text, false, false});
+}
+
+void cancel_sub_plan(context& on, plan_record& plan, v1::Reason why, const stored_text& text, bool is_whole) {
+  const bool cuts_short = is_whole && plan.status.has_rules() && !plan.status.is_cut_short();
+  if (plan.status.state() == v1::PLAN_STATE_CANCELING && !cuts_short) return;
+  if (cuts_short) plan.status.set_is_cut_short(true);
+  const bool is_late = is_timeout(why) || why == v1::REASON_PLAN_DEADLINE;
+  begin_canceling(on, plan, is_late ? v1::REASON_PLAN_DEADLINE : v1::REASON_CANCELED_BY_CLIENT, text);
+  settle(on, plan);
+  store_plan(on, plan);
+}
+
+/// Passes on to a sub-plan that has not ended what has happened to its step and to the plan above.
+void steer(context& on, const v1::TaskStatus& status, const plan_record& outer, plan_record& plan) {
+  const v1::PlanState state = plan.status.state();
+  if (const v1::Reason stop = status.sub_plan().stop_reason(); stop != v1::REASON_UNSPECIFIED)
+    return cancel_sub_plan(on, plan, stop, reason_text_of(status), outer.status.is_cut_short());
+  if (outer.status.state() == v1::PLAN_STATE_FAILING && !is_still_wanted(on, outer, status)) {
+    const stored_text text = hive_text(on, "the plan above it is failing", "outer");
+    if (state == v1::PLAN_STATE_WAITING) return cancel_sub_plan(on, plan, v1::REASON_PLAN_FAILED, text, false);
+    if (is_releasing(state) && !plan.status.is_finishing()) {
+      begin_failing(on, plan, v1::REASON_PLAN_FAILED, text);
+      settle(on, plan);
+      return store_plan(on, plan);
+    }
+  }
+  if (outer.status.state() != v1::PLAN_STATE_PAUSED) {
+    if (plan.status.is_paused_by_parent()) control_plan(on, plan, v1::ControlPlan::ACTION_RESUME, {});
+  } else if (state == v1::PLAN_STATE_RUNNING) {
+    control_plan(on, plan, v1::ControlPlan::ACTION_PAUSE, hive_text(on, "the plan above it is paused", "outer"));
+    plan.status.set_is_paused_by_parent(true);
+    store_plan(on, plan);
+  }
+}
+
+/// Compares a step with its sub-plan and with the plan above, and does what is due. Harmless at any time.
+void reconcile(context& on, task_id id) {
+  auto status = load_status(on, id);
+  if (!status || status->reason() != v1::REASON_SUB_PLAN) return;
+  const plan_record outer = load_plan(on, plan_id{status->plan_id()}).value();
+  auto plan = load_plan(on, plan_id{status->sub_plan().plan_id()});
+  if (!plan || status->sub_plan().attempt() != status->attempt())
+    return begin_or_give_up(on, id, *status, outer, plan && plan->status.state() == v1::PLAN_STATE_STAGED);
+  if (is_final(plan->status.state())) return end_attempt_with(on, id, *status, *plan);
+  steer(on, *status, outer, *plan);
+}
+
+void sweep_running(context& on, plan_id plan, std::uint64_t from) {
+  const std::size_t count_max = std::max<std::uint32_t>(1, on.state.limits.sweep_steps_max);
+  const std::vector<task_id> steps = read_running(on, plan, from, count_max + 1);
+  std::size_t done = 0;
+  while (done < std::min(steps.size(), count_max) && (done == 0 || !is_budget_spent(on))) reconcile(on, steps[done++]);
+  if (done < steps.size()) arm_timer(on, on.now, timer_kind::sub_plan_sweep, steps[done].value, plan_key(plan));
+}
+
+bool has_new_kind_of_step(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
+  return std::any_of(steps.begin(), steps.end(), [](const v1::PlannedStep& one) {
+    return one.step().sub_plan() != 0 || one.step().has_reuse() || !one.step().wait().signal().empty();
+  });
+}
+
+bool has_new_kind_of_head(const v1::BeginPlan& begin) {
+  return !begin.documents().plans().empty() || begin.rerun_of_plan_id() != 0 || !begin.document().outputs().empty();
+}
+
+}  // namespace
+
+void open_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
+  status.set_has_limits(false);  // the sub-plan holds them
+  transition(on, id, status, v1::TASK_STATE_RUNNING, v1::REASON_SUB_PLAN);
+  status.set_attempt(status.attempt() + 1);
+  status.set_queued_unix_ms(on.now);
+  status.set_leased_unix_ms(on.now);
+  status.set_started_unix_ms(on.now);
+  status.clear_ran_ms();
+  on.tables.put(table::sub_plan, running_key(status, id), {});
+  look_again(on, id.value);
+}
+
+void stop_sub_plan(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
+  look_again(on, id.value);
+  // The first reason stands, unless it would allow another attempt.
+  const v1::Reason earlier = status.sub_plan().stop_reason();
+  if (earlier == reason || (earlier != v1::REASON_UNSPECIFIED && earlier != v1::REASON_RUN_TIMEOUT)) return;
+  status.mutable_sub_plan()->set_stop_reason(reason);
+  set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
+  store_status(on, id, status);
+  emit_task(on, is_timeout(reason) ? "task.timed_out" : "task.cancel_requested", id, status,
+            {.message = reason_text_of(status)});
+}
+
+void drop_sub_plan(context& on, v1::TaskStatus& status) {
+  if (status.sub_plan().plan_id() == 0) return;
+  look_again(on, status.sub_plan().plan_id());
+  status.mutable_sub_plan()->Clear();
+}
+
+void on_sub_plan_ended(context& on, task_id step) { reconcile(on, step); }
+
+void tell_sub_plans(context& on, const plan_record& plan) {
+  // A sub-plan that starts must learn whether the plan above is paused.
+  const v1::PlanState state = plan.status.state();
+  if (plan.spec.parent_step_id() != 0 && (state == v1::PLAN_STATE_WAITING || state == v1::PLAN_STATE_STAGED))
+    look_again(on, plan.spec.parent_step_id());
+  if (on.has_level_20() && plan.status.has_rules() && !read_running(on, plan.id, 0, 1).empty())
+    arm_timer(on, on.now, timer_kind::sub_plan_sweep, plan.id.value, plan_key(plan.id));
+}
+
+error belongs_to_step(const context& on, plan_id sub_plan, std::string_view done) {
+  const v1::PlanSpec spec = views::read_plan(on.tables, sub_plan.value).value_or(v1::PlanSpec{});
+  return {errc::failed_precondition,
+          "a sub-plan can be " + std::string{done} + " only through its step " +
+              hive::to_string(task_id{spec.parent_step_id()}) + " or the outermost plan " +
+              hive::to_string(plan_id{spec.root_plan_id()}),
+          {}};
+}
+
+void on_sub_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::string_view value) {
+  if (kind == timer_kind::sub_plan_sweep) return sweep_running(on, plan_id{read_u64(value, 0)}, id);
+  auto dropped = load_plan(on, plan_id{id});
+  if (!dropped) return reconcile(on, task_id{id});
+  if (dropped->status.state() != v1::PLAN_STATE_STAGED) return purge_plan(on, dropped->id);
+  if (dropped->status.sweep() == v1::PlanStatus::SWEEP_UNSPECIFIED) drop_staged(on, *dropped);
+}
+
+bool uses_sub_plans(const v1::Command& command) {
+  const auto is_new = [](const v1::CreatePlan& plan) {
+    return has_new_kind_of_head(plan.begin()) || has_new_kind_of_step(plan.steps());
+  };
+  switch (command.body_case()) {
+    case v1::Command::kBeginPlan:
+      return has_new_kind_of_head(command.begin_plan());
+    case v1::Command::kAppendSteps:
+      return has_new_kind_of_step(command.append_steps().steps());
+    case v1::Command::kCreatePlan:
+      return is_new(command.create_plan());
+    case v1::Command::kSetSchedule:
+      return is_new(command.set_schedule().plan());
+    default:
+      return false;
+  }
+}
 
 }  // namespace hive::core

@@ -8,7 +8,7 @@
 /// Internal to core: steps and items that run another plan, and reruns.
 ///
 /// The sub-plan is an ordinary plan with a parent task of its own. Its step runs without a worker until it has ended.
-/// Everything that passes between the two goes through timers, so all functions but on_sub_plan_timer() and
+/// Everything that passes between the two goes through timers, so all functions but the two for timers and
 /// apply_reuse_steps() may be called while a plan_record is held.
 namespace hive::core {
 
@@ -22,7 +22,7 @@ void stop_sub_plan(context& on, task_id id, v1::TaskStatus& status, v1::Reason r
 /// The step forgets its sub-plan, which is purged. Does not store the status.
 void drop_sub_plan(context& on, v1::TaskStatus& status);
 
-/// The sub-plan of this step or item has ended.
+/// Timer child_end: the sub-plan of this step or item has ended.
 void on_sub_plan_ended(context& on, task_id step);
 
 /// failed_precondition: a sub-plan can be `done` ("canceled") only through the step that runs it.

@@ -106,6 +106,8 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   *rest.mutable_labels() = document.labels();
   *rest.mutable_targets() = document.targets();
   *rest.mutable_limits() = document.limits();
+  *rest.mutable_sub_plans() = document.sub_plans();
+  *rest.mutable_outputs() = document.outputs();
   if (rest.ByteSizeLong() > 0) add_message(hash, rest, scratch);  // plans without these keep the hash that they had
   return hash.value();
 }

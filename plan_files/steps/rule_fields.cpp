@@ -83,11 +83,12 @@ void read_approval(const field& where, v1::PlanStepSpec& step) {
 void read_wait(const field& where, v1::PlanStepSpec& step) {
   v1::StepWait& wait = *step.mutable_wait();
   if (where.node.is_text()) return wait.set_duration_ms(read_pause_ms(where));
-  const map_reader map{where, {"until", "approval", "timeout", "on_timeout"}};
+  const map_reader map{where, {"until", "approval", "signal", "timeout", "on_timeout"}};
   const auto until = map.find("until");
   const auto approval = map.find("approval");
-  if (until.has_value() == approval.has_value()) {
-    refuse(where, "must be a duration, or have one of 'until' and 'approval'");
+  const auto signal = map.find("signal");
+  if ((until ? 1 : 0) + (approval ? 1 : 0) + (signal ? 1 : 0) != 1) {
+    refuse(where, "must be a duration, or have one of 'until', 'approval' and 'signal'");
   }
   if (until && until->node.is_mapping()) {
     const map_reader time{*until, {"next", "time_zone"}};
@@ -97,11 +98,13 @@ void read_wait(const field& where, v1::PlanStepSpec& step) {
     const auto time = parse_time(read_text(*until));
     if (!time || *time <= 0) refuse(*until, "must be a time such as 2027-01-01T08:00:00Z");
     wait.set_until_unix_ms(*time);
+  } else if (signal) {
+    wait.set_signal(read_name(*signal, limits.name_bytes_max));
   } else {
     read_approval(*approval, step);
   }
   if (const auto timeout = map.find("timeout")) {
-    if (until) refuse(*timeout, "applies only to approvals");
+    if (until) refuse(*timeout, "applies only to approvals and signals");
     wait.set_timeout_ms(read_pause_ms(*timeout));
   }
   if (const auto end = map.find("on_timeout")) {

@@ -11,6 +11,7 @@
 #include "plan_files/steps/item_fields.hpp"
 #include "plan_files/steps/process_fields.hpp"
 #include "plan_files/steps/rule_fields.hpp"
+#include "plan_files/steps/sub_plan_fields.hpp"
 
 namespace hive::plan_files {
 namespace {
@@ -95,8 +96,9 @@ void read_placement(const map_reader& map, v1::PlanStepSpec& step) {
 const std::vector<std::string> shared_keys = {"type",  "priority", "requires", "labels", "worker_labels",
                                               "queue", "limits",   "fairness", "retry",  "timeouts"};
 
-const std::vector<std::string> own_keys = {"title",   "description",  "stage", "annotations", "delay", "start_at",
-                                           "payload", "content_type", "files", "outputs",     "cache"};
+const std::vector<std::string> own_keys = {"title",    "description", "stage",        "annotations", "delay",
+                                           "start_at", "payload",     "content_type", "files",       "outputs",
+                                           "cache",    "plan",        "params"};
 
 /// The keys of a step's task that defaults cannot set. The rules check their sizes.
 void read_own_fields(const map_reader& map, v1::TaskSpec& task) {
@@ -267,7 +269,8 @@ step_defaults read_defaults(const field& where) {
 
 v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
   const map_reader map{where, step_keys()};
-  v1::PlanStepSpec step = defaults.step;
+  const bool has_plan = map.find("plan").has_value();
+  v1::PlanStepSpec step = has_plan ? sub_plan_defaults(defaults.step) : defaults.step;
   step.set_name(read_name(map.require("name"), limits.name_bytes_max));
   if (const auto needs = map.find("needs")) {
     for (const auto& need : read_texts(*needs, limits.step_needs_max, limits.name_bytes_max)) step.add_needs(need);
@@ -280,8 +283,9 @@ v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
     refuse_work(map);
   }
   read_shared_fields(map, step);
-  if (!is_no_work(step)) read_payload(map, defaults, step);
-  if (type_of(step).empty()) step.clear_placement();  // no worker gets it
+  read_sub_plan_fields(map, step);
+  if (!is_no_work(step) && !has_plan) read_payload(map, defaults, step);
+  if (type_of(step).empty() && !has_plan) step.clear_placement();  // no worker gets it
   read_fan_out(map, *step.mutable_task());
   if (step.task().has_fan_out()) check_array(map, *step.mutable_task());
   find_templates(step);

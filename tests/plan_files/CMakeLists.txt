@@ -4,3 +4,4 @@ hive_test(plan_files_tests
   LINKS hive::plan_files hive::core nlohmann_json::nlohmann_json)
 target_compile_definitions(plan_files_tests PRIVATE HIVE_PLAN_OUTCOMES="${CMAKE_CURRENT_SOURCE_DIR}/outcomes")
 add_subdirectory(exact)
+add_subdirectory(sub_plans)

@@ -27,7 +27,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {"step: []\n", "p.yaml:1: step: unknown key; did you mean 'steps'?", "step"},
     {"zzzzzz: 1\n",
      "p.yaml:1: zzzzzz: unknown key; valid keys: name, failure_policy, deadline, max_parallel, limits, params, "
-     "defaults, steps, finally, result, finally_timeout, description, labels",
+     "defaults, steps, finally, result, finally_timeout, description, labels, outputs",
      "zzzzzz"},
     {"name: a\nname: b\nsteps: []\n", "p.yaml:2: name: is given twice", "name"},
     {"name: [a]\nsteps: []\n", "p.yaml:1: name: must be text, not a list", "name"},
@@ -162,7 +162,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {with("x-mine: 1"),
      "p.yaml:3: steps[0].x-mine: unknown key; valid keys: name, needs, if, when, allow_failure, wait, repeat, on_exit, "
      "end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, title, description, "
-     "stage, annotations, delay, start_at, payload, content_type, "
+     "stage, annotations, delay, start_at, payload, content_type, files, outputs, cache, plan, params, "
      "type, priority, requires, labels, worker_labels, queue, limits, fairness, retry, timeouts, run, argv, script, "
      "interpreter, env, cwd, stdin, time_limit, output_bytes_max, retry_exit_codes, inputs",
      "steps[0].x-mine"},

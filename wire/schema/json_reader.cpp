@@ -172,7 +172,10 @@ class message_reader {
       return refuse_type(json::array());
     if (!note_given()) return false;
     std::size_t most = field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE ? json_objects_max : json_items_max;
-    if (field == options_.streamed.field) {
+    // The same field can occur again further in, as the steps of a sub-plan do. Those lists are kept.
+    const auto is_list = [](const open_value& value) { return value.kind == open_value::shape::list; };
+    if (field == options_.streamed.field && std::none_of(open_.begin(), open_.end(), is_list)) {
+      streamed_depth_ = open_.size();
       most = options_.streamed.items_max;
       outside_stream_ = usage_;
     }
@@ -294,7 +297,7 @@ class message_reader {
   }
 
   [[nodiscard]] bool is_streamed(const open_value& value) const {
-    return value.kind == open_value::shape::list && value.field == options_.streamed.field;
+    return outside_stream_ && &value == &open_[streamed_depth_];
   }
 
   /// `value` cannot stand in the current place.
@@ -338,6 +341,7 @@ class message_reader {
   std::vector<open_value> open_;
   read_usage usage_;
   std::optional<read_usage> outside_stream_;  // set while the streamed list is read
+  std::size_t streamed_depth_ = 0;            // its place in open_
   error failure_;
 };
 

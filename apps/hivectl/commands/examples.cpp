@@ -67,6 +67,8 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"plan explain", "task-0000000000001 deploy"},
     {"plan approve", "task-0000000000001"},
     {"plan approve", "task-0000000000001 ship --reject --message 'not on a Friday'"},
+    {"plan rerun", "task-0000000000001 --from build"},
+    {"plan rerun", "task-0000000000001 --failed -p target=docs --dry-run"},
     {"plan cancel", "task-0000000000001 --message 'wrong version'"},
     {"plan pause", "task-0000000000001"},
     {"plan resume", "task-0000000000001"},

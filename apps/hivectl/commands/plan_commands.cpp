@@ -16,6 +16,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/questions.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "apps/hivectl/rerun/rerun_command.hpp"
 #include "base/duration.hpp"
 #include "base/normal_word.hpp"
 #include "core/plan_validation/plan_validator.hpp"
@@ -194,6 +195,9 @@ result<std::vector<v1::StepView>> read_steps(client& connection, plan_id id) {
 
 std::string describe_reason(const v1::StepView& step) {
   if (step.reason() == v1::REASON_WAITS_FOR_APPROVAL && !step.title().empty()) return "asks: " + step.title();
+  if (step.reason() == v1::REASON_WAITS_FOR_SIGNAL) return "waits for signal " + step.signal();
+  if (step.reason() == v1::REASON_SUB_PLAN && step.sub_plan_id() != 0)
+    return "sub-plan " + to_string(plan_id{step.sub_plan_id()});
   if (step.has_items() && !is_final(step.state())) return describe_items(step.items());
   // These texts, a condition and the counts of items, do not say why it has ended.
   const bool is_stopped_array =
@@ -472,6 +476,7 @@ void add_plan_commands(CLI::App& app, session& context) {
   add_change(*plans, context, "retry",
              "Retry the failed steps of a failed or canceled plan. Completed steps keep their results.",
              &client::retry_plan);
+  add_plan_rerun(*plans, context);
 }
 
 }  // namespace hive::hivectl

@@ -8,9 +8,18 @@ from .client import Client, get_client
 from .codec import Codec
 from .errors import InvalidArgumentError
 from .exchange import milliseconds, text_of
-from .plan_document import Document, plan_document
+from .plan_document import Document, PlanLike, plan_document
 from .plan_results import PlanCreated
-from .step_refs import ArrayRef, StepRef, StepResult, arrays_in, expression_of, steps_in, with_markers, without_templates
+from .step_refs import (
+    ArrayRef,
+    StepRef,
+    StepResult,
+    arrays_in,
+    expression_of,
+    steps_in,
+    with_markers,
+    without_templates,
+)
 from .tasks import TaskFunction
 
 __all__ = ["PlanBuilder", "StepRef"]
@@ -33,7 +42,7 @@ class PlanBuilder:
         """``failure_policy``: ``fail_fast``, or ``continue``, with which only what needs a failed step is skipped.
         ``deadline``: seconds from the submission to the end; 0: none. ``document``: further fields as the API has
         them: ``parameters``, ``arguments``, ``targets``, ``result``, ``max_parallel``, ``finally_timeout_ms``,
-        ``description``, ``labels``."""
+        ``description``, ``labels``, ``outputs``."""
         self._head: Dict[str, Any] = {
             "name": name,
             "failure_policy": failure_policy,
@@ -87,6 +96,49 @@ class PlanBuilder:
             self._codecs[name] = function.signature.result_codec
         return step
 
+    def sub_plan(
+        self,
+        name: str,
+        plan: Union[PlanBuilder, PlanLike, str],
+        params: Optional[Mapping[str, Any]] = None,
+        *,
+        version: int = 0,
+        needs: Union[str, Iterable[str]] = (),
+        **options: Any,
+    ) -> StepRef:
+        """Adds a step that runs another plan: a builder, a document, or the name of a stored definition.
+
+        ``params``: the values of its parameters. A step among them stands for its result, and is needed. Strings can
+        contain templates, such as ``"${{ item }}"`` with ``items=``. ``version``: of the definition; 0: the newest.
+        """
+        if isinstance(plan, str):
+            sub_plan: Dict[str, Any] = {"definition": plan, "version": version}
+        elif version:
+            raise InvalidArgumentError("only applies to a definition", field="version")
+        else:
+            sub_plan = {"document": plan.document() if isinstance(plan, PlanBuilder) else plan_document(plan)}
+        needed = _names_of(needs)
+        payload = _with_templates(dict(params or {}), needed)
+        return self.step(name, "", payload, needs=needed, **{"has_templates": True, **options, "sub_plan": sub_plan})
+
+    def wait_for_signal(
+        self,
+        name: str,
+        signal: str = "",
+        *,
+        timeout: float = 0.0,
+        on_timeout: str = "",
+        needs: Union[str, Iterable[str]] = (),
+        **options: Any,
+    ) -> StepRef:
+        """Adds a step that waits until the plan gets the signal ``signal`` (default: ``name``). The signal's value is
+        the step's result. After ``timeout`` seconds the step does as ``on_timeout`` says: ``fail`` (default), ``skip``
+        or ``complete``."""
+        wait: Dict[str, Any] = {"signal": signal or name, "timeout_ms": milliseconds(timeout, "timeout")}
+        if on_timeout:
+            wait["on_timeout"] = on_timeout
+        return self.step(name, "", needs=needs, wait=wait, **options)
+
     def _check_arrays(self, value: Any, field: str) -> None:
         """The node hands on the results of items as text, which would change or lose bytes."""
         for name in arrays_in(value):
@@ -118,6 +170,15 @@ def _as_data(items: Any) -> Any:
     if isinstance(items, Mapping):
         return {name: _as_data(values) for name, values in items.items()}
     return without_templates(items) if isinstance(items, (list, tuple)) else items
+
+
+def _with_templates(value: Any, needs: List[str]) -> Any:
+    """A JSON value with templates in place of steps, which are added to ``needs``."""
+    if isinstance(value, Mapping):
+        return {name: _with_templates(one, needs) for name, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_with_templates(one, needs) for one in value]
+    return _with_expressions(value, needs)
 
 
 def _with_expressions(items: Any, needs: List[str]) -> Any:

@@ -6,12 +6,12 @@ import sys
 from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union, cast
 
 from .answers import Dependencies, Explanation, Plan, Step, Task
-from .calls import Calls
 from .exchange import QueryValue, Steps, change, get, in_path, once, seconds_text, texts_of
 from .list_filters import Time, life_query
 from .plan_document import Document, PlanLike, plan_document, planner_fields
 from .plan_results import PlanCreated, steps_of
 from .records import Id, Items, Record
+from .rerun_calls import RerunCalls
 from .specs import Limits, limit_uses, unique_key
 from .states import status_of
 from .task_calls import list_with_payloads
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _PAGE = 1000
 
 
-class PlanCalls(Calls):
+class PlanCalls(RerunCalls):
     """The part of :class:`Client` that deals with plans. A plan is known by its parent task's id."""
 
     def create_planned_subtasks_from_plan(

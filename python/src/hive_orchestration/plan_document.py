@@ -40,6 +40,7 @@ RULE_KEYS = (
     "placement",
     "failure_condition",
     "retry_time_ms",
+    "sub_plan",
 )
 """What docs/use/plans.md calls ``if``, ``when`` and so on, as the API has it."""
 
@@ -90,6 +91,8 @@ def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:
     task = _task(step, path)
     if any(key in step for key in _NO_WORK_KEYS):
         task = {key: task[key] for key in ("title", "fan_out") if key in task}
+    if "sub_plan" in step and "task" not in step and not _first(step, _TYPES):
+        task = {key: value for key, value in task.items() if key != "type"}
     return {"name": str(name), "needs": _needs(_first(step, _NEEDS), path), "task": task, **rules}
 
 

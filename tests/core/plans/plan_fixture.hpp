@@ -140,6 +140,7 @@ class plan_fixture {
     head.set_arguments(checked->arguments);
     *head.mutable_number_spellings() = checked->number_spellings;
     *create.mutable_begin()->mutable_document() = std::move(head);
+    if (checked->documents.ByteSizeLong() != 0) *create.mutable_begin()->mutable_documents() = checked->documents;
     for (auto& planned : checked->steps) *create.add_steps() = std::move(planned);
     return command;
   }

@@ -1,0 +1,178 @@
+#include "apps/hivectl/rerun/rerun_command.hpp"
+
+#include <iostream>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "apps/hivectl/arguments/id_arguments.hpp"
+#include "apps/hivectl/arguments/plan_arguments.hpp"
+#include "apps/hivectl/files/file_arguments.hpp"
+#include "apps/hivectl/output/progress.hpp"
+#include "apps/hivectl/output/terminal_text.hpp"
+#include "core/plan_validation/plan_parameters.hpp"
+#include "core/plan_validation/sub_plan_rules.hpp"
+#include "plan_files/plan_files.hpp"
+
+namespace hive::hivectl {
+namespace {
+
+using rerun_step = v1::RerunPlanResponse::RerunStep;
+
+struct plan_rerun_options {
+  std::string plan;
+  std::vector<std::string> from;
+  std::vector<std::string> only;
+  bool is_for_failed = false;
+  bool is_for_all = false;
+  std::vector<std::string> parameters;
+  std::string file;
+  std::string key;
+  bool is_dry_run = false;
+  bool is_waiting = false;
+  bool is_watching = false;
+};
+
+/// The parameters of the plan that will run, which say how to read the values of -p. A stored plan tells only its
+/// arguments, so the types are those of the earlier values.
+result<v1::PlanDocument> parameters_of(client& connection, const v1::RerunPlanRequest& request) {
+  v1::PlanDocument head;
+  if (request.has_document()) {
+    *head.mutable_parameters() = request.document().parameters();
+    return core::without_required_parameters(std::move(head));  // the others keep their values
+  }
+  const auto status = connection.get_execution_plan_status(plan_id{request.plan_id()}, false);
+  if (!status) return status.failure();
+  core::infer_parameters(status->plan().spec().arguments(), head);
+  return head;
+}
+
+/// A parameter that was null has no known type, so its value is sent as text first. If the node refuses that, this
+/// gives the parameter the type that the value has as JSON, and returns true.
+bool learn_type(const error& refusal, const std::vector<std::string>& given, v1::PlanDocument& head) {
+  for (v1::PlanParameter& parameter : *head.mutable_parameters()) {
+    const bool is_open = core::type_of(parameter) == v1::PlanParameter::TYPE_UNSPECIFIED && !parameter.is_secret();
+    if (!is_open || refusal.field != "arguments." + parameter.name()) continue;
+    for (const std::string& text : given) {
+      if (text.starts_with(parameter.name() + "="))
+        parameter.set_default_value(text.substr(parameter.name().size() + 1));
+    }
+    return core::type_of(parameter) != v1::PlanParameter::TYPE_UNSPECIFIED;
+  }
+  return false;
+}
+
+result<v1::RerunPlanRequest> make_rerun_request(plan_id id, const plan_rerun_options& options) {
+  v1::RerunPlanRequest request;
+  request.set_plan_id(id.value);
+  request.mutable_from_steps()->Assign(options.from.begin(), options.from.end());
+  request.mutable_only_steps()->Assign(options.only.begin(), options.only.end());
+  request.set_failed(options.is_for_failed);
+  request.set_all(options.is_for_all);
+  request.set_dry_run(options.is_dry_run);
+  request.set_idempotency_key(options.key);
+  if (!options.file.empty()) {
+    const auto read = plan_files::read_plan_file(options.file);
+    if (!read) return read.failure();
+    *request.mutable_document() = read->document();
+  }
+  return request;
+}
+
+result<v1::RerunPlanResponse> send_rerun(session& context, client& connection, v1::RerunPlanRequest request,
+                                         std::vector<std::string> parameters) {
+  if (parameters.empty()) return connection.rerun_plan(std::move(request));
+  auto head = parameters_of(connection, request);
+  if (!head) return head.failure();
+  packed_plan plan{request.document()};
+  plan.head() = *head;
+  if (const auto sent = upload_file_parameters(context, parameters, plan, request.dry_run()); !sent)
+    return sent.failure();
+  *head = plan.head();
+  for (;;) {
+    if (const auto set = set_parameters(parameters, *head); !set) return set.failure();
+    request.set_arguments(head->arguments());
+    *request.mutable_number_spellings() = head->number_spellings();
+    auto response = connection.rerun_plan(request);
+    if (response || !learn_type(response.failure(), parameters, *head)) return response;
+  }
+}
+
+std::string describe_choice(const v1::RerunPlanResponse& response) {
+  return std::to_string(response.reused_count()) + " reused, " + std::to_string(response.run_count()) + " to run" +
+         (response.left_out_count() == 0 ? "" : ", " + std::to_string(response.left_out_count()) + " left out");
+}
+
+void print_dry_rerun(const output& out, const v1::RerunPlanResponse& response) {
+  table rows{{"STEP", "ACTION", "REASON"}, {}};
+  for (const rerun_step& step : response.steps()) {
+    const char* const action = step.action() == rerun_step::ACTION_REUSE ? "reuse"
+                               : step.action() == rerun_step::ACTION_RUN ? "run"
+                                                                         : "leave out";
+    rows.rows.push_back({step.name(), action, step.reason()});
+  }
+  out.print(rows);
+  if (response.steps_omitted() != 0) out.print_line("and " + std::to_string(response.steps_omitted()) + " more steps");
+  out.print_line(describe_choice(response) + "; nothing was submitted");
+}
+
+int rerun_plan(session& context, const plan_rerun_options& options) {
+  if (options.from.empty() && options.only.empty() && !options.is_for_failed && !options.is_for_all)
+    return fail(context, {errc::invalid_argument, "choose one of --from, --failed, --only and --all", {}});
+  const auto id = read_plan_id(options.plan);
+  if (!id) return fail(context, id.failure());
+  const auto connection = context.connection();
+  if (!connection) return context.failed_status;
+  const auto request = make_rerun_request(*id, options);
+  if (!request) return fail(context, request.failure());
+  const auto response = send_rerun(context, *connection, *request, options.parameters);
+  if (!response) return fail(context, response.failure());
+  for (const std::string& line : response->warnings()) std::cerr << "warning: " << one_line(line) << "\n";
+  const plan_id created{response->plan_id()};
+  if (options.is_waiting || options.is_watching) {
+    const auto plan = watch_plan(*connection, created, 0, options.is_watching);
+    if (!plan) return fail(context, plan.failure());
+    print_plan(context.out, *plan);
+    return plan->status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
+  }
+  if (!context.out.is_table()) {
+    context.out.print(*response);
+  } else if (options.is_dry_run) {
+    print_dry_rerun(context.out, *response);
+  } else {
+    context.out.print_line(to_string(created) + "  " + describe_choice(*response) +
+                           (response->is_replay() ? "  (already submitted with this idempotency key)" : ""));
+    std::cerr << "follow it: hivectl plan status --watch " << to_string(created) << "\n";
+  }
+  return 0;
+}
+
+}  // namespace
+
+void add_plan_rerun(CLI::App& plans, session& context) {
+  auto* command = plans.add_subcommand("rerun", "Run a finished plan again as a new plan, reusing unchanged results.");
+  auto options = std::make_shared<plan_rerun_options>();
+  command->add_option("id", options->plan, "Plan")->required();
+  auto* from = command->add_option("--from", options->from, "Run this step and all that depend on it; repeatable")
+                   ->allow_extra_args(false);
+  auto* failed =
+      command->add_flag("--failed", options->is_for_failed, "Run the steps that did not succeed or have changed")
+          ->excludes(from);
+  auto* only = command->add_option("--only", options->only, "Run only this step, with its earlier inputs; repeatable")
+                   ->allow_extra_args(false)
+                   ->excludes(from, failed);
+  command->add_flag("--all", options->is_for_all, "Run every step")->excludes(from, failed, only);
+  command->add_option("-p,--param", options->parameters, "Change a plan parameter, as NAME=VALUE; repeatable")
+      ->allow_extra_args(false);
+  command->add_option("--file", options->file, "Use this new version of the plan file");
+  command->add_option("--key", options->key, "Idempotency key: a repeat returns the same new plan");
+  auto* dry_run = command->add_flag("--dry-run", options->is_dry_run, "Only list which steps would be reused, and why");
+  command->add_flag("--wait", options->is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
+      ->excludes(dry_run);
+  command->add_flag("--watch", options->is_watching, "Like --wait, with live progress")->excludes(dry_run);
+  command->callback(
+      [&context, options] { context.action = [&context, options] { return rerun_plan(context, *options); }; });
+}
+
+}  // namespace hive::hivectl

@@ -1,0 +1,159 @@
+// validate_plan(): a document, and the documents of the sub-plans that are written in it.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/nearest_name.hpp"
+#include "core/plan_validation/plan_validator.hpp"
+#include "core/plan_validation/sub_plan_rules.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+/// The documents whose sub_plans a name can refer to, outermost first.
+using name_scopes = std::vector<const v1::PlanDocument*>;
+
+/// What a sub-plan needs of its document besides the steps.
+v1::PlanDocument head_of(const v1::PlanDocument& document) {
+  v1::PlanDocument head = document;
+  head.clear_steps();
+  head.clear_sub_plans();
+  head.clear_arguments();
+  return head;
+}
+
+/// Validates each different document once, and numbers them.
+class document_collector {
+ public:
+  document_collector(const core_limits& limits, v1::PlanDocuments& into) : limits_(limits), into_(into) {}
+
+  /// Sets the numbers in `steps`, which were made from `document`.
+  // NOLINTNEXTLINE(misc-no-recursion): at most sub_plan_depth_max deep
+  result<void> number_steps(const v1::PlanDocument& document, std::vector<v1::PlannedStep>& steps, name_scopes scopes,
+                            std::uint32_t depth) {
+    scopes.push_back(&document);
+    for (v1::PlannedStep& planned : steps) {
+      const std::uint32_t position = planned.step().position();
+      const v1::PlanStepSpec& written = document.steps(static_cast<int>(position));
+      if (!written.has_sub_plan()) continue;
+      const auto number = add(written.sub_plan(), scopes, depth + 1);
+      if (!number) return within("steps" + index_path(position) + ".", number.failure());
+      planned.mutable_step()->set_sub_plan(*number);
+    }
+    return {};
+  }
+
+ private:
+  // NOLINTNEXTLINE(misc-no-recursion)
+  result<std::uint32_t> add(const v1::SubPlan& sub_plan, const name_scopes& scopes, std::uint32_t depth) {
+    if (depth > sub_plan_depth_max) return sub_plans_too_deep("sub_plan");
+    if (!sub_plan.name().empty()) return add_named(sub_plan.name(), scopes, depth);
+    if (sub_plan.has_document()) {
+      const auto number = add_document(sub_plan.document(), scopes, depth);
+      return number ? number : within("sub_plan.document.", number.failure());
+    }
+    v1::PreparedPlan unresolved;
+    *unresolved.mutable_reference() = sub_plan;
+    return keep(std::move(unresolved));
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion)
+  result<std::uint32_t> add_named(const std::string& name, name_scopes scopes, std::uint32_t depth) {
+    std::vector<std::string> names;
+    for (; !scopes.empty(); scopes.pop_back()) {
+      const auto& listed = scopes.back()->sub_plans();
+      const auto found =
+          std::find_if(listed.begin(), listed.end(), [&](const v1::NamedPlan& one) { return one.name() == name; });
+      if (found == listed.end()) {
+        for (const v1::NamedPlan& one : listed) names.push_back(one.name());
+        continue;
+      }
+      const auto [known, is_new] = numbers_of_named_.emplace(&*found, 0);
+      if (!is_new && known->second == 0) return invalid_field("sub_plan.name", in_quotes(name) + " includes itself");
+      if (!is_new) return known->second;
+      const auto number = add_document(found->document(), scopes, depth);
+      if (!number) return within("sub_plan.document.", number.failure());
+      return known->second = *number;
+    }
+    return invalid_field("sub_plan.name",
+                         "no document " + in_quotes(name) + " was sent with the plan" + did_you_mean(name, names));
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion)
+  result<std::uint32_t> add_document(const v1::PlanDocument& document, const name_scopes& scopes, std::uint32_t depth) {
+    if (!document.arguments().empty())
+      return invalid("arguments", "a sub-plan gets its arguments from the payload of its step");
+    if (auto wrong = check_document_bounds(0, document.ByteSizeLong())) return *wrong;
+    auto validated = validate_document(without_required_parameters(document), limits_);
+    if (!validated) return validated.failure();
+    if (auto numbered = number_steps(document, validated->steps, scopes, depth); !numbered) return numbered.failure();
+    v1::PreparedPlan prepared;
+    *prepared.mutable_head() = head_of(document);
+    prepared.set_step_count(static_cast<std::uint32_t>(validated->steps.size()));
+    prepared.set_edge_count(validated->edge_count);
+    for (v1::PlannedStep& planned : validated->steps) {
+      keep_written_retry(document, planned);
+      *prepared.add_steps() = std::move(planned);
+    }
+    return keep(std::move(prepared));
+  }
+
+  result<std::uint32_t> keep(v1::PreparedPlan prepared) {
+    const auto next = static_cast<std::uint32_t>(into_.plans_size()) + 1;
+    const auto [known, is_new] = numbers_.emplace(prepared.SerializeAsString(), next);
+    if (!is_new) return known->second;
+    bytes_ += known->first.size();
+    if (auto wrong = check_document_bounds(into_.plans_size() + 1, bytes_)) return *wrong;
+    *into_.add_plans() = std::move(prepared);
+    return next;
+  }
+
+  const core_limits& limits_;
+  v1::PlanDocuments& into_;
+  std::map<std::string, std::uint32_t> numbers_;                    // by content
+  std::map<const v1::NamedPlan*, std::uint32_t> numbers_of_named_;  // 0 while it is being validated
+  std::uint64_t bytes_ = 0;
+};
+
+}  // namespace
+
+void keep_written_retry(const v1::PlanDocument& document, v1::PlannedStep& planned) {
+  const auto position = static_cast<int>(planned.step().position());
+  if (planned.step().sub_plan() != 0 || position >= document.steps_size()) return;
+  *planned.mutable_task()->mutable_retry() = document.steps(position).task().retry();
+}
+
+void list_sub_plan_calls(const std::vector<v1::PlannedStep>& steps, v1::PlanDocuments& documents) {
+  documents.clear_calls();
+  std::set<std::pair<std::uint32_t, std::string_view>> seen;
+  for (const v1::PlannedStep& planned : steps) {
+    const std::uint32_t number = planned.step().sub_plan();
+    if (number == 0 || !seen.emplace(number, planned.task().payload()).second) continue;
+    v1::PlanDocuments::Call& call = *documents.add_calls();
+    call.set_step(planned.step().name());
+    call.set_document(number);
+    call.set_arguments(planned.task().payload());
+  }
+}
+
+result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_limits& limits) {
+  // Only names and tasks are moved out of the steps.
+  auto plan = validate_document(std::move(document), limits);
+  if (!plan) return plan;
+  // NOLINTBEGIN(bugprone-use-after-move)
+  v1::PlanDocuments& documents = plan->documents;
+  if (auto numbered = document_collector{limits, documents}.number_steps(document, plan->steps, {}, 0); !numbered)
+    return numbered.failure();
+  if (!document.parameters().empty()) *documents.mutable_head()->mutable_parameters() = document.parameters();
+  // NOLINTEND(bugprone-use-after-move)
+  if (documents.plans().empty()) return plan;
+  list_sub_plan_calls(plan->steps, documents);
+  if (auto wrong = check_document_bounds(0, documents.ByteSizeLong())) return *wrong;
+  return plan;
+}
+
+}  // namespace hive::core

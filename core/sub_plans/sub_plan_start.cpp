@@ -1,0 +1,215 @@
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "core/expr/json.hpp"
+#include "core/machine/rules.hpp"
+#include "core/plan_documents/document_rows.hpp"
+#include "core/plan_validation/plan_parameters.hpp"
+#include "core/plan_validation/secret_rules.hpp"
+#include "core/plans/plan_rules.hpp"
+#include "core/queries/queries.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/sub_plans/sub_plan_record.hpp"
+#include "core/sub_plans/sub_plans.hpp"
+#include "core/validation/limit_checks.hpp"
+#include "core/validation/spec_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+/// While it lives, the command acts for the one who created a plan.
+class acting_for {
+ public:
+  acting_for(context& on, const plan_record& plan) : on_(on), own_(std::exchange(on.by, plan.status.created_by())) {}
+  acting_for(const acting_for&) = delete;
+  acting_for& operator=(const acting_for&) = delete;
+  acting_for(acting_for&&) = delete;
+  acting_for& operator=(acting_for&&) = delete;
+  ~acting_for() { on_.by = own_; }
+
+ private:
+  context& on_;
+  std::string_view own_;
+};
+
+result<v1::PreparedPlan> require_document(const context& on, const plan_record& outer, std::uint32_t number,
+                                          std::uint32_t part) {
+  auto row = read_document_part(on.tables, root_of(outer.id.value, outer.spec), number, part);
+  if (!row) return error{errc::not_found, "its document is missing", "sub_plan"};
+  return *std::move(row);
+}
+
+/// Replaces the parameters of `head` by their values, as BeginPlan has them.
+result<void> fill_arguments(context& on, const std::string& payload, v1::PlanDocument& head) {
+  expr::budget cost;
+  const auto given = expr::read_json(payload.empty() ? "{}" : payload, cost);
+  on.work_done += cost.work_done;
+  if (!given || !given->is_map())
+    return error{errc::invalid_argument, "must be an object with a value for each parameter", "params"};
+  set_given_arguments(given->as_map(), head);
+  auto resolved = resolve_arguments(head, on.state.limits);
+  if (!resolved) return resolved.failure();
+  head.clear_parameters();
+  head.set_arguments(std::move(resolved->json));
+  *head.mutable_number_spellings() = std::move(resolved->number_spellings);
+  return {};
+}
+
+/// The parent task of the sub-plan. It has the labels of the plan above, so that a hold on one of them reaches down.
+v1::TaskSpec sub_plan_parent(const context& on, const v1::TaskSpec& step, const v1::TaskSpec& outer,
+                             const v1::PlanDocument& head) {
+  v1::TaskSpec parent;
+  parent.set_title(step.title());
+  parent.set_priority(step.priority());
+  parent.set_trace_parent(step.trace_parent());
+  parent.set_trace_state(step.trace_state());
+  for (const v1::Label& label : outer.labels()) {
+    const bool is_own = std::any_of(head.labels().begin(), head.labels().end(),
+                                    [&](const v1::Label& one) { return one.key() == label.key(); });
+    const auto count = static_cast<std::uint32_t>(parent.labels_size() + head.labels_size());
+    if (!is_own && count < on.state.limits.labels_max) *parent.add_labels() = label;
+  }
+  return parent;
+}
+
+/// Stages a sub-plan without steps.
+result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id, const v1::TaskSpec& step,
+                               std::uint32_t number, v1::PreparedPlan document) {
+  const v1::TaskSpec outer_parent = require_spec_without_payload(on, outer.id);
+  v1::PlanSpec link;
+  link.set_parent_step_id(id.value);
+  link.set_parent_plan_id(outer.id.value);
+  link.set_root_plan_id(root_of(outer.id.value, outer.spec));
+  link.set_depth(outer.spec.depth() + 1);
+  link.set_document_number(number);
+  *link.mutable_outer_limits() = outer.spec.outer_limits();
+  link.mutable_outer_limits()->MergeFrom(outer_parent.limits());
+
+  v1::BeginPlan begin;
+  v1::PlanDocument& head = *begin.mutable_document();
+  head = std::move(*document.mutable_head());
+  if (head.name().empty()) head.set_name(require_plan_step(on, outer.id, step.step_index()).name());
+  head.mutable_limits()->MergeFrom(step.limits());
+  merge_limit_uses(*head.mutable_limits());
+  leave_out_outer_limits(link, *head.mutable_limits());
+  *begin.mutable_parent_spec() = sub_plan_parent(on, step, outer_parent, head);
+  begin.set_step_count(document.step_count());
+  begin.set_edge_count(document.edge_count());
+  begin.set_definition(document.definition());
+  begin.set_definition_version(document.version());
+  const v1::Outcome begun = apply_begin_plan(on, begin);
+  if (!is_ok(begun.status())) return to_error(begun.status());
+  plan_record plan = load_plan(on, plan_id{begun.id()}).value();
+  plan.spec.MergeFrom(link);
+  put_message(on, table::plan, plan_key(plan.id), plan.spec);
+  return plan.id;
+}
+
+/// Gives a step of a sub-plan what it does not set itself: from the step that runs the sub-plan, then from its queue.
+result<void> inherit_placement(const context& on, const plan_record& plan, const v1::TaskSpec& from,
+                               v1::PlannedStep& planned) {
+  v1::TaskSpec& task = *planned.mutable_task();
+  if (task.priority() == 0) task.set_priority(from.priority());
+  if (task.queue().empty()) task.set_queue(from.queue());
+  if (!task.has_fairness() && from.has_fairness()) *task.mutable_fairness() = from.fairness();
+  task.set_trace_parent(from.trace_parent());
+  task.set_trace_state(from.trace_state());
+  leave_out_outer_limits(plan.spec, *task.mutable_limits());
+  const v1::PlanStep& step = planned.step();
+  if (!step.needs_no_worker() && step.sub_plan() == 0 && step.placement().queue().empty()) {
+    const v1::RetryPolicy written = task.retry();
+    take_queue_defaults(on.tables, written, task);
+  }
+  return normalize_spec(task, on.state.limits, "task.");
+}
+
+/// Writes the next steps of a staged sub-plan. Returns true if that made it whole.
+result<bool> append_next_part(context& on, const plan_record& outer, const plan_record& plan,
+                              const v1::TaskSpec& step) {
+  const std::uint32_t first = plan.status.steps_arrived();
+  auto part = require_document(on, outer, plan.spec.document_number(), first / document_part_steps + 1);
+  if (!part) return part.failure();
+  v1::AppendSteps append;
+  append.set_plan_id(plan.id.value);
+  append.set_first_index(first);
+  append.mutable_steps()->Swap(part->mutable_steps());
+  for (v1::PlannedStep& planned : *append.mutable_steps()) {
+    if (auto placed = inherit_placement(on, plan, step, planned); !placed) return placed.failure();
+  }
+  const v1::Outcome appended = apply_append_steps(on, append);
+  if (!is_ok(appended.status())) return to_error(appended.status());
+  return first + static_cast<std::uint32_t>(append.steps_size()) == plan.spec.step_count();
+}
+
+/// [stores] The sub-plan runs from now on, and so does the step's attempt.
+void note_started(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec) {
+  status.mutable_sub_plan()->set_attempt(status.attempt());
+  status.set_leased_unix_ms(on.now);
+  if (status.has_timeouts()) {
+    arm_run_timeout(on, id, status, spec);
+    if (views::is_item(status) && status.total_since_unix_ms() == 0) arm_total_timeout(on, id, status, spec);
+  }
+  store_status(on, id, status);
+}
+
+result<void> stage_sub_plan(context& on, const plan_record& outer, task_id id, v1::TaskStatus& status,
+                            const v1::TaskSpec& spec) {
+  const plan_record plan = load_plan(on, plan_id{status.sub_plan().plan_id()}).value();
+  const result<bool> is_whole = append_next_part(on, outer, plan, spec);
+  if (!is_whole) return is_whole.failure();
+  if (!*is_whole) {
+    store_status(on, id, status);
+    arm_timer(on, on.now, timer_kind::sub_plan, id.value);
+    return {};
+  }
+  note_started(on, id, status, spec);
+  v1::CommitPlan commit;
+  commit.set_plan_id(plan.id.value);
+  const v1::Outcome committed = apply_commit_plan(on, commit);
+  return is_ok(committed.status()) ? result<void>{} : to_error(committed.status());
+}
+
+result<void> start_or_retry(context& on, const plan_record& outer, task_id id, v1::TaskStatus& status) {
+  const v1::TaskSpec spec = require_spec(on, id);
+  auto earlier = load_plan(on, plan_id{status.sub_plan().plan_id()});
+  const bool is_staged = earlier && earlier->status.state() == v1::PLAN_STATE_STAGED;
+  if (is_staged && earlier->status.sweep() == v1::PlanStatus::SWEEP_UNSPECIFIED)
+    return stage_sub_plan(on, outer, id, status, spec);
+  const std::uint32_t number = require_plan_step(on, outer.id, status.step_index()).sub_plan();
+  auto document = require_document(on, outer, number, 0);
+  if (!document) return document.failure();
+  if (auto filled = fill_arguments(on, spec.payload(), *document->mutable_head()); !filled) return filled;
+  const bool can_go_on = earlier && !is_staged && earlier->status.state() != v1::PLAN_STATE_COMPLETED &&
+                         earlier->spec.arguments() == document->head().arguments();
+  if (can_go_on) {
+    note_started(on, id, status, spec);
+    const v1::Outcome retried = control_plan(on, *earlier, v1::ControlPlan::ACTION_RETRY, {});
+    return is_ok(retried.status()) ? result<void>{} : to_error(retried.status());
+  }
+  drop_sub_plan(on, status);
+  const auto begun = begin_sub_plan(on, outer, id, spec, number, *std::move(document));
+  if (!begun) return begun.failure();
+  status.mutable_sub_plan()->set_plan_id(begun->value);
+  return stage_sub_plan(on, outer, id, status, spec);
+}
+
+}  // namespace
+
+void leave_out_outer_limits(const v1::PlanSpec& plan, google::protobuf::RepeatedPtrField<v1::LimitUse>& asked) {
+  const auto& held = plan.outer_limits();
+  const auto is_held_outside = [&](const v1::LimitUse& use) {
+    return std::any_of(held.begin(), held.end(),
+                       [&](const v1::LimitUse& one) { return one.name() == use.name() && one.key() == use.key(); });
+  };
+  asked.erase(std::remove_if(asked.begin(), asked.end(), is_held_outside), asked.end());
+}
+
+result<void> start_sub_plan(context& on, const plan_record& outer, task_id id, v1::TaskStatus& status) {
+  const acting_for creator{on, outer};
+  result<void> started = start_or_retry(on, outer, id, status);
+  if (!started) drop_sub_plan(on, status);
+  return started;
+}
+
+}  // namespace hive::core

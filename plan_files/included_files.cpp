@@ -1,0 +1,47 @@
+#include "plan_files/included_files.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "core/plan_validation/sub_plan_rules.hpp"
+
+namespace hive::plan_files {
+
+included_files::included_files(const std::string& root_name, const include_reader& read)
+    : folder_(std::filesystem::path{root_name}.parent_path().string()),
+      read_(read),
+      open_{std::filesystem::path{root_name}.filename().string()} {}
+
+std::string included_files::path_of(const std::string& written) const {
+  return (std::filesystem::path{open_.back()}.parent_path() / written).lexically_normal().string();
+}
+
+result<const v1::PlanDocument*> included_files::load(const std::string& path, const parser& parse) {
+  if (const auto known = documents_.find(path); known != documents_.end()) return &known->second;
+  if (const auto first = std::find(open_.begin(), open_.end(), path); first != open_.end()) {
+    std::string cycle;
+    for (auto file = first; file != open_.end(); ++file) cycle += *file + " -> ";
+    return error{errc::invalid_argument, "the file includes itself: " + cycle + path, {}};
+  }
+  if (!read_) return error{errc::invalid_argument, "files cannot be included here; write the plan in place", {}};
+  const auto text = read_(path);
+  if (!text) return text.failure();
+  open_.push_back(path);
+  v1::PlanDocument document = parse(*text, (std::filesystem::path{folder_} / path).string());
+  open_.pop_back();
+  bytes_ += document.ByteSizeLong();
+  if (auto wrong = core::check_document_bounds(static_cast<int>(documents_.size()) + 1, bytes_)) return *wrong;
+  return &(documents_[path] = std::move(document));
+}
+
+void included_files::move_into(v1::PlanDocument& head) {
+  for (auto& [path, document] : documents_) {
+    v1::NamedPlan& named = *head.add_sub_plans();
+    named.set_name(path);
+    *named.mutable_document() = std::move(document);
+  }
+  documents_.clear();
+}
+
+}  // namespace hive::plan_files

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/packed_plan.hpp"
+#include "base/result.hpp"
+
+namespace hive::plan_files {
+
+/// Returns the text of a file that a plan names. The path is relative to the outermost file's folder, or absolute.
+using include_reader = std::function<result<std::string>(const std::string& path)>;
+
+/// As read_plan(), and also reads the files that steps name in `plan`, at any depth. Each file is read once, and
+/// becomes an entry of the plan's sub_plans.
+result<packed_plan> read_plan_with_includes(std::string_view text, const std::string& file_name,
+                                            const include_reader& read);
+
+/// The files that one outermost plan includes. Private to plan_files.
+class included_files {
+ public:
+  /// `read` may be empty, and then no file can be included.
+  included_files(const std::string& root_name, const include_reader& read);
+
+  /// The path from the outermost file's folder to a file that the file being read names.
+  [[nodiscard]] std::string path_of(const std::string& written) const;
+
+  using parser = std::function<v1::PlanDocument(std::string_view text, const std::string& file_name)>;
+  /// The document at such a path; `parse` reads it the first time. Stays valid until move_into().
+  result<const v1::PlanDocument*> load(const std::string& path, const parser& parse);
+
+  void move_into(v1::PlanDocument& head);
+
+ private:
+  std::string folder_;  // of the outermost file, for messages
+  const include_reader& read_;
+  std::vector<std::string> open_;  // the files being read, outermost first
+  std::map<std::string, v1::PlanDocument> documents_;
+  std::uint64_t bytes_ = 0;
+};
+
+}  // namespace hive::plan_files

@@ -1,0 +1,217 @@
+#include <string>
+
+#include "tests/plan_files/sub_plans/nested_plans.hpp"
+
+using namespace hive;
+using namespace hive::core;
+using Catch::Contains;
+
+namespace {
+
+constexpr const char* pipeline = R"(
+params: {size: 1, word: hi}
+defaults: {type: t, retry: {max_attempts: 1}}
+steps:
+- {name: setup}
+- {name: build, needs: setup, payload: "${{ params.size }}"}
+- {name: docs, needs: setup, payload: "${{ params.word }}"}
+- {name: test, needs: build, payload: "${{ steps.build.json + 1 }}"}
+finally: [{name: tidy}]
+result: steps.test.json
+)";
+
+v1::RerunPlanRequest rerun_from(const std::string& step) {
+  v1::RerunPlanRequest request;
+  request.add_from_steps(step);
+  return request;
+}
+
+v1::RerunPlanRequest rerun_only(const std::string& step) {
+  v1::RerunPlanRequest request;
+  request.add_only_steps(step);
+  return request;
+}
+
+v1::RerunPlanRequest rerun_failed(const std::string& arguments = {}) {
+  v1::RerunPlanRequest request;
+  request.set_failed(true);
+  request.set_arguments(arguments);
+  return request;
+}
+
+std::string reason_for(const result<v1::RerunPlanResponse>& response, const std::string& name) {
+  INFO((response ? "" : response.failure().message));
+  REQUIRE(response);
+  for (const auto& step : response->steps()) {
+    if (step.name() == name) return step.reason();
+  }
+  return {};
+}
+
+std::string with_text_replaced(std::string text, const std::string& old, const std::string& now) {
+  return text.replace(text.find(old), old.size(), now);
+}
+
+}  // namespace
+
+TEST_CASE_METHOD(nested_plans, "a rerun from a step runs it and all behind it, in a new plan") {
+  const std::uint64_t first = submit(pipeline);
+  run();
+  const std::uint64_t old_docs = id_of("docs");
+  const auto response = rerun(rerun_from("build"));
+  CHECK(reason_for(response, "test") == R"(it needs "build", which runs)");
+  CHECK(response->reused_count() == 2);
+  CHECK(spec().rerun_of_plan_id() == first);
+  CHECK(run() == step_paths{"build", "test", "tidy"});
+  CHECK(at("docs").reason() == v1::REASON_REUSED);
+  CHECK(at("docs").reused_task_id() == old_docs);
+  CHECK(result_of(id_of("docs")) == R"("hi")");
+  CHECK_THAT(explain(id_of("docs")), Contains("Reused from " + to_string(task_id{old_docs})));
+  CHECK(result_of(plan) == "2");
+  CHECK(state_of(first) == v1::PLAN_STATE_COMPLETED);
+}
+
+TEST_CASE_METHOD(nested_plans, "a rerun of the failed steps keeps the rest, and one from the set-up brings that back") {
+  submit(pipeline);
+  failing = {"test"};
+  run();
+  CHECK(reason_for(rerun(rerun_failed()), "test") == "it failed");
+  CHECK(run() == step_paths{"test", "tidy"});
+  failing.clear();
+  REQUIRE(rerun(rerun_from("setup")));
+  CHECK(run() == step_paths{"build", "docs", "setup", "test", "tidy"});
+  CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+}
+
+TEST_CASE_METHOD(nested_plans, "a rerun of only one step gives it the old inputs and runs nothing else") {
+  submit(pipeline, R"({"size":7})");
+  run();
+  REQUIRE(rerun(rerun_only("test")));
+  CHECK(run() == step_paths{"test"});
+  CHECK(result_of(id_of("test")) == "8");
+  REQUIRE(rerun(rerun_only("build")));
+  CHECK(run() == step_paths{"build"});
+  CHECK(at("test").reason() == v1::REASON_NOT_TARGETED);
+  CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+  CHECK(reason_for(rerun(rerun_failed()), "test") == "it did not run");
+  run();
+  CHECK(result_of(plan) == "8");
+}
+
+TEST_CASE_METHOD(nested_plans, "a rerun is refused for a running plan, an unknown step and missing inputs") {
+  submit(pipeline);
+  CHECK_THAT(rerun(rerun_failed()).failure().message, Contains("the plan is running"));
+  failing = {"build"};
+  run();
+  CHECK_THAT(rerun(rerun_from("biuld")).failure().message, Contains("'build'"));
+  CHECK_THAT(rerun(rerun_only("test")).failure().message, Contains("cannot be reused because it failed"));
+  CHECK_THAT(rerun(rerun_failed(R"({"size":"x"})")).failure().message, Contains("must be an integer"));
+  CHECK_FALSE(check_rerun_request({}));
+}
+
+TEST_CASE_METHOD(nested_plans, "a changed parameter runs only the steps that name it and those behind them") {
+  submit(pipeline, R"({"word":"ho"})");
+  run();
+  CHECK(reason_for(rerun(rerun_failed(R"({"size":5})")), "build") == R"(parameter "size" has changed)");
+  CHECK(run() == step_paths{"build", "test", "tidy"});
+  CHECK(spec().arguments() == R"({"size":5,"word":"ho"})");
+}
+
+TEST_CASE_METHOD(nested_plans, "a new file runs the steps whose work has changed") {
+  submit(pipeline, R"({"size":3})");
+  run();
+  v1::RerunPlanRequest dry = rerun_failed();
+  dry.set_dry_run(true);
+  const auto after = [&](const std::string& old, const std::string& now, const std::string& step) {
+    return reason_for(rerun(dry, with_text_replaced(pipeline, old, now)), step);
+  };
+  CHECK(after("- {name: setup}", "# a comment\n- {name: setup, priority: 4, title: x}", "setup") == "it is unchanged");
+  CHECK(after("\"${{ params.size }}\"", "3", "build") == "it is unchanged");
+  CHECK(after("size: 1", "size: 2", "build") == "it is unchanged");
+  CHECK(after("word: hi", "word: ho", "docs") == R"(parameter "word" has changed)");
+  CHECK(after("+ 1", "+ 2", "test") == "its definition has changed");
+  CHECK(after("name: docs,", "name: docs, if: 'false',", "docs") == "its definition has changed");
+  CHECK(after("needs: build", "needs: [build, docs]", "test") == "its needs have changed");
+  CHECK(after("name: docs", "name: manual", "manual") == "it is new");
+  CHECK(tables.inner.size(table::plan) == 1);
+}
+
+TEST_CASE_METHOD(nested_plans, "ids and times are no change, and of a secret the reference is") {
+  submit(R"(
+params: {key: {secret: true, default: "env:A"}}
+steps:
+- {name: stamp, type: t, payload: "${{ plan.id }} ${{ plan.now_ms }}"}
+- {name: use, run: x, env: {K: "${{ params.key }}"}}
+)");
+  run();
+  advance(5000);
+  REQUIRE(rerun(rerun_failed()));
+  CHECK(run().empty());
+  REQUIRE(rerun(rerun_failed(R"({"key":"env:B"})")));
+  CHECK(run() == step_paths{"use"});
+}
+
+TEST_CASE_METHOD(nested_plans, "waits, skipped steps and sub-plans are reused like any step") {
+  files["c.yaml"] = "steps: [{name: a, type: t, payload: 4}]";
+  const std::string yaml = R"(
+steps:
+- {name: cool, wait: 1h}
+- {name: never, if: "false", type: t}
+- {name: child, plan: c.yaml}
+- {name: last, needs: [cool, never, child], type: t, payload: "${{ steps.child.json.a }}"}
+)";
+  submit(yaml);
+  advance(3'600'000);
+  run();
+  REQUIRE(rerun(rerun_from("last")));
+  CHECK(run() == step_paths{"last"});
+  CHECK(result_of(id_of("last")) == R"("4")");
+  CHECK(at("never").reason() == v1::REASON_CONDITION_FALSE);
+  files["c.yaml"] = "steps: [{name: a, type: t, payload: 5}]";
+  CHECK(reason_for(rerun(rerun_failed(), yaml), "child") == "its sub-plan has changed");
+  CHECK(run() == step_paths{"child/a", "last"});
+}
+
+TEST_CASE("items are copied in portions before the rerun starts, so the earlier plan can be purged") {
+  core_limits limits;
+  limits.sweep_steps_max = 2;
+  nested_plans plans{limits};
+  const std::uint64_t before = plans.rows();
+  const std::uint64_t first = plans.submit(R"(
+defaults: {type: t, retry: {max_attempts: 1}}
+steps:
+- {name: each, foreach: [1, 2, 3, 4, 5], max_failures: 1, payload: "${{ item * 2 }}"}
+- {name: join, needs: each, payload: "${{ steps.each.results.map(r, r.json) + steps.each.failed_items }}"}
+)");
+  plans.failing = {"each[3]"};
+  plans.run();
+  REQUIRE(plans.rerun(rerun_from("join")));
+  const std::uint64_t second = std::exchange(plans.plan, first);
+  REQUIRE(is_ok(plans.purge().status()));
+  plans.plan = second;
+  CHECK(plans.run() == step_paths{"join"});
+  CHECK(plans.result_of(plans.id_of("join")) == "[2,4,6,null,10,4]");
+  plans.purge();
+  plans.tick_all();
+  CHECK(plans.rows() == before);
+}
+
+TEST_CASE_METHOD(nested_plans, "a rerun is refused if the earlier plan is retried while its results are copied") {
+  submit(pipeline);
+  failing = {"test"};
+  run();
+  const auto earlier = read_stored_plan(tables.inner, plan_id{plan});
+  auto draft = draft_again(*earlier, rerun_failed(), {});
+  REQUIRE(choose_reuse(tables.inner, *earlier, rerun_failed(), *draft, {}));
+  v1::Command create;
+  *create.mutable_create_plan()->mutable_begin() = draft->begin;
+  create.mutable_create_plan()->mutable_steps()->Assign(draft->steps.begin(), draft->steps.end());
+  const std::uint64_t staged = begin(create).id();
+  append(create, staged, 0, 5);
+  CHECK_THAT(commit(staged).status().message(), Contains("0 of 5 reused results"));
+  retry();
+  v1::Command reuse;
+  reuse.mutable_reuse_steps()->set_plan_id(staged);
+  reuse.mutable_reuse_steps()->set_source_revision(earlier->revision);
+  CHECK_THAT(apply(reuse).status().message(), Contains("retried or purged"));
+}
