@@ -13,7 +13,7 @@ from hive_orchestration import testing
 TESTS = Path(__file__).parent
 GUIDE = TESTS.parents[1] / "docs/clients/python.md"  # tests/docs runs its examples
 WITHOUT_A_NODE = ("test_parts.py", "test_bad_calls.py")  # what is refused says nothing of what works
-INNER = {"ask", "run", "here", "begin", "deliver", "spec_of", "parts_of", "renew"}  # for the package's own parts
+INNER = {"ask", "run", "here", "begin", "deliver", "spec_of", "parts_of", "renew", "attempt_files"}  # for the package
 MADE_BY_OTHERS = {"Context", "StepResult", "Subscription", "TaskFunction"}
 
 

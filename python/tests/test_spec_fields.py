@@ -22,6 +22,8 @@ TIME = "2100-01-02T03:04:05.000Z"
 SET_BY_THE_NODE = ("plan_id", "step_index", "made_for")
 # These only keep how a plan file spelled its numbers, such as 007.
 SPELLINGS = ("fan_out.range_digits", "fan_out.number_spellings")
+# These need stored files, or a plan: see test_files.py, test_file_values.py and test_step_cache.py.
+OF_FILES = ("files.", "input_files.", "outputs.", "cache.")
 # A step shares these with its plan, which takes them when it is submitted.
 OF_THE_PLAN = ("idempotency_key", "unique")
 
@@ -144,7 +146,7 @@ def flattened(value, prefix=""):
 
 def test_the_cases_have_every_field_of_the_schema():
     fields = fields_of("TaskSpec", re.sub(r"//.*", "", PROTO.read_text()))
-    settable = {field for field in fields if not field.startswith(SET_BY_THE_NODE + SPELLINGS)}
+    settable = {field for field in fields if not field.startswith(SET_BY_THE_NODE + SPELLINGS + OF_FILES)}
     assert {"type", *(field for case in CASES.values() for field in flattened(case[0]))} == settable
 
 

@@ -49,6 +49,7 @@ from .errors import (
 from .event_models import AgentEvent, Event, TaskEvent, WorkflowEvent
 from .events import EventBus, Subscription, get_async_event_bus, get_event_bus
 from .executor import HiveExecutor
+from .files.file import File
 from .functions import (
     cancel_task,
     check_subtask_dependencies,
@@ -116,6 +117,7 @@ __all__ = [
     "EventBus",
     "Explanation",
     "FailedPreconditionError",
+    "File",
     "Handle",
     "HiveError",
     "HiveExecutor",

@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 from datetime import timedelta
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union
 
 from .answers import JSON_TYPE, decoded, result_of
@@ -17,6 +18,7 @@ from .records import Id
 
 if TYPE_CHECKING:
     from .durable.front import Front
+    from .files.attempt import AttemptFiles
 
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
 _front_lock = lock_of_module()
@@ -190,6 +192,17 @@ class Context(DurableCalls):
     def seconds_over(self) -> float:
         """Since the node should have ended this attempt; 0: it is still in time."""
         return 0.0 if self._ends_at is None else max(time.monotonic() - self._ends_at, 0.0)
+
+    @property
+    def folder(self) -> Path:
+        """An empty folder of this attempt, with the task's ``files`` in it. Its ``outputs`` are taken from there, and it
+        is removed at the end. Without a worker, it is the working directory."""
+        files = self.attempt_files()
+        return files.folder if files else Path.cwd()
+
+    def attempt_files(self) -> Optional[AttemptFiles]:
+        """For :class:`File`; None without a worker."""
+        return None
 
     def progress(self, fraction: float, message: str = "") -> None:
         """Tells how far the task is, 0 to 1."""

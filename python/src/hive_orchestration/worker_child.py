@@ -68,6 +68,7 @@ class Child:
         self._hooks = hooks
         self._around = hooks.around_on(self._loop)
         self._options = options
+        self._settings = options.settings()
         self._loop_thread: Optional[LoopThread] = None
         self._sending = threading.Lock()
         self._stopping = threading.Lock()  # guards _run and _last_stop
@@ -136,6 +137,7 @@ class Child:
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
         function = self._functions[assignment["spec"]["type"]]
         run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
+        run.settings = self._settings
         run.child, run.link = self, None
         current.set(run)
         with self._stopping:

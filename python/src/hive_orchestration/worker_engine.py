@@ -55,7 +55,7 @@ class Engine:
         options: WorkerOptions,
     ) -> None:
         """Runs the start hooks, and raises if one fails."""
-        settings = options.settings()
+        settings = self._settings = options.settings()
         self.active = threading.Event()
         """Set once the worker has been registered."""
         self.done = threading.Event()
@@ -239,6 +239,7 @@ class Engine:
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
             run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services)
+            run.settings = self._settings
             if run.name in self._held or run.name in self._released:
                 continue  # it came with the answer to a report while the claim was on its way
             news += 1

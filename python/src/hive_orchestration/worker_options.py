@@ -71,6 +71,7 @@ class WorkerOptions:
             "labels": self.labels,
             "slots": self.slot_count,
             "queues": self.queues,
+            "supports_files": True,
         }
         if self.grace:
             spec["grace_ms"] = milliseconds(self.grace, "grace")

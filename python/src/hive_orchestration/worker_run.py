@@ -18,12 +18,14 @@ from .durable.entries import has_history
 from .durable.link import Link, NodeLink, Services
 from .durable.values import failed_number
 from .errors import InvalidArgumentError
+from .files.attempt import AttemptFiles
 from .worker_failures import DETAILS, failure_report, sendable, traceback_of
 from .worker_hooks import Around, OnLoop
 from .worker_reports import name_of, report_text
 
 if TYPE_CHECKING:
     from .durable.front import Front
+    from .settings import Settings
     from .tasks import TaskFunction
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -48,6 +50,7 @@ class Run(Context):
 
     __slots__ = (
         "_around",
+        "_files",
         "_link",
         "_log_bytes",
         "_log_lock",
@@ -61,6 +64,7 @@ class Run(Context):
         "is_overdue",
         "name",
         "note_cancel",
+        "settings",
         "stop_asked_at",
         "stop_reason",
         "task",
@@ -93,6 +97,9 @@ class Run(Context):
         self._tell: Optional[Tell] = tell
         self._read_inputs = read_inputs
         self._around = around
+        self._files: Optional[AttemptFiles] = None
+        self.settings: Optional[Settings] = None
+        """How the worker reaches its node, for files."""
         self._services = services
         self._link: Optional[NodeLink] = None
         self.note_cancel: Optional[Callable[[int], None]] = None
@@ -105,6 +112,8 @@ class Run(Context):
         self.thread_id = threading.get_ident()
         try:
             self.complete_assignment()
+            if self._declares_files():
+                self._stage_files()
             if self._around:
                 value = None  # a hook may swallow the exception
                 with ExitStack() as hooks:
@@ -120,6 +129,8 @@ class Run(Context):
             if self._durable is not None and self._tell is not None:
                 self._durable.finish()
             report = self._last_report(None, failure)
+        if self._has_files(report):
+            report = self._with_files(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
             os._exit(0 if self._is_kind(report, b"completed") else 1)
         return report
@@ -130,6 +141,8 @@ class Run(Context):
         try:
             if self._lacks_inputs() or self._lacks_entries():
                 await asyncio.to_thread(self.complete_assignment)
+            if self._declares_files():
+                await asyncio.to_thread(self._stage_files)
             if self._around:
                 value = None
                 async with AsyncExitStack() as hooks:
@@ -139,14 +152,46 @@ class Run(Context):
                 value = await self._begin()
             if self._durable is not None:
                 await self._durable.finish_async()
-            return self._last_report(value, None)
+            report = self._last_report(value, None)
         except BaseException as failure:
             if self._durable is not None:
                 with suppress(asyncio.CancelledError):
                     await self._durable.finish_async()
-            return self._last_report(None, failure)
+            report = self._last_report(None, failure)
         finally:
             self.task = None
+        return await asyncio.to_thread(self._with_files, report) if self._has_files(report) else report
+
+    def attempt_files(self) -> Optional[AttemptFiles]:
+        with self._log_lock:
+            if self._files is None and self.settings is not None:
+                self._files = AttemptFiles(self, self._assignment["spec"], self.settings)
+            return self._files
+
+    def _declares_files(self) -> bool:
+        spec = self._assignment["spec"]
+        return "input_files" in spec or "outputs" in spec
+
+    def _stage_files(self) -> None:
+        if files := self.attempt_files():
+            files.stage_inputs()
+
+    def _has_files(self, report: bytes) -> bool:
+        return (self._files is not None or b'"$file"' in report) and self._tell is not None
+
+    def _with_files(self, report: bytes) -> bytes:
+        """Adds the attempt's files to its last report, and removes its folder. Does not raise."""
+        try:
+            files = self.attempt_files()
+            return files.with_files(report) if files else report
+        except BaseException as failure:
+            report = self.failed(failure)
+            with suppress(Exception):
+                report = self._files.with_files(report) if self._files else report
+            return report
+        finally:
+            if self._files is not None:
+                self._files.close()
 
     def _last_report(self, value: Any, failure: Optional[BaseException]) -> bytes:
         if self._durable is None:

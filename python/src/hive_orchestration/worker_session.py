@@ -34,6 +34,7 @@ _GRACE_SECONDS = 2.0  # until a node has said what it is
 _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
 _WARN_AFTER_SECONDS = 3.0
+_NEWER_FIELDS = ("type_modules", "supports_files")
 
 
 class Session:
@@ -246,8 +247,8 @@ class Registration:
             try:
                 return self._open_at(url, patience)
             except HiveError as failure:
-                is_older_node = isinstance(failure, InvalidArgumentError) and failure.field.startswith("type_modules")
-                if is_older_node and self._spec.pop("type_modules", None):
+                unknown = next((name for name in _NEWER_FIELDS if failure.field.startswith(name)), "")
+                if isinstance(failure, InvalidArgumentError) and self._spec.pop(unknown, None):  # an older node
                     continue
                 if _is_refused_for_good(failure):
                     raise

@@ -128,5 +128,10 @@ class File(Referable):
 @functools.cache
 def _downloads(process: int) -> str:
     folder = tempfile.mkdtemp(prefix="hive-files-")
-    atexit.register(lambda: os.getpid() == process and shutil.rmtree(folder, ignore_errors=True))
+
+    @atexit.register
+    def remove() -> None:
+        if os.getpid() == process:  # not in a forked child
+            shutil.rmtree(folder, ignore_errors=True)
+
     return folder

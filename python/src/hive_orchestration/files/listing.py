@@ -46,7 +46,7 @@ def _entry(path: Path, name: str, facts: os.stat_result) -> Entry:
     if stat.S_ISDIR(facts.st_mode):
         return {"path": name, "kind": "folder"}
     if stat.S_ISLNK(facts.st_mode):
-        return {"path": name, "kind": "link", "target": os.readlink(path)}  # noqa: PTH115 - Path would normalize it
+        return {"path": name, "kind": "link", "target": os.readlink(path)}  # Path would normalize it
     raise InvalidArgumentError(f"{path} is not a file, a folder or a link", field="path")
 
 

@@ -87,7 +87,7 @@ class Transfer:
         for _ in range(_UPLOADS_MAX - 1):
             try:
                 return self._upload(root, entries)
-            except FailedPreconditionError as failure:  # noqa: PERF203
+            except FailedPreconditionError as failure:
                 if failure.field not in ("hash", "entries"):  # these say that the hold of a piece has ended
                     raise
         return self._upload(root, entries)
