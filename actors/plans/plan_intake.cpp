@@ -235,7 +235,10 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   *document.mutable_labels() = request.document().labels();
   *document.mutable_limits() = held;
   *document.mutable_outputs() = request.document().outputs();
-  if (validated->documents.ByteSizeLong() != 0) *begin.mutable_documents() = std::move(validated->documents);
+  // Below level 20 a schedule must not store the parameters here. Sub-plans are refused by the level check.
+  const bool has_documents = validated->documents.has_head() && has_second_edition();
+  if (has_documents || !validated->documents.plans().empty())
+    *begin.mutable_documents() = std::move(validated->documents);
   begin.set_step_count(static_cast<std::uint32_t>(validated->steps.size()));
   begin.set_edge_count(validated->edge_count);
   prepared.steps = std::move(validated->steps);

@@ -66,6 +66,7 @@ schedule_content split_content(const v1::SetSchedule& command, bool defers_defau
     spec.mutable_plan()->clear_steps();
     spec.mutable_plan()->clear_arguments();
     spec.mutable_plan()->clear_parameters();
+    spec.mutable_plan()->clear_sub_plans();
   }
   return content;
 }
@@ -83,6 +84,7 @@ std::pair<std::string, std::string> comparable(const context& on, schedule_conte
   } else if (on.has_level_20()) {
     v1::CreatePlan& plan = *content.work.mutable_create_plan();
     hide_trace(*plan.mutable_begin()->mutable_parent_spec());
+    plan.mutable_begin()->clear_documents();  // they follow from the plan, and level 19 did not store them
     for (v1::PlannedStep& step : *plan.mutable_steps()) hide_trace(*step.mutable_task());
   }
   return {content.spec.SerializeAsString(), content.work.SerializeAsString()};
