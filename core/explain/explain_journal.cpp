@@ -86,6 +86,8 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
     answer.add_details("Entries in its journal: " + std::to_string(summary.entries()) +
                        "; list them with hivectl task journal " + to_string(id) + ".");
   }
+  if (views::is_final_state(status.state()) && status.state() != v1::TASK_STATE_COMPLETED && may_have_undone(summary))
+    answer.add_details("It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.");
   if (summary.rerun_of_task_id() != 0)
     answer.add_details("It is a rerun of " + to_string(task_id{summary.rerun_of_task_id()}) + ".");
   if (status.has_parent())

@@ -39,11 +39,6 @@ void purge_before(context& on, task_id id, const key& end, std::size_t rows_max)
   if (!erase_journal_rows(on, id, end, rows_max)) arm_timer(on, on.now, timer_kind::journal_purge, id.value);
 }
 
-/// The function has recorded work after it saw the failure or the cancel that ended it.
-bool may_have_undone(const v1::JournalStatus& summary) {
-  return summary.failed_number() != 0 && summary.worked_after_number() >= summary.failed_number();
-}
-
 /// Removes the failures that the function has not acted on, and the calls whose children were canceled with it.
 void forget_failures(const open_journal& journal) {
   std::vector<v1::JournalKey> keys = read_open_keys(journal);

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "core/children/children.hpp"
 #include "core/journal/calls.hpp"
 #include "core/machine/rules.hpp"
 #include "core/tasks/attempt_failure.hpp"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "core/records/journal_reader.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/retention_rows.hpp"
@@ -39,7 +40,7 @@ std::uint64_t bytes_of_all(const table_reader& tables, std::uint64_t first, std:
 
 /// What is free once the task is purged, about.
 std::uint64_t bytes_of(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status) {
-  std::uint64_t bytes = small_rows_bytes + status.log_bytes();
+  std::uint64_t bytes = small_rows_bytes + status.log_bytes() + status.journal().bytes();
   for (const table where : {table::task_spec, table::task_payload, table::task_status, table::task_result})
     bytes += value_bytes(tables, where, id);
   if (status.is_plan_parent()) {
@@ -55,7 +56,7 @@ std::uint64_t bytes_of(const table_reader& tables, std::uint64_t id, const v1::T
 /// Steps and items go with their plan or array.
 bool can_be_purged(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status) {
   return views::is_final_state(status.state()) && status.plan_id() == 0 && !views::is_item(status) &&
-         views::is_visible_task(tables, id, status);
+         views::is_visible_task(tables, id, status) && !is_kept_for_parent(tables, status);
 }
 
 /// The timer of an end before the last one: the task was retried, and has another timer further on.

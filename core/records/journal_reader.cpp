@@ -46,8 +46,9 @@ std::optional<journal_position> parse_journal_token(std::string_view token) {
 
 }  // namespace
 
-stored_text message_of(const v1::JournalEntry& entry) {
-  return {entry.message(), entry.has_message_wording() ? &entry.message_wording() : nullptr};
+bool is_kept_for_parent(const table_reader& tables, const v1::TaskStatus& status) {
+  return status.is_array() && status.has_parent() &&
+         tables.get(table::task_status, key{}.u64(status.parent().task_id())).has_value();
 }
 
 std::uint64_t size_of(const v1::JournalEntry& entry) {

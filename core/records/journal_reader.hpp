@@ -8,7 +8,6 @@
 
 #include "base/result.hpp"
 #include "core/records/journal_keys.hpp"
-#include "core/records/stored_text.hpp"
 #include "core/tables/table.hpp"
 
 /// Reading journals, for rules, queries and the checker.
@@ -25,7 +24,14 @@ inline bool is_cancel_pending(const v1::TaskStatus& status) {
   return status.journal().has_stop() && status.journal().stop().first_number() == 0;
 }
 
-stored_text message_of(const v1::JournalEntry& entry);
+/// The function has recorded work after it saw the failure or the cancel that ended it.
+inline bool may_have_undone(const v1::JournalStatus& summary) {
+  return summary.failed_number() != 0 && summary.worked_after_number() >= summary.failed_number();
+}
+
+/// Whether the task is an array that a function has called, and that function still exists and may read its items.
+bool is_kept_for_parent(const table_reader& tables, const v1::TaskStatus& status);
+
 /// What the entry counts towards the journal's size. It does not depend on hive's wording.
 std::uint64_t size_of(const v1::JournalEntry& entry);
 

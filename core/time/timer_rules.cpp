@@ -13,6 +13,7 @@
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/records/retention_rows.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
@@ -107,6 +108,11 @@ void on_retention(context& on, task_id id, v1::TaskStatus& status) {
   const std::int64_t due = purge_due(on, status.finished_unix_ms(), retention_of(on, status));
   // It ended anew, the retention has become longer, or there was a gap.
   if (due > on.now) return arm_timer(on, due, timer_kind::retention, id.value);
+  if (is_kept_for_parent(on.tables, status)) {
+    constexpr std::int64_t pause_ms_min = 60'000;
+    const std::int64_t pause_ms = std::max(retention_of(on, status), pause_ms_min);
+    return arm_timer(on, due_after(on.now, pause_ms), timer_kind::retention, id.value);
+  }
   if (status.is_plan_parent()) {
     purge_plan(on, id);
   } else {

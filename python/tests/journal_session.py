@@ -1,7 +1,7 @@
 """A worker that speaks the journal's protocol by hand."""
 
 
-def key(kind, name, count=1):
+def entry_key(kind, name, count=1):
     return {"kind": kind, "name": name, "count": count}
 
 

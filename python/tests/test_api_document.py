@@ -9,6 +9,7 @@ from typing import Any, Counter, Dict, Iterator, List
 import pytest
 from api_document import Connection
 from api_fuzz import Generator
+from journal_session import Session, entry_key
 from webhook_receiver import Receiver
 
 from hive_orchestration.testing import Server
@@ -151,6 +152,18 @@ def do_webhooks(api: Connection, url: str) -> str:
     return "chat"
 
 
+def do_journals(api: Connection) -> None:
+    worker = Session(api, "function")
+    task = worker.begin(unique={"key": "function"})
+    worker.record(entry_key("approval", "ship"), wait={})
+    api.ask("SignalTask", {"value": 1}, task_id=task, name="go")
+    api.ask("SignalByKey", {"unique_key": "function", "name": "go"})
+    api.ask("ApproveTask", {"name": "ship", "data": {"a": 1}}, task_id=task)
+    assert len(api.ask("GetJournal", task_id=task)["journal"]["entries"]) == 3
+    worker.report(completed={})
+    assert api.ask("RerunTask", {"from": "ship", "dry_run": True}, task_id=task)["kept_count"] == 2
+
+
 def do_the_rest(api: Connection, task: str) -> None:
     assert "CreateToken" in api.ask("WhoAmI")["operations"]
     api.ask("PublishEvents", {"task": {"name": "demo.happened", "task_id": task, "data": {"a": 1}}})
@@ -173,6 +186,7 @@ def try_everything(api: Connection, receiver: Receiver) -> List[str]:
     session = do_workers(api)
     limit = do_limits(api)
     webhook = do_webhooks(api, receiver.url)
+    do_journals(api)
     do_the_rest(api, task)
     definition = do_definitions(api)
     return [definition, task, plan, schedule, limit, webhook, session, "by hand", "w", "task-0000000000zzz"]

@@ -4,6 +4,7 @@ import re
 from contextlib import closing
 
 from api_document import API, Connection
+from journal_session import Session, entry_key
 from raw_http import event_stream, port_of
 from webhook_receiver import Receiver
 
@@ -307,6 +308,39 @@ def try_waits(trial):
         trial.prove(operation, "wait")
 
 
+def try_journals(trial, api):
+    worker = Session(api, "function")
+    task = worker.begin(unique={"key": "function"})
+    for count in (1, 2, 3):
+        worker.record(entry_key("step", "large", count), step={"outcome": "completed", "value": "x" * 150_000})
+    worker.record(entry_key("approval", "ship"), wait={})
+    child = worker.record(entry_key("call", "child"), call={"task": {"type": "child"}})["entry"]["child_task_id"]
+
+    def numbers(answer):
+        return [one["number"] for one in answer["journal"]["entries"]]
+
+    listed = trial.changes("GetJournal", numbers, task_id=task)
+    assert listed(after=2) == listed(page_token=trial.ask("GetJournal", task_id=task)["journal"]["next_page_token"])
+    assert listed(without_values="true") == [1, 2, 3, 0, 0]
+    assert listed(only_open="true") == [0, 0]
+    assert trial.changes("GetJournal", numbers, task_id=task, after=2)(only_closed="true") == [3]
+    worker.record(entry_key("sleep", "nap"), wait={"duration_ms": 200})
+    assert numbers(trial.ask("GetJournal", task_id=task, after=3, wait_ms=1000))[0] == 4
+    trial.prove("GetJournal", "wait_ms")
+    tasks = trial.changes("ListTasks", column("tasks", "id"))
+    assert tasks(parent_task_id=task) == [child]
+    assert task in tasks(waits_for_approval="true")
+    worker.report(suspended={"awaited": [entry_key("signal", "never")]})
+    once = {"Idempotency-Key": "journal"}
+    replays = [trial.ask("SignalTask", {}, task_id=task, name="go", headers=once)["is_replay"] for _ in range(2)]
+    assert replays == [False, True]
+    assert trial.ask("SignalByKey", {"unique_key": "function", "name": "go"}, headers=once)["is_replay"]
+    trial.ask("CancelTasks", {"is_immediate": True}, task_id=task)
+    assert [trial.ask("RerunTask", {}, task_id=task, headers=once)["is_replay"] for _ in range(2)] == [False, True]
+    for operation in ("SignalTask", "SignalByKey", "RerunTask"):
+        trial.prove(operation, "Idempotency-Key")
+
+
 def try_timeouts(trial, api):
     """A timeout only shows when the node does not answer, so this proves that every route reads it."""
     for operation in api.description.operations():
@@ -328,6 +362,7 @@ def test_every_documented_parameter_has_an_effect():
         try_events(trial)
         try_conditions(trial)
         try_waits(trial)
+        try_journals(trial, api)
         try_timeouts(trial, api)
         operations = api.description.operations()
         parameters = [(one.name, each) for one in operations for each in one.parameters if each["in"] != "path"]

@@ -7,7 +7,7 @@ from contextlib import closing
 import outgoing_peers
 import pytest
 from api_document import Connection
-from journal_session import Session, key
+from journal_session import Session, entry_key
 
 from hive_orchestration.testing import Server
 
@@ -33,15 +33,15 @@ def hivectl(node, *arguments, status=0):
 def test_a_function_records_waits_and_calls_over_http(api):
     worker = Session(api, "order")
     task = worker.begin()
-    step = worker.record(key("step", "charge"), step={"outcome": "completed", "value": {"cents": 1250}})["entry"]
+    step = worker.record(entry_key("step", "charge"), step={"outcome": "completed", "value": {"cents": 1250}})["entry"]
     assert (step["number"], step["value"]) == (1, {"cents": 1250})
-    child = worker.record(key("call", "ship"), call={"task": {"type": "ship"}})["entry"]["child_task_id"]
+    child = worker.record(entry_key("call", "ship"), call={"task": {"type": "ship"}})["entry"]["child_task_id"]
     plan = {"steps": [{"name": "nothing", "task": {}}]}
-    assert worker.record(key("call", "plan"), call={"plan": plan})["entry"]["outcome"] == "completed"
-    refused = worker.record(key("call", "bad"), call={"task": {"type": ""}})["entry"]
+    assert worker.record(entry_key("call", "plan"), call={"plan": plan})["entry"]["outcome"] == "completed"
+    refused = worker.record(entry_key("call", "bad"), call={"task": {"type": ""}})["entry"]
     assert refused["outcome"] == "failed"
     assert "call.task.type" in refused["message"]
-    worker.report(suspended={"awaited": [key("call", "ship"), key("signal", "packed")], "needs_all": True})
+    worker.report(suspended={"awaited": [entry_key("call", "ship"), entry_key("signal", "packed")], "needs_all": True})
     assert api.ask("GetTasks", task_id=task)["status"]["reason"] == "suspended"
     api.ask("SignalTask", {"value": ["box", 1]}, task_id=task, name="packed")
     api.ask("UpdateTaskStatuses", {"state": "running"}, task_id=child)
@@ -54,7 +54,7 @@ def test_a_function_records_waits_and_calls_over_http(api):
 def test_a_read_of_the_journal_waits_for_the_next_entry(api):
     worker = Session(api, "nap")
     task = worker.begin()
-    worker.record(key("sleep", "nap"), wait={"duration_ms": 200})
+    worker.record(entry_key("sleep", "nap"), wait={"duration_ms": 200})
     page = api.ask("GetJournal", task_id=task, wait_ms=1000)["journal"]
     assert [one["outcome"] for one in page["entries"]] == ["completed"]
     assert api.ask("GetJournal", task_id=task, after=1, wait_ms=20)["journal"]["entries"] == []
@@ -64,10 +64,10 @@ def test_a_read_of_the_journal_waits_for_the_next_entry(api):
 def test_hivectl_shows_signals_approves_cancels_and_reruns(node, api):
     worker = Session(api, "release")
     task = worker.begin(unique={"key": "release-1"})
-    worker.record(key("step", "build"), step={"outcome": "completed", "value": "v1"})
-    worker.record(key("approval", "ship"), wait={"prompt": "Ship v1?"})
-    child = worker.record(key("call", "notify"), call={"task": {"type": "notify"}})["entry"]["child_task_id"]
-    worker.report(suspended={"awaited": [key("approval", "ship")]})
+    worker.record(entry_key("step", "build"), step={"outcome": "completed", "value": "v1"})
+    worker.record(entry_key("approval", "ship"), wait={"prompt": "Ship v1?"})
+    child = worker.record(entry_key("call", "notify"), call={"task": {"type": "notify"}})["entry"]["child_task_id"]
+    worker.report(suspended={"awaited": [entry_key("approval", "ship")]})
     assert "Ship v1?" in hivectl(node, "task", "explain", task)
     assert task in hivectl(node, "task", "list", "--needs-approval")
     children = json.loads(hivectl(node, "-o", "json", "task", "list", "--parent", task))["tasks"]
@@ -85,7 +85,10 @@ def test_hivectl_shows_signals_approves_cancels_and_reruns(node, api):
     assert said["answered_as"] == "the release team"
     assert '"v1"' in hivectl(node, "task", "journal", task)
 
-    assert "canceled" in hivectl(node, "task", "cancel", "--now", task)
+    worker.claim()
+    hivectl(node, "task", "cancel", "--now", task)
+    assert api.ask("GetTasks", task_id=task)["status"]["cancel_requested"]
+    worker.report(canceled={})
     assert "takes no signals" in hivectl(node, "task", "signal", task, "steer", status=14)
     kept = hivectl(node, "task", "rerun", task, "--from", "notify", "--keep-approvals", "--dry-run")
     assert kept.split("\n")[1:4] == ["  step build", "  signal steer", "  approval ship"]
@@ -102,8 +105,8 @@ def test_a_node_for_tests_skips_a_sleep_and_keeps_what_has_finished():
         worker.report(completed={})
         worker.begin()
         days = 30
-        worker.record(key("sleep", "month"), wait={"duration_ms": days * 86_400_000})
-        worker.report(suspended={"awaited": [key("sleep", "month")]})
+        worker.record(entry_key("sleep", "month"), wait={"duration_ms": days * 86_400_000})
+        worker.report(suspended={"awaited": [entry_key("sleep", "month")]})
         (entry,) = worker.claim()["journal"]["entries"]
         assert entry["outcome"] == "completed"
         assert entry["closed_at"] > time.strftime("%Y-%m-%d", time.gmtime(time.time() + (days - 1) * 86_400))
