@@ -8,6 +8,7 @@ from typing import Any, Counter, Dict, Iterator, List
 
 import pytest
 from api_document import Connection
+from api_files import do_files
 from api_fuzz import Generator
 from journal_session import Session, entry_key
 from webhook_receiver import Receiver
@@ -188,6 +189,7 @@ def try_everything(api: Connection, receiver: Receiver) -> List[str]:
     webhook = do_webhooks(api, receiver.url)
     do_journals(api)
     do_the_rest(api, task)
+    do_files(api)
     definition = do_definitions(api)
     return [definition, task, plan, schedule, limit, webhook, session, "by hand", "w", "task-0000000000zzz"]
 

@@ -5,6 +5,7 @@ from contextlib import closing
 
 from api_document import API, Connection
 from journal_session import Session, entry_key
+from api_files import do_files
 from raw_http import event_stream, port_of
 from webhook_receiver import Receiver
 
@@ -363,6 +364,7 @@ def test_every_documented_parameter_has_an_effect():
         try_conditions(trial)
         try_waits(trial)
         try_journals(trial, api)
+        trial.proven |= do_files(api)
         try_timeouts(trial, api)
         operations = api.description.operations()
         parameters = [(one.name, each) for one in operations for each in one.parameters if each["in"] != "path"]
