@@ -111,3 +111,17 @@ def test_a_node_for_tests_skips_a_sleep_and_keeps_what_has_finished():
         assert entry["outcome"] == "completed"
         assert entry["closed_at"] > time.strftime("%Y-%m-%d", time.gmtime(time.time() + (days - 1) * 86_400))
         assert api.ask("GetTasks", task_id=finished)["status"]["state"] == "completed"
+
+
+def test_a_call_starts_a_stored_definition(api):
+    text = "name: double\nparams: {n: 1}\nsteps: [{name: pause, wait: 1ms}]\nresult: params.n * 2\n"
+    api.ask("DefinePlan", {"file": {"name": "double.yaml", "text": text}})
+    worker = Session(api, "caller")
+    worker.begin()
+    worker.record(entry_key("call", "double"), call={"definition": "double@1", "arguments": {"n": 21}})
+    for count, wrong in enumerate(("double@2", "double@new", "triple"), start=2):
+        refused = worker.record(entry_key("call", "double", count), call={"definition": wrong})["entry"]
+        assert refused["outcome"] == "failed"
+    worker.report(suspended={"awaited": [entry_key("call", "double")]})
+    entries = worker.claim()["journal"]["entries"]
+    assert [one["value"] for one in entries if one["outcome"] == "completed"] == [42]
