@@ -5,6 +5,7 @@ import { caller } from "./api/caller";
 import { cluster, link, now, status } from "./api/live";
 import { loginNeeded } from "./api/request";
 import { ClusterPage } from "./pages/cluster";
+import { DefinitionPage, DefinitionsPage } from "./pages/definitions";
 import { EventsPage } from "./pages/events";
 import { LimitPage, QueuesPage } from "./pages/queues";
 import { LoginPage } from "./pages/login";
@@ -19,11 +20,13 @@ import { Notices } from "./parts/actions";
 import { nameInPath } from "./parts/address";
 import { Page } from "./parts/page";
 import { duration } from "./parts/text";
+import { SubmitPage } from "./runs/submit";
 
 const views: [string, string][] = [
   ["/", "Overview"],
   ["/tasks", "Tasks"],
   ["/plans", "Plans"],
+  ["/definitions", "Definitions"],
   ["/workers", "Workers"],
   ["/queues", "Queues and limits"],
   ["/schedules", "Schedules"],
@@ -120,7 +123,10 @@ export function App() {
             <Route path="/tasks" component={TasksPage} />
             <Route path="/tasks/:id">{({ id }) => <TaskPage key={id} id={id} />}</Route>
             <Route path="/plans" component={PlansPage} />
+            <Route path="/plans/new" component={SubmitPage} />
             <Route path="/plans/:id">{({ id }) => <PlanPage key={id} id={id} />}</Route>
+            <Route path="/definitions" component={DefinitionsPage} />
+            <Route path="/definitions/:name">{({ name }) => <DefinitionPage key={name} name={nameInPath()} />}</Route>
             <Route path="/workers" component={WorkersPage} />
             <Route path="/queues" component={QueuesPage} />
             <Route path="/limits/:name">{({ name }) => <LimitPage key={name} name={nameInPath()} />}</Route>

@@ -5,29 +5,61 @@ import { createScanner, findNodeAtLocation, parseTree, type Node } from "jsonc-p
 export type JsonText = string;
 
 /** Where a task, plan or worker holds users' JSON. */
-const userPaths = [["item"], ["spec", "payload"], ["spec", "arguments"], ["spec", "metadata"], ["result", "payload"]];
-const hasUserKey = /"(?:item|payload|arguments|metadata)":/;
+const recordPaths = ["item", "spec.payload", "spec.arguments", "spec.metadata", "result.payload"];
+const parameterPaths = ["parameters.*.default_value", "parameters.*.allowed_values"];
+/** Where a response holds users' JSON; "*" stands for every item of a list. */
+const userPaths = [
+  ...["", "plan.", "tasks.*.", "plans.*.", "workers.*."].flatMap((owner) => recordPaths.map((path) => owner + path)),
+  ...["", "document."].flatMap((owner) => parameterPaths.map((path) => owner + path)),
+  "journal.entries.*.value",
+].map((path) => path.split("."));
+const hasUserKey = /"(?:item|payload|arguments|metadata|value|default_value|allowed_values)":/;
 
-function keepText(record: Record<string, unknown>, tree: Node, text: string) {
-  for (const path of userPaths) {
-    const node = findNodeAtLocation(tree, path);
-    const owner = (path.length === 1 ? record : record[path[0]]) as Record<string, unknown>;
-    if (node) owner[path[path.length - 1]] = text.slice(node.offset, node.offset + node.length);
+const textOf = (node: Node, text: string): JsonText => text.slice(node.offset, node.offset + node.length);
+
+function keepText(record: Record<string, unknown>, tree: Node, text: string, [name, ...rest]: string[]) {
+  if (name === "*") {
+    for (const [at, item] of tree.type === "array" ? tree.children!.entries() : []) keepText(record[at] as Record<string, unknown>, item, text, rest);
+    return;
   }
+  const node = findNodeAtLocation(tree, [name]);
+  if (node && rest.length > 0) keepText(record[name] as Record<string, unknown>, node, text, rest);
+  else if (node) record[name] = textOf(node, text);
 }
 
-/** Parses a response. Users' JSON in it, and in the tasks, plans and workers that it lists, becomes JsonText. */
+/** Parses a response. Users' JSON in it becomes JsonText. */
 export function parseResponse(text: string): unknown {
   const response = JSON.parse(text);
   const tree = hasUserKey.test(text) ? parseTree(text) : undefined;
-  if (!tree) return response;
-  keepText(response, tree, text);
-  const plan = findNodeAtLocation(tree, ["plan"]);
-  if (plan) keepText(response.plan, plan, text);
-  for (const list of ["tasks", "plans", "workers"]) {
-    for (const [at, node] of findNodeAtLocation(tree, [list])?.children?.entries() ?? []) keepText(response[list][at], node, text);
-  }
+  if (tree) for (const path of userPaths) keepText(response, tree, text, path);
   return response;
+}
+
+/** The items of a JSON list. */
+export const itemsOf = (list: JsonText): JsonText[] => (parseTree(list)?.children ?? []).map((item) => textOf(item, list));
+
+/** The members of a JSON object. */
+export const membersOf = (object: JsonText): [string, JsonText][] => (parseTree(object)?.children ?? []).map(({ children }) => [children![0].value, textOf(children![1], object)]);
+
+/** Returns `text` if it is one JSON value, and throws an error that names `field` if not. */
+export function checkJson(field: string, text: string): JsonText {
+  try {
+    JSON.parse(text);
+  } catch {
+    throw new Error(`${field}: this is not valid JSON. Put text in double quotes.`);
+  }
+  return text;
+}
+
+/** A request body that is already JSON. */
+export class JsonBody {
+  constructor(readonly text: string) {}
+}
+
+/** A request body with `fields`, and with users' JSON exactly as it was typed. */
+export function withJson(fields: object, values: Record<string, JsonText>): JsonBody {
+  const members = [JSON.stringify(fields).slice(1, -1), ...Object.entries(values).map(([name, text]) => `"${name}":${checkJson(name, text)}`)];
+  return new JsonBody(`{${members.filter(Boolean).join(",")}}`);
 }
 
 /** The value with one member per line. A string is returned without its quotes and escapes. */

@@ -1,5 +1,5 @@
 import { signal } from "@preact/signals";
-import { parseResponse } from "./json";
+import { JsonBody, parseResponse } from "./json";
 
 /** What the API says is wrong, or that it could not be reached. */
 export class Problem extends Error {
@@ -35,7 +35,7 @@ export async function send(method: string, path: string, options: { body?: unkno
       method,
       headers,
       signal: options.signal,
-      body: options.body === undefined ? undefined : JSON.stringify(options.body),
+      body: options.body === undefined ? undefined : options.body instanceof JsonBody ? options.body.text : JSON.stringify(options.body),
     });
   } catch (failure) {
     if (options.signal?.aborted) throw failure;

@@ -1,5 +1,6 @@
 // What the HTTP API answers, as far as the pages use it. Fields that are not set are left out.
 import type { JsonText } from "./json";
+import type { JournalStatus, NamedFile } from "./workflow_types";
 
 export type TaskState = "scheduled" | "blocked" | "queued" | "leased" | "running" | "completed" | "failed" | "canceled" | "skipped";
 export type Counts = Record<string, number>;
@@ -106,6 +107,13 @@ export interface TaskStatus {
   stage?: string;
   annotations?: Record<string, string>;
   error?: { type?: string; traceback?: string; attempt: number };
+  rerun?: { count: number };
+  journal?: JournalStatus;
+  parent?: { task_id: string };
+  has_children?: boolean;
+  sub_plan?: { plan_id?: string };
+  reused_task_id?: string;
+  cache?: { source_task_id?: string; changed?: string[] };
 }
 
 export interface Task {
@@ -122,9 +130,11 @@ export interface Task {
     retry?: { max_attempts: number };
     limits: { name: string; key?: string; units: number }[];
     timeouts?: { queue_ms: number; run_ms: number; total_ms: number };
+    files?: NamedFile["file"][];
+    input_files?: { path: string; file?: NamedFile["file"] }[];
   };
   status: TaskStatus;
-  result?: { payload?: JsonText; content_type?: string };
+  result?: { payload?: JsonText; content_type?: string; files?: NamedFile[] };
   step_name?: string;
   items?: ItemCounts;
   item_states?: string;
@@ -173,7 +183,7 @@ export interface Explanation {
 
 export interface Plan {
   id: string;
-  spec: { name?: string; failure_policy?: string; step_count: number; first_step_task_id: string; arguments?: JsonText };
+  spec: { name?: string; failure_policy?: string; step_count: number; first_step_task_id: string; arguments?: JsonText; definition?: string; definition_version?: number; parent_step_id?: string; parent_plan_id?: string; rerun_of_plan_id?: string };
   status: {
     state: string;
     reason_text?: string;
@@ -269,7 +279,7 @@ export interface Firing {
 }
 
 export interface Schedule {
-  spec: { name: string; cron: string[]; time_zone?: string; every_ms: number; task?: { title?: string; type: string }; plan?: { name?: string }; overlap?: string };
+  spec: { name: string; cron: string[]; time_zone?: string; every_ms: number; task?: { title?: string; type: string }; plan?: { name?: string }; definition?: { name: string }; overlap?: string };
   status: {
     next_fire_at?: Timestamp;
     is_paused: boolean;

@@ -15,6 +15,7 @@ function filterOf(fields: Record<string, string>) {
   const { state, label, ...rest } = fields;
   const filter: Record<string, unknown> = { ...rest };
   if (state) filter.states = state.split(",");
+  if (rest.waits_for_approval) filter.waits_for_approval = true;
   if (label) filter.labels = { [label.split("=")[0]]: label.split("=").slice(1).join("=") };
   return filter;
 }

@@ -44,6 +44,7 @@ function Charts() {
 function Trouble() {
   const failed = useQuery<TaskList>("/tasks?state=failed&finished_after=1h&with_error_groups=true&limit=1");
   const held = useQuery<{ holds: Hold[] }>("/holds?limit=5");
+  const asking = useQuery<TaskList>("/tasks?waits_for_approval=true&limit=5").data;
   const told = status.value;
   const groups = failed.data?.error_groups ?? [];
   const holds = held.data?.holds ?? [];
@@ -51,7 +52,7 @@ function Trouble() {
   const isLeaderless = node !== null && node.role !== "standalone" && !node.leader_id;
   if (!told) return null;
   const webhooks = told.webhooks?.filter((one) => one.state === "failing" || one.events_given_up > 0) ?? [];
-  const isFine = webhooks.length === 0 && groups.length === 0 && holds.length === 0 && told.workers_lost === 0 && told.workers_active > 0 && !isLeaderless;
+  const isFine = !asking?.tasks.length && webhooks.length === 0 && groups.length === 0 && holds.length === 0 && told.workers_lost === 0 && told.workers_active > 0 && !isLeaderless;
   return (
     <section>
       <h2>Needs attention</h2>
@@ -64,6 +65,16 @@ function Trouble() {
         {isLeaderless && (
           <li>
             <a href="cluster">No leader</a>: writes stop until one is elected.
+          </li>
+        )}
+        {asking?.tasks.map((one) => (
+          <li key={one.id}>
+            <TaskLink id={one.id}>{one.step_name || one.spec.title || one.spec.type}</TaskLink> is waiting for approval.
+          </li>
+        ))}
+        {asking?.tasks.length === 5 && (
+          <li>
+            <a href="tasks?waits_for_approval=true">All approvals</a>
           </li>
         )}
         {told.workers_active === 0 && (

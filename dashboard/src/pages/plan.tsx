@@ -5,11 +5,13 @@ import { useQuery, useRead } from "../api/query";
 import type { ItemCounts, Plan, TaskList } from "../api/types";
 import { isFinal } from "../api/types";
 import { workerName } from "../api/workers";
+import { SignalButton } from "../journal/actions";
 import { Action } from "../parts/actions";
 import { useFields } from "../parts/address";
 import { Approval, ApprovalById } from "../parts/approval";
 import { Missing, Page, Tabs } from "../parts/page";
 import { TaskLink } from "../parts/links";
+import { PlanRelatives } from "../parts/relatives";
 import { State, StepCounts } from "../parts/state";
 import { count, duration, plural, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
@@ -18,6 +20,7 @@ import { readOutline, stateOf, stepTask, type Outline } from "../plan/outline";
 import { Steps } from "../plan/steps";
 import { Timeline } from "../plan/timeline";
 import { WorkerStream } from "../plan/worker_stream";
+import { PlanRerunButton } from "../runs/rerun";
 
 const tabs = { graph: "Graph", timeline: "Timeline", workers: "By worker", steps: "Steps" };
 
@@ -63,7 +66,7 @@ function Approvals({ outline: { plan, shape, progress }, onDone }: { outline: Ou
   return (
     <>
       {progress.approvals.slice(0, approvalsMax).map((step) => (
-        <ApprovalById key={step} id={stepTask(plan, step)} planId={plan.id} onDone={onDone} />
+        <ApprovalById key={step} id={stepTask(plan, step)} plan={plan} onDone={onDone} />
       ))}
       {arrays.slice(0, approvalsMax).map((step) => (
         <ItemApprovals key={step} array={stepTask(plan, step)} plan={plan} />
@@ -109,6 +112,8 @@ export function PlanPage({ id }: { id: string }) {
         plan.status.is_paused && !isOver && control("Resume", "resume", "Plan resumed", { isMain: true }),
         !isOver && control("Cancel", "cancel", "Cancellation requested", { ask: "Waiting steps will not run. Workers will be asked to stop the running steps." }),
         (state === "failed" || state === "canceled") && control("Retry failed steps", "retry", "Retrying failed steps", { isMain: true, ask: `${plural((plan.steps_by_state.failed ?? 0) + (plan.steps_by_state.canceled ?? 0) + (plan.steps_by_state.skipped ?? 0), "failed, canceled or skipped step")} will run again. Completed steps keep their results.` }),
+        <PlanRerunButton key="rerun" plan={plan} />,
+        !isOver && outline?.shape.typeNames.includes("plan.wait") && <SignalButton key="signal" id={id} onDone={query.reload} />,
       ]}
     >
       <p class="crumbs">
@@ -117,6 +122,7 @@ export function PlanPage({ id }: { id: string }) {
         </a>{" "}
         · created <Ago at={plan.status.created_at} /> {plan.status.created_by && `by ${plan.status.created_by}`} · {isOver ? "took" : "elapsed"} <Span from={plan.status.created_at} to={plan.status.finished_at} />
         {plan.status.critical_path_ms > 0 && ` · critical path ${duration(plan.status.critical_path_ms)}`}
+        <PlanRelatives plan={plan} />
       </p>
       {plan.status.reason_text && <p class={state === "failed" ? "problem" : ""}>{plan.status.reason_text}</p>}
       {outline && <Approvals outline={outline} onDone={query.reload} />}

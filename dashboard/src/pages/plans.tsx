@@ -1,4 +1,5 @@
 import { useRef, useState } from "preact/hooks";
+import { may } from "../api/caller";
 import { useRead } from "../api/query";
 import { get, queryOf } from "../api/request";
 import type { Plan } from "../api/types";
@@ -42,7 +43,7 @@ export function PlansPage() {
     setOlder({ filter, plans: [...more.plans, ...page.plans], next: page.next_before_id });
   };
   return (
-    <Page title="Plans" name="Plans">
+    <Page title="Plans" name="Plans" actions={may("SubmitPlanFile") && <a href="plans/new">Submit a plan</a>}>
       <div class="filters" role="search">
         <label>
           State

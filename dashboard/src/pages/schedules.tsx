@@ -12,7 +12,7 @@ import { Ago } from "../parts/time";
 const whenOf = ({ spec }: Schedule) => (spec.cron.length ? spec.cron.join("; ") + (spec.time_zone ? ` (${spec.time_zone})` : "") : `every ${duration(spec.every_ms)}`);
 /** In the schedule's own time zone: "2027-03-28 03:00:00 +02:00". */
 const readable = (time: string) => time.replace("T", " ").replace(/(Z|[+-]\d\d:\d\d)$/, " $1");
-const whatOf = ({ spec }: Schedule) => (spec.plan ? `plan ${spec.plan.name ?? ""}` : spec.task?.title || spec.task?.type);
+const whatOf = ({ spec }: Schedule) => (spec.definition ? <a href={`definitions/${encodeURIComponent(spec.definition.name)}`}>{spec.definition.name}</a> : spec.plan ? `plan ${spec.plan.name ?? ""}` : spec.task?.title || spec.task?.type);
 
 const columns: Column<Schedule>[] = [
   { name: "Schedule", width: "minmax(9rem, 1fr)", cell: (one) => <a href={`schedules/${encodeURIComponent(one.spec.name)}`}>{one.spec.name}</a> },

@@ -3,14 +3,19 @@ import { isSeen, link, now } from "../api/live";
 import { useQuery } from "../api/query";
 import { Problem, send } from "../api/request";
 import { isFinal, type Explanation, type PastAttempt, type Task, type TaskStatus } from "../api/types";
+import { RerunButton, SignalButton } from "../journal/actions";
+import { Journal } from "../journal/journal";
 import { Action } from "../parts/actions";
 import { ApprovalById } from "../parts/approval";
+import { Files } from "../parts/files";
 import { Items } from "../parts/items";
 import { Facts, Json, Missing, Page } from "../parts/page";
 import { Sentence, TaskLink, WorkerLink } from "../parts/links";
+import { TaskRelatives } from "../parts/relatives";
 import { State } from "../parts/state";
-import { bytes, duration, pairs, plainText, words } from "../parts/text";
+import { bytes, duration, pairs, plainText, plural, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
+import { StepRerunButton } from "../runs/rerun";
 
 const logCharactersMax = 1_000_000;
 
@@ -186,11 +191,16 @@ export function TaskPage({ id }: { id: string }) {
   const name = spec.title || task.step_name || id;
   const isOver = isFinal(status.state);
   const isAsked = status.reason === "waits_for_approval";
+  const isFunction = status.journal !== undefined && !status.is_plan_parent;
   const actions = (
     <>
       {status.state === "completed" && task.items && task.items.failed + task.items.canceled > 0 && <Action isMain label="Retry failed items" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Retrying failed items" onDone={query.reload} />}
       {(status.state === "failed" || status.state === "canceled") && (!status.plan_id || task.array_task_id) && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={query.reload} />}
-      {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="Cancellation requested" onDone={query.reload} ask={status.worker_id ? "The worker will be asked to stop the task." : "The task will not run."} />}
+      {isOver && isFunction && !status.plan_id && <RerunButton id={id} />}
+      {isOver && status.plan_id && task.step_name && <StepRerunButton planId={status.plan_id} step={task.step_name} />}
+      {!isOver && isFunction && <SignalButton id={id} onDone={query.reload} />}
+      {status.reason === "waits_for_signal" && status.plan_id && <SignalButton id={status.plan_id} onDone={query.reload} />}
+      {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="Cancellation requested" onDone={query.reload} ask={isFunction ? "The function will be told to stop, and gets time to undo its work." : status.worker_id ? "The worker will be asked to stop the task." : "The task will not run."} />}
     </>
   );
   return (
@@ -215,9 +225,10 @@ export function TaskPage({ id }: { id: string }) {
             · item of <TaskLink id={task.array_task_id}>an array</TaskLink>
           </>
         )}
+        <TaskRelatives task={task} />
       </p>
       {spec.description && <p class="description">{spec.description}</p>}
-      {isAsked && status.plan_id && <ApprovalById id={id} planId={status.plan_id} onDone={query.reload} />}
+      {isAsked && status.plan_id && <ApprovalById id={id} plan={status.plan_id} onDone={query.reload} />}
       {!isOver && <Why id={id} />}
       {status.state === "failed" && <p class="problem">{status.reason_text || words(status.reason)}</p>}
       {status.error?.traceback && status.state !== "completed" && (
@@ -233,6 +244,7 @@ export function TaskPage({ id }: { id: string }) {
           <progress max={1_000_000} value={status.progress_ppm} aria-label="Progress" /> {(status.progress_ppm / 10_000).toFixed(0)} % {status.progress_message}
         </p>
       )}
+      {status.journal && <Journal task={task} onChange={query.reload} />}
       {!status.is_array && <Attempts task={task} />}
       {task.items && <Items array={task} items={task.items} />}
       <div class="columns">
@@ -252,7 +264,9 @@ export function TaskPage({ id }: { id: string }) {
               ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={`limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
               ["Labels", pairs(spec.labels)],
               ["Annotations", pairs(status.annotations)],
-              ["Attempts", !status.is_array && spec.retry && `${status.attempt} of ${spec.retry.max_attempts}`],
+              ["Attempts", !status.is_array && spec.retry && `${status.attempt - (status.journal?.wakings ?? 0)} of ${spec.retry.max_attempts}`],
+              ["Resumed", status.journal && status.journal.wakings > 0 && plural(status.journal.wakings, "time")],
+              ["Changed since the cached run", status.cache?.changed?.join(", ")],
             ]}
           />
         </section>
@@ -268,6 +282,8 @@ export function TaskPage({ id }: { id: string }) {
           <Log id={id} status={status} />
         </section>
       )}
+      <Files title="Input files" files={[...(spec.input_files ?? []).map(({ path, file }) => ({ name: path, file })), ...(spec.files ?? []).map((file) => ({ file }))]} />
+      <Files title="Output files" files={task.result?.files ?? []} />
       {task.result?.payload !== undefined && (
         <section>
           <h2>Result</h2>

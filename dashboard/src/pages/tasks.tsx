@@ -21,7 +21,7 @@ export const taskColumns: Column<Task>[] = [
 ];
 
 /** Filters that the API knows by the same names. */
-const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group", "array_id", "stage"];
+const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group", "array_id", "stage", "parent_task_id", "waits_for_approval"];
 
 function Errors({ fields }: { fields: Record<string, string> }) {
   const groups = useQuery<TaskList>("/tasks" + queryOf({ ...fields, with_error_groups: true, limit: 1 }));
@@ -109,6 +109,16 @@ export function TasksPage() {
         {filter.array_id && (
           <button type="button" onClick={() => change({ array_id: null })}>
             Items of {filter.array_id} ✕
+          </button>
+        )}
+        {filter.parent_task_id && (
+          <button type="button" onClick={() => change({ parent_task_id: null })}>
+            Children of {filter.parent_task_id} ✕
+          </button>
+        )}
+        {filter.waits_for_approval && (
+          <button type="button" onClick={() => change({ waits_for_approval: null })}>
+            Waiting for approval ✕
           </button>
         )}
         {filter.error_group && (

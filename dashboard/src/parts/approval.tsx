@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { caller, may } from "../api/caller";
 import { useQuery } from "../api/query";
 import type { Plan, Task } from "../api/types";
@@ -10,10 +11,39 @@ function isApprover(approvers: string[], name: string): boolean {
   return approvers.length === 0 || approvers.includes(name) || approvers.includes(name.slice(name.indexOf(" ") + 1));
 }
 
-/** The question of a step or item that waits for approval, with buttons for those who may answer it. */
+/** A request for approval, with buttons for those who may answer it. */
+export function Question({ name, subject, approvers, question, answer, effects, onDone }: {
+  name: string;
+  subject: ComponentChildren;
+  approvers: string[];
+  question: ComponentChildren;
+  answer: { operation: string; path: string; body?: object };
+  effects: { approve: string; reject: string };
+  onDone: () => void;
+}) {
+  const shared = { ...answer, about: question, onDone };
+  const mayAnswer = may(answer.operation) && isApprover(approvers, caller.value?.name ?? "");
+  return (
+    <section class="ask" aria-label={`Approval of ${name}`}>
+      <p>
+        {subject} is waiting for approval{approvers.length > 0 && ` by ${approvers.join(" or ")}`}.
+      </p>
+      {question}
+      {mayAnswer ? (
+        <div class="actions">
+          <Action {...shared} isMain label="Approve" done="Approved" ask={`Approve ${name}? ${effects.approve}`} />
+          <Action {...shared} label="Reject" body={{ ...answer.body, is_rejected: true }} done="Rejected" ask={`Reject ${name}? ${effects.reject}`} />
+        </div>
+      ) : (
+        caller.value && <p class="quiet">You are not allowed to answer it.</p>
+      )}
+    </section>
+  );
+}
+
+/** The question of a step or item that waits for approval. */
 export function Approval({ task, plan, onDone }: { task: Task; plan: Plan; onDone: () => void }) {
   const name = task.item === undefined ? task.step_name : `${task.step_name} (${task.item})`;
-  const approvers = task.approvers ?? [];
   const parameters = plan.spec.arguments;
   const question = (
     <>
@@ -26,29 +56,15 @@ export function Approval({ task, plan, onDone }: { task: Task; plan: Plan; onDon
       )}
     </>
   );
-  const answer = { operation: "AnswerStep", path: `/plans/${plan.id}/steps/${task.id}/answer`, about: question, onDone };
-  const mayAnswer = may("AnswerStep") && isApprover(approvers, caller.value?.name ?? "");
-  return (
-    <section class="ask" aria-label={`Approval of ${name}`}>
-      <p>
-        <TaskLink id={task.id}>{name}</TaskLink> is waiting for approval{approvers.length > 0 && ` by ${approvers.join(" or ")}`}.
-      </p>
-      {question}
-      {mayAnswer ? (
-        <div class="actions">
-          <Action {...answer} isMain label="Approve" done="Approved" ask={`Approve ${name}? The plan will continue, and this cannot be undone.`} />
-          <Action {...answer} label="Reject" body={{ is_rejected: true }} done="Rejected" ask={`Reject ${name}? The step will fail, which may fail the plan.`} />
-        </div>
-      ) : (
-        caller.value && <p class="quiet">You are not allowed to answer it.</p>
-      )}
-    </section>
-  );
+  const answer = { operation: "AnswerStep", path: `/plans/${plan.id}/steps/${task.id}/answer` };
+  const effects = { approve: "The plan will continue, and this cannot be undone.", reject: "The step will fail, which may fail the plan." };
+  return <Question name={name ?? task.id} subject={<TaskLink id={task.id}>{name}</TaskLink>} approvers={task.approvers ?? []} question={question} answer={answer} effects={effects} onDone={onDone} />;
 }
 
-/** Reads the task and its plan first, so that no button appears before the question. */
-export function ApprovalById({ id, planId, onDone }: { id: string; planId: string; onDone: () => void }) {
+/** Reads the task first, and its plan unless that is given, so that no button appears before the question. */
+export function ApprovalById({ id, plan, onDone }: { id: string; plan: Plan | string; onDone: () => void }) {
   const task = useQuery<Task>(`/tasks/${id}`, false).data;
-  const plan = useQuery<{ plan: Plan }>(`/plans/${planId}`, false).data?.plan;
-  return task && plan ? <Approval task={task} plan={plan} onDone={onDone} /> : null;
+  const read = useQuery<{ plan: Plan }>(typeof plan === "string" ? `/plans/${plan}` : null, false).data?.plan;
+  const known = typeof plan === "string" ? read : plan;
+  return task && known ? <Approval task={task} plan={known} onDone={onDone} /> : null;
 }

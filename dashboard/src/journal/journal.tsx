@@ -1,0 +1,120 @@
+// The journal of a durable function, as a timeline.
+import { useMemo, useRef, useState } from "preact/hooks";
+import { now } from "../api/live";
+import { useRead } from "../api/query";
+import { isFinal, type Task } from "../api/types";
+import type { JournalEntry } from "../api/workflow_types";
+import { TaskLink, WorkerLink } from "../parts/links";
+import { Facts, Json, Missing } from "../parts/page";
+import { State } from "../parts/state";
+import { Table, type Column } from "../parts/table";
+import { duration, plural } from "../parts/text";
+import { Ago } from "../parts/time";
+import { JournalApproval, RerunButton } from "./actions";
+import { fullNameOf, nameOf, readEntries, readPage, stateOf } from "./entries";
+
+const approvalsMax = 10;
+
+const Child = ({ entry }: { entry: JournalEntry }) => (entry.is_plan ? <a href={`plans/${entry.child_task_id}`}>child plan</a> : <TaskLink id={entry.child_task_id!}>child task</TaskLink>);
+
+function Note({ entry }: { entry: JournalEntry }) {
+  if (entry.child_task_id) return <Child entry={entry} />;
+  if (entry.outcome) return <>{entry.is_copied ? "copied" : (entry.message ?? (entry.by && `by ${entry.by}`))}</>;
+  if (!entry.due_at) return null;
+  return (
+    <>
+      {entry.key.kind === "step" ? "next try" : "ends"} <Ago at={entry.due_at} />
+    </>
+  );
+}
+
+function Details({ task, entry }: { task: Task; entry: JournalEntry }) {
+  const { id } = task;
+  const read = async (signal: AbortSignal) => (await readPage(id, { after: entry.number - 1, only_closed: true }, signal)).entries[0];
+  const value = useRead(entry.outcome ? `${id} ${entry.number}` : null, read, false).data?.value;
+  return (
+    <section class="details" aria-label={`Entry ${nameOf(entry.key)}`}>
+      <h2>
+        {nameOf(entry.key)} <State state={stateOf(entry)} />
+        {isFinal(task.status.state) && entry.outcome && <RerunButton id={id} from={entry.key} />}
+      </h2>
+      <Facts
+        facts={[
+          ["Kind", entry.key.kind],
+          ["Began", entry.opened_at && <Ago at={entry.opened_at} />],
+          ["Tries", entry.tries > 1 && entry.tries],
+          ["Worker", entry.worker_id && <WorkerLink id={entry.worker_id} />],
+          ["By", entry.by],
+          ["Child", entry.child_task_id && <Child entry={entry} />],
+        ]}
+      />
+      {entry.message && entry.outcome !== "completed" && <p class="problem">{[entry.error?.type, entry.message].filter(Boolean).join(": ")}</p>}
+      {entry.error?.traceback && entry.outcome !== "completed" && <pre tabIndex={0}>{entry.error.traceback}</pre>}
+      {value !== undefined && <Json text={value} />}
+    </section>
+  );
+}
+
+function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
+  const [chosen, setChosen] = useState("");
+  const first = Date.parse(task.status.created_at);
+  const last = task.status.finished_at ? Date.parse(task.status.finished_at) : now.value;
+  const endOf = (one: JournalEntry) => (one.closed_at ? Date.parse(one.closed_at) : last);
+  const lengthOf = (one: JournalEntry) => (one.opened_at ? Math.max(0, endOf(one) - Date.parse(one.opened_at)) : 0);
+  const share = (ms: number) => (100 * ms) / Math.max(1, last - first);
+  // An entry that was copied from an earlier task has no place on this task's time axis.
+  const track = (one: JournalEntry) => (
+    <div class="track" aria-hidden="true">
+      {!one.is_copied && <i class={stateOf(one)} style={{ left: `min(${share(endOf(one) - lengthOf(one) - first)}%, 100% - 3px)`, width: `max(3px, ${share(lengthOf(one))}%)` }} />}
+    </div>
+  );
+  const choice = (one: JournalEntry) => (
+    <button type="button" class="link-like" aria-pressed={chosen === fullNameOf(one.key)} onClick={() => setChosen(fullNameOf(one.key))}>
+      {nameOf(one.key)}
+    </button>
+  );
+  const columns: Column<JournalEntry>[] = [
+    { name: "Entry", width: "minmax(5rem, 1.5fr)", cell: choice },
+    { name: "Kind", width: "5rem", cell: (one) => one.key.kind, isExtra: true },
+    { name: "State", width: "6.5rem", cell: (one) => <State state={stateOf(one)} /> },
+    { name: "Timeline", width: "minmax(4rem, 3fr)", cell: track },
+    { name: "Duration", width: "6rem", cell: (one) => (one.key.kind === "signal" ? "" : duration(lengthOf(one))), isNumber: true, isExtra: true },
+    { name: "Note", width: "minmax(6rem, 2fr)", cell: (one) => <Note entry={one} />, isExtra: true },
+  ];
+  const entry = useMemo(() => (chosen ? entries.find((one) => fullNameOf(one.key) === chosen) : undefined), [chosen, entries]);
+  return (
+    <>
+      <Table label="Journal" columns={columns} rows={entries} keyOf={(one) => fullNameOf(one.key)} height="28rem" empty="No entries yet." />
+      {entry && <Details task={task} entry={entry} />}
+    </>
+  );
+}
+
+export function Journal({ task, onChange }: { task: Task; onChange: () => void }) {
+  const { id, status } = task;
+  // A restart or a retry removes entries, so the journal is then read from its beginning.
+  const key = `journal ${id} ${status.journal?.generation} ${status.rerun?.count}`;
+  const known = useRef({ key, entries: [] as JournalEntry[] });
+  const query = useRead(key, async (signal) => {
+    const entries = await readEntries(id, known.current.key === key ? known.current.entries : [], signal);
+    known.current = { key, entries };
+    return entries;
+  });
+  const entries = query.data;
+  const approvals = isFinal(status.state) ? [] : (entries ?? []).filter((one) => one.key.kind === "approval" && !one.outcome);
+  const reload = () => {
+    query.reload();
+    onChange();
+  };
+  return (
+    <>
+      {approvals.slice(0, approvalsMax).map((one) => (
+        <JournalApproval key={fullNameOf(one.key)} id={id} entry={one} onDone={reload} />
+      ))}
+      <section>
+        <h2>Journal {entries && <small class="quiet">{plural(entries.length, "entry", "entries")}</small>}</h2>
+        {entries ? <Timeline task={task} entries={entries} /> : <Missing problem={query.problem} />}
+      </section>
+    </>
+  );
+}

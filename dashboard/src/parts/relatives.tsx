@@ -1,0 +1,43 @@
+// Links from a task or plan to those that it came from, or has started.
+import type { Plan, Task } from "../api/types";
+
+type Relative = [text: string, href: string | false | undefined];
+
+const Links = ({ links }: { links: Relative[] }) => (
+  <>
+    {links.map(
+      ([text, href]) =>
+        href && (
+          <span key={text}>
+            {" "}
+            · <a href={href}>{text}</a>
+          </span>
+        ),
+    )}
+  </>
+);
+
+const taskPath = (id?: string) => id && `tasks/${id}`;
+const planPath = (id?: string) => id && `plans/${id}`;
+
+export function TaskRelatives({ task: { id, status } }: { task: Task }) {
+  const links: Relative[] = [
+    ["its parent", taskPath(status.parent?.task_id)],
+    ["its children", status.has_children && !status.sub_plan && `tasks?parent_task_id=${id}`],
+    ["its sub-plan", planPath(status.sub_plan?.plan_id)],
+    ["rerun of an earlier task", taskPath(status.journal?.rerun_of_task_id)],
+    ["reused from an earlier run", taskPath(status.reused_task_id)],
+    ["cached from an earlier run", status.reason === "cached" && taskPath(status.cache?.source_task_id)],
+  ];
+  return <Links links={links} />;
+}
+
+export function PlanRelatives({ plan: { spec } }: { plan: Plan }) {
+  const links: Relative[] = [
+    [`${spec.definition}@${spec.definition_version}`, spec.definition && `definitions/${encodeURIComponent(spec.definition)}?version=${spec.definition_version}`],
+    ["its parent plan", planPath(spec.parent_plan_id)],
+    ["its step there", taskPath(spec.parent_step_id)],
+    ["rerun of an earlier plan", planPath(spec.rerun_of_plan_id)],
+  ];
+  return <Links links={links} />;
+}

@@ -1,0 +1,92 @@
+// Runs a finished plan again, after showing which steps would run.
+import { useState } from "preact/hooks";
+import { useLocation } from "wouter-preact";
+import { withJson } from "../api/json";
+import { useQuery, useRead } from "../api/query";
+import { Problem, request } from "../api/request";
+import { isFinal, type Plan } from "../api/types";
+import { Back, DialogButton, Form, messageOf } from "../parts/form";
+import { Missing } from "../parts/page";
+import { Table, type Column } from "../parts/table";
+import { count, plural, words } from "../parts/text";
+import { argumentsOf, ParameterFields, parametersOf, type Edits } from "./parameters";
+
+interface RerunStep {
+  name: string;
+  action: string;
+  reason?: string;
+}
+
+interface Rerun {
+  plan_id?: string;
+  steps: RerunStep[];
+  run_count: number;
+  reused_count: number;
+  left_out_count: number;
+}
+
+const columns: Column<RerunStep>[] = [
+  { name: "Step", width: "minmax(5rem, 1fr)", cell: (one) => one.name },
+  { name: "Action", width: "4.5rem", cell: (one) => words(one.action) },
+  { name: "Reason", width: "minmax(5rem, 2fr)", cell: (one) => <span title={one.reason}>{one.reason}</span>, isExtra: true },
+];
+
+function RerunForm({ plan, step, close }: { plan: Plan; step?: string; close: () => void }) {
+  const [, go] = useLocation();
+  const scopes: [string, object][] =
+    step === undefined
+      ? [["Steps that failed or have changed", { failed: true }], ["All steps", { all: true }]]
+      : [[`${step} and the steps that depend on it`, { from_steps: [step] }], [`Only ${step}`, { only_steps: [step] }]];
+  const [scope, setScope] = useState(step === undefined && plan.status.state === "completed" ? 1 : 0);
+  const [edits, setEdits] = useState<Edits>(new Map());
+  const parameters = parametersOf(plan.spec.arguments);
+  const rerun = (fields: object, signal?: AbortSignal) => request<Rerun>("POST", `/plans/${plan.id}/reruns`, withJson({ ...scopes[scope][1], ...fields }, { arguments: argumentsOf(parameters, edits) }), signal);
+  const readPreview = async (signal: AbortSignal) => {
+    try {
+      return await rerun({ dry_run: true }, signal);
+    } catch (failure) {
+      throw failure instanceof Problem ? failure : new Problem(400, "invalid_argument", messageOf(failure));
+    }
+  };
+  const { data: preview, problem } = useRead(JSON.stringify([scope, [...edits]]), readPreview, false);
+  const submit = async (key: string) => go(`/plans/${(await rerun({ idempotency_key: key })).plan_id}`);
+  return (
+    <Form label="Start the rerun" onSubmit={submit} buttons={<Back onClick={close} />}>
+      <label>
+        Run again
+        <select value={scope} onInput={(event) => setScope(Number(event.currentTarget.value))}>
+          {scopes.map(([text], at) => (
+            <option key={text} value={at}>
+              {text}
+            </option>
+          ))}
+        </select>
+      </label>
+      <ParameterFields parameters={parameters} edits={edits} onEdit={setEdits} />
+      {preview ? (
+        <>
+          <p>
+            A new plan runs {plural(preview.run_count, "step")} and reuses {count(preview.reused_count)}
+            {preview.left_out_count > 0 && `; it leaves out ${count(preview.left_out_count)}`}.
+          </p>
+          <Table label="Steps of the rerun" columns={columns} rows={preview.steps} keyOf={(one) => one.name} height="14rem" empty="The plan has no steps." />
+        </>
+      ) : (
+        <Missing problem={problem} />
+      )}
+    </Form>
+  );
+}
+
+/** With `step`, the rerun starts at that step. Only a plan that has ended has the button. */
+export const PlanRerunButton = ({ plan, step }: { plan: Plan; step?: string }) =>
+  isFinal(plan.status.state) ? (
+    <DialogButton label={step === undefined ? "Rerun" : "Rerun from here"} operation="RerunPlan">
+      {(close) => <RerunForm plan={plan} step={step} close={close} />}
+    </DialogButton>
+  ) : null;
+
+export function StepRerunButton({ planId, step }: { planId: string; step: string }) {
+  const plan = useQuery<{ plan: Plan }>(`/plans/${planId}`).data?.plan;
+  return plan ? <PlanRerunButton plan={plan} step={step} /> : null;
+}

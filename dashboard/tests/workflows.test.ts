@@ -1,0 +1,169 @@
+// Durable functions, plan files, definitions, files and reruns.
+import { readFileSync } from "node:fs";
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { findBarriers, launch, open } from "./browser";
+import { System, until } from "./node";
+
+let system: System;
+let browser: Browser;
+
+beforeAll(async () => {
+  [system, browser] = await Promise.all([System.start(), launch()]);
+  system.startWorker("runner", 2);
+});
+afterAll(async () => {
+  await browser?.close();
+  await system?.stop();
+});
+
+const big = "12345678901234567890";
+const api = <T>(method: string, path: string, body?: unknown) => system.node.api<T>(method, path, body);
+const rawText = async (path: string) => (await fetch(`${system.node.http}/api/v1${path}`)).text();
+const show = (path: string) => open(browser, system.node.http + path);
+const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).first().click();
+const confirm = (page: Page, name: string) => page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+const reaches = (id: string, state: string) => until(`${id} to be ${state}`, async () => (await api<{ status: { state: string } }>("GET", `/tasks/${id}`)).status.state === state);
+
+/** Waits until the page shows a task or plan other than `old`, and returns its id. */
+const nextId = (page: Page, old = "") => until("a new page", () => [...page.url().matchAll(/task-\w+$/g)].map(String).find((id) => id !== old));
+
+/** HIVE_SCREENSHOTS names a folder that gets a picture of each look. */
+async function checkLooks(page: Page, name: string) {
+  for (const [look, colorScheme, width] of [["dark", "dark", 1280], ["phone", "light", 390], ["light", "light", 1280]] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 900 });
+    if (process.env.HIVE_SCREENSHOTS) await page.screenshot({ path: `${process.env.HIVE_SCREENSHOTS}/${name}-${look}.png` });
+    if (look === "phone") expect(await page.evaluate(() => document.documentElement.scrollWidth), `${name} on a phone`).toBeLessThanOrEqual(width);
+    else expect(await findBarriers(page), `${name}, ${look}`).toEqual([]);
+  }
+}
+
+/** Plays the worker of one attempt of a function of the type "ship". */
+async function runAttempt(reports: object[]) {
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: "shipper", slots: 1, task_types: ["ship"] });
+  const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
+  const { items } = await api<{ items: { status?: object }[] }>("POST", `/sessions/${session_id}/reports`, { reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })) });
+  expect(items.filter((one) => one.status)).toEqual([]);
+  await api("DELETE", `/sessions/${session_id}`);
+}
+
+test("a function's journal is a timeline, and its buttons signal, approve and rerun it", async () => {
+  const { task_id: id } = await api<{ task_id: string }>("POST", "/tasks", { type: "ship", title: "ship it" });
+  const key = (kind: string, name: string, count = 1) => ({ kind, name, count });
+  await runAttempt([
+    { record: { key: key("step", "plan"), step: { outcome: "completed", value: { files: 3 } } } },
+    { record: { key: key("step", "plan", 2), step: { outcome: "completed", value: "<b>second</b>" } } },
+    { record: { key: key("call", "process"), call: { task: { type: "process", payload: { script: "echo reviewed" } } } } },
+    { record: { key: key("approval", "release"), wait: { prompt: "Release version 2?" } } },
+    { suspended: { awaited: [key("approval", "release"), key("call", "process")], needs_all: true } },
+  ]);
+  const { page, faults } = await show("/");
+  await page.locator("li", { hasText: "is waiting for approval" }).getByRole("link", { name: "ship it" }).click();
+  await page.getByText("Release version 2?", { exact: true }).waitFor();
+  await press(page, "plan#2");
+  expect(await page.getByLabel("Entry plan#2").locator("pre").textContent()).toBe("<b>second</b>");
+  await page.getByRole("link", { name: "child task" }).waitFor();
+  expect(await page.getByLabel("Explanation").textContent()).toContain("release");
+  await checkLooks(page, "journal");
+
+  await press(page, "Send a signal");
+  await page.getByLabel("Name").fill("steer");
+  await page.getByLabel("Value, as JSON").fill("use the cache");
+  await confirm(page, "Send");
+  expect(await page.getByRole("dialog").getByRole("alert").textContent()).toContain("value: this is not valid JSON");
+  await page.getByLabel("Value, as JSON").fill(big);
+  await confirm(page, "Send");
+  await press(page, "steer");
+  expect(await page.getByLabel("Entry steer").locator("pre").textContent()).toBe(big);
+
+  await press(page, "Approve");
+  await confirm(page, "Approve");
+  await reaches(id, "queued");
+  await runAttempt([{ completed: {} }]);
+  await press(page, "plan#2");
+  await press(page, "Rerun from here");
+  await page.getByText("It keeps 1 entry: plan.").waitFor();
+  await confirm(page, "Start the rerun");
+  const copy = await api<{ journal: { entries: { key: object }[] } }>("GET", `/tasks/${await nextId(page, id)}/journal`);
+  expect(copy.journal.entries.map((one) => one.key)).toEqual([key("step", "plan")]);
+  await page.getByRole("link", { name: "rerun of an earlier task" }).waitFor();
+  expect(faults).toEqual([]);
+  await page.close();
+});
+
+const pipeline = `name: pipeline
+params:
+  word: hello
+steps:
+  - {name: make, run: "mkdir out && printf 'made here' > 'out/a b.txt'", outputs: {out: out/}}
+  - {name: judge, needs: make, run: "test \${{ params.word }} = right"}
+`;
+
+test("a plan file is checked and submitted, its files are downloaded, and it is rerun from a step with another parameter", async () => {
+  const { page, faults } = await show("/plans");
+  await page.getByRole("link", { name: "Submit a plan" }).click();
+  await page.getByLabel("Content").fill(pipeline.replace("needs: make", "needs: bake"));
+  await press(page, "Check");
+  expect(await page.getByRole("alert").textContent()).toMatch(/plan\.yaml:6.*bake/);
+  await page.getByLabel("Plan file").setInputFiles({ name: "saved.yaml", mimeType: "text/yaml", buffer: Buffer.from(`\ufeff${pipeline.replaceAll("\n", "\r\n")}`, "utf16le") });
+  await until("the file to be read", async () => (await page.getByLabel("Content").inputValue()) === pipeline);
+  await press(page, "Check");
+  await page.getByText("The plan is valid, and has 2 steps.").waitFor();
+  await page.getByLabel(/^word/).fill("wrong");
+  await checkLooks(page, "submit");
+  await press(page, "Submit");
+  const first = await nextId(page);
+
+  await page.locator(".trouble").getByRole("link", { name: "judge" }).click();
+  await press(page, "Rerun from here");
+  expect(await page.getByLabel(/^word/).inputValue()).toBe("wrong");
+  await page.getByLabel(/^word/).fill("right");
+  await page.getByText("A new plan runs 1 step and reuses 1.").waitFor();
+  await checkLooks(page, "rerun");
+  await confirm(page, "Start the rerun");
+  await page.getByRole("link", { name: "rerun of an earlier plan" }).waitFor();
+  await reaches(await nextId(page, first), "completed");
+
+  await page.getByRole("tab", { name: "Steps" }).click();
+  await page.getByRole("link", { name: "make" }).click();
+  await page.getByRole("link", { name: "reused from an earlier run" }).waitFor();
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "a b.txt" }).click()]);
+  expect([download.suggestedFilename(), readFileSync(await download.path(), "utf8")]).toEqual(["a b.txt", "made here"]);
+  await checkLooks(page, "files");
+  expect(faults).toEqual([]);
+  await page.close();
+});
+
+test("a definition is started from a form, and its step leads to its sub-plan and back", async () => {
+  const text = `name: nightly & more
+params:
+  account: {type: integer, required: true}
+  region: {default: eu, enum: [eu, us]}
+steps:
+  - {name: inner, plan: {name: part, steps: [{name: hold, wait: {signal: go}}]}}
+`;
+  await api("POST", "/definitions", { file: { name: "nightly.yaml", text } });
+  const { page, faults } = await show("/definitions");
+  await page.getByRole("link", { name: "nightly & more" }).click();
+  await press(page, "Start a run");
+  await page.getByLabel(/^account/).fill("9007199254740993");
+  await page.getByLabel(/^region/).selectOption("us");
+  await confirm(page, "Start");
+  const id = await nextId(page);
+  expect(await rawText(`/plans/${id}`)).toContain('"arguments":{"account":9007199254740993,"region":"us"}');
+
+  await page.getByRole("tab", { name: "Steps" }).click();
+  await page.getByRole("link", { name: "inner" }).click();
+  await page.getByRole("link", { name: "its sub-plan" }).click();
+  await press(page, "Send a signal");
+  await page.getByRole("dialog").getByLabel("Name").fill("go");
+  await confirm(page, "Send");
+  await reaches(id, "completed");
+  await page.getByRole("link", { name: "its parent plan" }).click();
+  await page.getByRole("link", { name: "nightly & more@1" }).click();
+  await page.getByRole("table", { name: "Runs" }).getByText("completed").waitFor();
+  await checkLooks(page, "definition");
+  expect(faults).toEqual([]);
+  await page.close();
+});
