@@ -1,5 +1,7 @@
 #include "http_api/gateway.hpp"
 
+#include <future>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -94,8 +96,30 @@ gateway::gateway(gateway_options options)
       rate_(options_.requests_per_second_max) {}
 
 gateway::~gateway() {
+  if (node_) await_calls();
   server_.reset();
   if (runtime_) runtime_->timers().stop();  // their callbacks use the node, which ends next
+}
+
+void gateway::await_calls() {
+  const auto on_server_thread = [this](const std::function<void()>& job) {
+    std::packaged_task<void()> task(job);
+    auto done = task.get_future();
+    runtime_->post([kept = std::make_shared<std::packaged_task<void()>>(std::move(task))] { (*kept)(); });
+    done.wait();
+  };
+  server_->close();
+  on_server_thread([] {});
+  long_requests_.stop();
+  on_server_thread([this] {
+    workers_->end_all();
+    workers_.reset();
+    events_.reset();
+    api_.reset();
+  });
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{1};
+  while (node_.use_count() > 1 && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
 }
 
 result<std::unique_ptr<gateway>> gateway::open(gateway_options options) {
@@ -124,14 +148,15 @@ result<void> gateway::add_routes() {
   runtime_ = make_runtime({options_.node->home_system, server_->poster()});
   const auto node = channel::open(options_.client, runtime_, options_.node);
   if (!node) return node.failure();
-  const auto own = reach_own_node(options_.client, runtime_, options_.node);
-  api_ = std::make_shared<api>(*node, own, options_.requests);
+  node_ = *node;
+  own_ = reach_own_node(options_.client, runtime_, options_.node);
+  api_ = std::make_shared<api>(*node, own_, options_.requests);
   add_contents(*api_);
   add_file_content(*api_);
   add_waits(*api_);
   add_whoami(*api_);
   add_documents(*api_, options_.version, site_.prefix());
-  events_ = std::make_shared<event_streams>(*node, own, options_.limits.streams);
+  events_ = std::make_shared<event_streams>(*node, own_, options_.limits.streams);
   events_->start();
   api_->add("GET /events", [events = events_](api_call call) { events->answer(std::move(call)); });
   workers_ = std::make_unique<worker_routes>(*api_);

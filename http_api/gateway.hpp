@@ -55,6 +55,8 @@ class gateway {
 
  private:
   explicit gateway(gateway_options options);
+  /// Waits briefly for the responses to calls that are under way. Until then they keep the node's actors alive.
+  void await_calls();
   result<void> listen();
   result<void> add_routes();
   void handle(http::request request, const http::exchange_ptr& exchange);
@@ -67,7 +69,9 @@ class gateway {
   const gateway_options options_;
   const site site_;
   std::shared_ptr<runtime> runtime_;
-  std::shared_ptr<api> api_;  // answers under way ask whether it is still there
+  std::shared_ptr<channel> node_;  // to the leader
+  std::shared_ptr<channel> own_;   // to this node, whatever its role
+  std::shared_ptr<api> api_;       // answers under way ask whether it is still there
   std::shared_ptr<event_streams> events_;
   std::unique_ptr<worker_routes> workers_;
   std::shared_ptr<token_watch> tokens_;

@@ -41,7 +41,12 @@ caf::strong_actor_ptr to_pointer(const Handle& handle) {
 template <class Interface, class State, class Make>
 Interface spawn_front(caf::actor_system& system, const service_context_ptr& context, Make make) {
   using actor_type = front<Interface, State>;
-  return system.spawn<actor_type>(context, front_mailbox_max, typename actor_type::behavior_function(std::move(make)));
+  using function = typename actor_type::behavior_function;
+  // `make` holds the writer, whose thread ends only with its last handle. A caller may outlive this actor and keep it.
+  function once = [kept = function(std::move(make))](typename actor_type::pointer self) mutable {
+    return std::exchange(kept, nullptr)(self);
+  };
+  return system.spawn<actor_type>(context, front_mailbox_max, std::move(once));
 }
 
 /// A front for its counted mailbox; `is_threaded` gives it a thread of its own.

@@ -188,9 +188,13 @@ worker_routes::worker_routes(api& routes) : node_(routes.node()) {
   routes.add("DELETE /sessions/{session_id}", in_session(read_action<&remote_worker::leave>), "RegisterWorker");
 }
 
-api::handler worker_routes::in_session(result<session_step> (*read)(api_call&)) {
-  return [this, read](api_call call) {
-    node_->connection().shared().post([this, step = read(call), id = call.path.front().second,
+void worker_routes::end_all() {
+  while (!workers_.empty()) workers_.begin()->second->end({errc::unavailable, "the node is stopping", {}});
+}
+
+api::handler worker_routes::in_session(result<session_step> (*read_step)(api_call&)) {
+  return [this, read_step](api_call call) {
+    node_->connection().shared().post([this, step = read_step(call), id = call.path.front().second,
                                        exchange = call.exchange] {
       const auto found = workers_.find(id);
       if (found == workers_.end())

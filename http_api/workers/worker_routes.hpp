@@ -11,17 +11,19 @@
 namespace hive::gateway {
 
 /// The routes below /sessions, for workers that run tasks over HTTP. A request is read on the thread that handles it;
-/// the sessions belong to the thread of runtime::post. This object must outlive that thread.
+/// the sessions belong to the thread of runtime::post.
 class worker_routes {
  public:
   using session_step = std::function<void(const std::shared_ptr<remote_worker>&)>;
 
   explicit worker_routes(api& routes);
+  /// Ends all sessions. Call it on their thread, when no more requests can arrive.
+  void end_all();
 
  private:
   void open(v1::RegisterWorkerRequest request, const http::exchange_ptr& exchange);
-  /// `read` turns a request into the step that its session takes.
-  api::handler in_session(result<session_step> (*read)(api_call&));
+  /// `read_step` turns a request into the step that its session takes.
+  api::handler in_session(result<session_step> (*read_step)(api_call&));
 
   const std::shared_ptr<channel> node_;
   std::map<std::string, std::shared_ptr<remote_worker>> workers_;  // by the session's id

@@ -1,6 +1,8 @@
 """The worker protocol over HTTP: tasks that come with the answer to a report, and those that must not come."""
 
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from http.client import HTTPException
 
 import pytest
 from raw_http import ask
@@ -71,3 +73,20 @@ def test_a_bad_claim_is_refused_by_name(server, value):
     session, first, _ = busy_worker(server, "bad" + value)
     answer = ask(server, "POST", f"{session}/reports?claim={value}", {"reports": [{**first, "completed": {}}]})
     assert (answer.status, answer.json()["field"]) == (400, "claim")
+
+
+def test_a_node_stops_cleanly_while_reports_are_under_way():
+    sent = []
+
+    def keep_reporting(session, attempt):
+        with suppress(OSError, HTTPException):
+            while True:
+                sent.append(ask(node, "POST", session + "/reports", {"reports": [{**attempt, "log": {"data": "x"}}]}))
+
+    with Server(["--set", "workers.grace_ms=120000"]) as node, ThreadPoolExecutor(8) as pool:
+        session, first, _ = busy_worker(node, "stopping")
+        for _ in range(8):
+            pool.submit(keep_reporting, session, first)
+        eventually(lambda: len(sent) > 50, "reports are under way")
+        node.stop()
+        assert "shutdown timed out" not in node.log()

@@ -48,6 +48,7 @@ TEST_CASE("workers whose link goes down while they register are registered at th
         worker->start([&](const auto&) {
           if (++registered == registered_before) (*calls)->connection().reset({errc::unavailable, "cut", {}});
         });
+        worker->claim({}, 1, 20s, [](const auto&) {});  // a silent worker's session would end
       });
     }
     for (const auto& worker : workers) REQUIRE(becomes_registered(worker));

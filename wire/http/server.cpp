@@ -235,6 +235,7 @@ bool session::may_send_body() {
 }
 
 void session::handle() {
+  if (!stream_.socket().is_open()) return;  // the request had been read when the session was closed
   expect_nothing();
   auto message = parser_->release();
   is_kept_ = message.keep_alive();
@@ -253,15 +254,21 @@ struct server::state {
         next_sweep(core->io) {}
 
   ~state() {
+    close();
+    asio::post(core->io, [this] {
+      next_sweep.cancel();
+      core->io.stop();
+    });
+    if (thread.joinable()) thread.join();
+  }
+
+  void close() {
     asio::post(core->io, [this] {
       error_code ignored;
       acceptor.close(ignored);
       pause.cancel();
-      next_sweep.cancel();
       while (!core->sessions.empty()) (*core->sessions.begin())->close();
-      core->io.stop();
     });
-    if (thread.joinable()) thread.join();
   }
 
   result<void> listen(const std::string& host, std::uint16_t port) {
@@ -288,7 +295,7 @@ struct server::state {
 
   void accept() {
     acceptor.async_accept([this](const error_code& problem, tcp::socket socket) {
-      if (problem == asio::error::operation_aborted) return;
+      if (!acceptor.is_open()) return;
       if (problem) {
         // Most likely there are no descriptors left: who is silent must not keep others out.
         if (!core->idle.empty()) core->idle.front()->close();
@@ -350,6 +357,8 @@ std::function<void(std::function<void()>)> server::poster() const {
     if (const auto core = weak.lock()) asio::post(core->io, std::move(job));
   };
 }
+
+void server::close() { state_->close(); }
 
 void server::start() {
   state_->accept();

@@ -63,6 +63,8 @@ class server {
   static result<std::unique_ptr<server>> bind(const std::string& host, std::uint16_t port, handler handle_with,
                                               http::limits limits, peer_rules peers);
   void start();
+  /// Stops listening and closes all connections, ahead of any job that is queued later. The thread keeps running.
+  void close();
   /// Returns a function that queues a job for the server's thread. It may outlive the server; no job runs then.
   [[nodiscard]] std::function<void(std::function<void()>)> poster() const;
   /// Closes all connections.
