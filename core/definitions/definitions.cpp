@@ -105,8 +105,10 @@ v1::Outcome apply_define_plan(context& on, const v1::DefinePlan& command) {
   *stored.mutable_create_plan() = command.create_plan();
   added.set_bytes(stored.ByteSizeLong());
   put_message(on, table::definition_version, definition_version_key(name, definition.version()), stored);
-  // The defaults of parameters are among the arguments of create_plan.
-  hold_plan_files(on, version_owner(name, definition.version()), command.create_plan());
+  const file_owner owner = version_owner(name, definition.version());
+  hold_plan_files(on, owner, command.create_plan());
+  // Also those in the defaults of parameters, in lists of items and in sub-plans.
+  hold_files_named_in(on, owner, command.document().SerializeAsString());
   drop_old_versions(on, head);
   put_message(on, table::definition, name, head);
   if (!newest) on.state.counters.add(definitions_counter, 1);

@@ -137,7 +137,6 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   index_by_definition(on, schedule);
   emit_schedule(on, known ? "schedule.changed" : "schedule.created", schedule);
   hold_schedule_files(on, name, command);
-  hold_files_named_in(on, named_owner(owner_kind::schedule, name), command.spec().definition().arguments());
   update_next(on, schedule, known ? known->spec() : schedule.spec(), command);
   // The new overlap policy may let backfilled runs start.
   if (first_waiting_run(on, schedule.id()).is_set()) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());

@@ -246,7 +246,7 @@ void argo_flattener::add_parameter_steps(const argo_map& used, const argo_scope&
     v1::PlanStepSpec step = process_step(printer, {{"argv", json::array({"cat", "value"})}});
     made.ends.push_back(printer);
     if (made.type == argo_step::kind::array) {
-      step.mutable_task()->mutable_fan_out()->set_items(json("${{ " + file + ".filter(f, f != null) }}").dump());
+      step.mutable_task()->mutable_fan_out()->set_items(json("${{ " + file + " }}").dump());
       add_input_file(step, "value", "item");
       add(std::move(step), {{made.name}, v1::STEP_TRIGGER_UNSPECIFIED, {}, false}, item);
       made.outputs[name] = value_expression(printed + ".results.map(r, r.output)");

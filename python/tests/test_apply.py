@@ -18,7 +18,7 @@ schedules:
   daily: {cron: "@yearly", time_zone: Europe/Berlin, definition: report, params: {day: "${{ schedule.name }}"}}
   sweep:
     every: 1000h
-    overlap: allow
+    overlap: Allow
     task: {run: echo hi, queue: night, labels: {b: "1", a: "2"}, timeouts: {total: 2h}}
 webhooks:
   chat: {url: "http://127.0.0.1:9/", events: [my.never], secret_env: CHAT_SECRET}
@@ -108,7 +108,7 @@ def test_a_mistake_names_its_line_and_nothing_is_changed(folder):
         ("10/1m", "fast", "settings.yml:2: queues.night.rate: "),
         ("@yearly", "61 * * * *", "settings.yml:6: schedules.daily: "),
         ("definition: report", "definition: gone", "settings.yml:6: schedules.daily: there is no definition 'gone'"),
-        ("overlap: allow", "overlap: never", "settings.yml:9: schedules.sweep.overlap: must be one of skip, "),
+        ("overlap: Allow", "overlap: never", "settings.yml:9: schedules.sweep.overlap: must be one of skip, "),
         ("http://", "ftp://", "settings.yml:12: webhooks.chat.url: "),
         ("CHAT_SECRET", "NO_SUCH_SECRET", "NO_SUCH_SECRET is not set"),
     ]:
@@ -122,3 +122,17 @@ def test_a_mistake_names_its_line_and_nothing_is_changed(folder):
     (folder.path / "empty").mkdir()
     assert "has no .yaml" in folder.run("apply", "-f", str(folder.path / "empty"), "--prune").stderr
     assert folder.events() == ""
+
+
+def test_an_included_file_changes_the_definition_and_its_diff(folder):
+    (folder.path / "settings.yml").unlink()
+    (folder.path / "plans/_part.yaml").write_text("steps: [{name: before}]\n")
+    (folder.path / "plans/all.yaml").write_text(
+        "steps: [{name: a, plan: _part.yaml}, {name: b, plan: {definition: report}, params: {day: x}}]\n"
+    )
+    assert folder.changes() == {"all": "created", "report": "created"}
+    assert folder.run("plan", "run", "all", "--wait").returncode == 0
+    assert len(folder.node.client.list_definition_runs("report")) == 1
+    folder.edit("plans/_part.yaml", "before", "after")
+    assert folder.changes() == {"all": "updated"}
+    assert [line[0] for line in folder.run("plan", "diff", "all").stdout.splitlines() if "after" in line] == ["+"]

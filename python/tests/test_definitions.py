@@ -206,7 +206,7 @@ def test_hivectl_defines_runs_lists_and_compares(node, tmp_path):
     assert "from 1" in run(node, "plan run cli@0", 11)
     plan = json.loads(run(node, "plan run cli@1 -p who=1 --wait --title T --target idle --key cli -o json"))["id"]
     assert (node.client.get_task(plan).result, node.client.get_task(plan).title) == ("hi 1", "T")
-    assert "completed" in run(node, "plan run cli --watch")
+    assert "cli@2" in run(node, "plan run cli --watch")
     assert [line.split()[1:3] for line in run(node, "plan runs cli --limit 1").splitlines()[1:]] == [["completed", "2"]]
 
     run(node, "schedule create cli --cron @yearly --definition cli@1 -p who=clock")

@@ -80,6 +80,20 @@ def test_a_yaml_body_is_the_file_and_the_query_has_the_rest(node):
     assert json.loads(ask(node, "POST", "/definitions?name=web", GREET, yaml).content)["definition"]["version"] == 1
 
 
+def test_the_node_reads_only_the_files_that_it_is_sent(node, tmp_path):
+    child = tmp_path / "child.yaml"
+    child.write_text("steps: [{name: a}]\nresult: \"'from disk'\"\n")
+    parent = "steps: [{name: c, plan: child.yaml}]\nresult: steps.c.json\n"
+    for text in (parent, parent.replace("child.yaml", str(child))):
+        with pytest.raises(InvalidArgumentError, match=r"parent\.yaml:1: steps\[0\]\.plan: .*includes"):
+            node.client.submit_plan_file(tmp_path / "parent.yaml", text=text)
+    sent = {str(child): "steps: [{name: a}]\nresult: \"'sent'\"\n"}
+    assert node.client.submit_plan_file(tmp_path / "parent.yaml", text=parent, includes=sent).result(30) == "sent"
+    assert (
+        node.client.submit_plan_file(tmp_path / "parent.yaml", text=parent, includes=[child]).result(30) == "from disk"
+    )
+
+
 NESTED = "".join(f"x-{n + 1}: &a{n + 1} [{', '.join([f'*a{n}'] * 10)}]\n" for n in range(9))
 MANY_STEPS = "steps:\n" + "".join(f"- {{name: s{n}, run: x}}\n" for n in range(1000))
 

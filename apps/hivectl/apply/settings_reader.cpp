@@ -10,6 +10,7 @@
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 #include "apps/hivectl/arguments/word_argument.hpp"
 #include "apps/hivectl/definitions/definition_arguments.hpp"
+#include "base/normal_word.hpp"
 #include "base/time_text.hpp"
 #include "core/cron/calendar.hpp"
 #include "core/queries/queries.hpp"
@@ -57,7 +58,7 @@ template <class Enum>
 Enum word_of_key(const map_reader& map, const char* key, const google::protobuf::EnumDescriptor& known) {
   const auto found = map.find(key);
   if (!found) return {};
-  const Enum value = parse_word<Enum>(plan_files::read_text(*found), known);
+  const Enum value = parse_word<Enum>(normal_word(plan_files::read_text(*found)), known);
   if (value != Enum{}) return value;
   std::string words;
   for (int i = 1; i < known.value_count(); ++i) words += (i == 1 ? "" : ", ") + schema::enum_word(*known.value(i));
@@ -187,6 +188,7 @@ v1::ScheduleSpec read_schedule_entry(const std::string& name, const field& where
   spec.set_catch_up_max(count_of(map, "catch_up_max"));
   spec.set_jitter_ms(duration_ms_of(map, "jitter"));
   spec.set_max_firings(count_of(map, "max_firings"));
+  if (spec.cron().empty() == (spec.every_ms() == 0)) plan_files::refuse(where, "needs either 'cron' or 'every'");
   const auto definition = map.find("definition");
   const auto task = map.find("task");
   if (definition.has_value() == task.has_value()) plan_files::refuse(where, "needs either 'definition' or 'task'");

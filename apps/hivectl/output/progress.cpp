@@ -172,20 +172,24 @@ void print_plan(const output& out, const v1::Plan& plan) {
   }
   const std::string path = describe_path(plan);
   const v1::PlanStatus& status = plan.status();
-  out.print_fields({{"id", to_string(task_id{plan.id()})},
-                    {"name", plan.spec().name()},
-                    {"description", plan.spec().description()},
-                    {"state", name_of(status.state())},
-                    {"reason", status.reason_text()},
-                    {"steps", describe_counts(plan)},
-                    {"policy", plan.spec().failure_policy() == v1::FAILURE_POLICY_CONTINUE ? "continue" : "fail_fast"},
-                    {"created", short_time(status.created_unix_ms())},
-                    {"by", status.created_by()},
-                    {"finished", status.finished_unix_ms() > 0 ? short_time(status.finished_unix_ms()) : ""},
-                    {"took", elapsed(status.created_unix_ms(), status.finished_unix_ms())},
-                    {"critical path", status.critical_path_ms() > 0 || !path.empty()
-                                          ? format_duration_ms(status.critical_path_ms()) + "  " + path
-                                          : ""}});
+  out.print_fields(
+      {{"id", to_string(task_id{plan.id()})},
+       {"name", plan.spec().name()},
+       {"definition", plan.spec().definition().empty()
+                          ? ""
+                          : plan.spec().definition() + "@" + std::to_string(plan.spec().definition_version())},
+       {"description", plan.spec().description()},
+       {"state", name_of(status.state())},
+       {"reason", status.reason_text()},
+       {"steps", describe_counts(plan)},
+       {"policy", plan.spec().failure_policy() == v1::FAILURE_POLICY_CONTINUE ? "continue" : "fail_fast"},
+       {"created", short_time(status.created_unix_ms())},
+       {"by", status.created_by()},
+       {"finished", status.finished_unix_ms() > 0 ? short_time(status.finished_unix_ms()) : ""},
+       {"took", elapsed(status.created_unix_ms(), status.finished_unix_ms())},
+       {"critical path", status.critical_path_ms() > 0 || !path.empty()
+                             ? format_duration_ms(status.critical_path_ms()) + "  " + path
+                             : ""}});
 }
 
 std::string progress_bar(double share, std::size_t width) {

@@ -72,6 +72,29 @@ TEST_CASE_METHOD(schedule_fixture, "the checker finds a missing row in each tabl
   CHECK_FALSE(check(tables).violations().empty());
 }
 
+TEST_CASE_METHOD(schedule_fixture,
+                 "a definition and its schedule hold the files that they name until they are deleted") {
+  const auto stored_tree = [this](char digit) {
+    const std::string tree(64, digit);
+    tables.put(table::file_tree, tree, {});
+    return R"({"$file": ")" + tree + R"(", "bytes": 0})";
+  };
+  v1::Command define = define_command("1");
+  define.mutable_define_plan()->mutable_document()->add_parameters()->set_default_value(stored_tree('a'));
+  REQUIRE(is_ok(apply(define).status()));
+  CHECK(tables.size(table::file_tree_use) == 1);
+  v1::ScheduleSpec schedule = schedule_of_version(0);
+  schedule.mutable_definition()->set_arguments(R"({"x": )" + stored_tree('b') + "}");
+  made(schedule, now + 1000);
+  CHECK(tables.size(table::file_tree_use) == 2);
+  REQUIRE(is_ok(remove("s").status()));
+  CHECK(tables.size(table::file_tree_use) == 1);
+  v1::Command removal;
+  removal.mutable_delete_definition()->set_name("d");
+  REQUIRE(is_ok(apply(removal).status()));
+  CHECK(tables.size(table::file_tree_use) == 0);
+}
+
 TEST_CASE("definitions need rules level 20") {
   v1::Command schedule;
   *schedule.mutable_set_schedule()->mutable_spec() = schedule_of_version(0);
