@@ -5,6 +5,7 @@
 #include <caf/make_message.hpp>
 
 #include "base/utf8.hpp"
+#include "client/durable/replayer.hpp"
 #include "client/session/worker_session.hpp"
 
 namespace hive {
@@ -31,7 +32,8 @@ constexpr milliseconds log_patience{5'000};
 bool is_log_or_progress(const v1::TaskReport& body) { return body.has_log() || body.has_progress(); }
 
 bool is_end(const v1::TaskReport& body) {
-  return body.has_completed() || body.has_failed() || body.has_canceled() || body.has_returned();
+  return body.has_completed() || body.has_failed() || body.has_canceled() || body.has_returned() ||
+         body.has_suspended() || body.has_restarted();
 }
 
 }  // namespace
@@ -93,7 +95,9 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
 }
 
 void worker_session::report_end(const running_task_ptr& task, task_outcome outcome, std::chrono::nanoseconds run_time) {
+  const bool has_stopped = std::holds_alternative<task_canceled>(outcome.value());
   auto body = end_report(*task, std::move(outcome));
+  if (const durable::replayer* journal = task->journal) journal->amend(body, has_stopped);
   {
     lock_type lock(mutex_);
     note_run_time(lock, run_time);
@@ -330,12 +334,15 @@ void worker_session::settle_report(lock_type& lock, const queued_report_ptr& rep
   const running_task_ptr& task = report->task;
   const auto& body = report->body;
   const errc code = static_cast<errc>(item.status().code());
+  const bool is_journal_full = item.status().field() == "journal";
+  const bool may_pass = code == errc::resource_exhausted || code == errc::unavailable || code == errc::not_leader;
+  if (report->answered && (!may_pass || is_journal_full)) return report->answered(item);
   if (code == errc::none) {
     if (body.has_started()) task->is_start_known = true;
     if (is_end(body)) held_.erase({body.task_id(), body.attempt()});
     return;
   }
-  if (code == errc::resource_exhausted || code == errc::unavailable || code == errc::not_leader) {
+  if (may_pass) {
     again.push_back(report);
     return;
   }
@@ -346,7 +353,8 @@ void worker_session::settle_report(lock_type& lock, const queued_report_ptr& rep
     again.push_back(report);
     return;
   }
-  if (is_end(body) && code == errc::invalid_argument && (!body.has_failed() || !body.failed().result().empty())) {
+  const bool has_content = !body.has_failed() || !body.failed().result().empty() || !body.failed().files().empty();
+  if (is_end(body) && code == errc::invalid_argument && has_content) {
     // The result is refused (too large, say): the task must not hang in running.
     auto without = std::make_shared<queued_report>(queued_report{make_report(*task), task});
     auto& failed = *without->body.mutable_failed();
@@ -354,8 +362,11 @@ void worker_session::settle_report(lock_type& lock, const queued_report_ptr& rep
       failed = body.failed();
       failed.clear_result();
       failed.clear_content_type();
+      failed.clear_files();
     } else {
       failed.set_message("the node rejected the result: " + item.status().message());
+      failed.set_is_retryable(
+          item.status().field().starts_with("completed.files"));  // another attempt stores them anew
     }
     again.push_back(std::move(without));
     return;

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -22,6 +23,7 @@ namespace hive {
 struct queued_report {
   v1::TaskReport body;
   std::shared_ptr<running_task> task;
+  std::function<void(const v1::TaskResultItem&)> answered{};  // for a record; called under the session's mutex
 };
 using queued_report_ptr = std::shared_ptr<queued_report>;
 
@@ -35,6 +37,10 @@ struct running_task {
   std::atomic<stop_cause> cause{stop_cause::none};
   std::atomic<bool> may_know_stop{false};  // the handler has read the stop flag as true, or has taken the token
   std::atomic<bool> is_dropped{false};     // no longer ours: nothing is reported but the end of its handler
+  std::atomic<durable::replayer*> journal{nullptr};  // set at the handler's first journal call
+  std::atomic<std::int64_t> cancel_pending_at{-1};   // the journal's last number when a cancel was pending
+  std::mutex journal_mutex;                          // guards journal_owner
+  std::shared_ptr<durable::replayer> journal_owner;
   // Guarded by the session's mutex:
   bool is_ended = false;        // its last report is queued
   bool is_started = false;      // a thread has taken it
@@ -93,6 +99,15 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   result<void> fetch_inputs(const running_task& task, std::uint32_t first,
                             const std::function<void(const v1::StepInput&)>& visit);
 
+  // For durable functions, in worker_journal.cpp.
+  /// Creates the task's replayer at the first call.
+  durable::replayer& journal_of(const running_task_ptr& task);
+  /// Sends records in order and waits for their answers. Once the task is to stop, the rest are failed_precondition.
+  std::vector<v1::TaskResultItem> ask(const running_task_ptr& task, std::vector<v1::TaskReport> reports);
+  result<v1::GetJournalResponse> read_journal(const v1::GetJournalRequest& request);
+  [[nodiscard]] bool is_draining() const;
+  [[nodiscard]] bool is_full() const;
+
   void on_link_up(const link_session_ptr& session) override;
   void on_link_down(const error& why) override;
 
@@ -150,6 +165,9 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void settle_report(lock_type& lock, const queued_report_ptr& report, const v1::TaskResultItem& item,
                      std::deque<queued_report_ptr>& again);
   static v1::TaskReport make_report(const running_task& task);
+
+  // worker_journal.cpp: returns false if the task has no journal, and so is to be stopped
+  bool check_cancel(lock_type& lock, const running_task_ptr& task, stop_cause why);
 
   // worker_rest.cpp: nothing is taken for a while
   void begin_rest(lock_type& lock, const std::string& why);

@@ -6,6 +6,7 @@
 
 #include <spdlog/logger.h>
 
+#include "client/durable/replayer.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
 
@@ -159,6 +160,10 @@ void worker_session::cancel(const v1::TaskAttempt& which, stop_cause why) {
     auto found = held_.find({which.task_id(), which.attempt()});
     if (found == held_.end()) return;
     task = found->second;
+    if (check_cancel(lock, task, why)) {
+      lock.unlock();
+      return send_reports();
+    }
     is_waiting = std::erase(waiting_, task) > 0;
     if (is_waiting) {
       auto body = make_report(*task);
@@ -261,6 +266,7 @@ void worker_session::run_one(const running_task_ptr& task) {
   const bool is_run = !task->assignment.must_confirm_start() || confirm_start(task);
   const auto started = steady_clock::now();
   auto outcome = is_run ? call_handler(task) : task_outcome{task_canceled{}};
+  if (durable::replayer* journal = task->journal) journal->finish();
   const std::chrono::nanoseconds run_time = steady_clock::now() - started;
   if (task->deadline_timer != 0) link_->shared().timers().cancel(task->deadline_timer);
   report_end(task, std::move(outcome), run_time);
@@ -271,7 +277,15 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
   const task_handler& handler = found == handlers_.end() ? any_handler_ : found->second;
   task_context context(*this, task);
   try {
+    if (durable::has_history(task->assignment.journal())) journal_of(task);
     return handler(context);
+  } catch (const durable::suspended&) {
+    return task_canceled{};  // the replayer decides what is reported
+  } catch (const durable::canceled&) {
+    return task_canceled{};
+  } catch (const durable::entry_failed& failure) {
+    if (durable::replayer* journal = task->journal) journal->note_uncaught(failure);
+    return task_failure{failure.what(), false, {}, {}};
   } catch (const task_error& failure) {
     return task_failure{failure.what(), failure.is_retryable(), {}, {}, {}, failure.retry_after()};
   } catch (const std::exception& failure) {

@@ -1,0 +1,150 @@
+// The members of task_context and durable::handle that use the journal.
+#include <algorithm>
+#include <utility>
+
+#include "base/json_scanner.hpp"
+#include "base/utf8.hpp"
+#include "client/calls/text_rules.hpp"
+#include "client/durable/replayer.hpp"
+#include "client/session/worker_session.hpp"
+
+namespace hive {
+namespace {
+
+v1::JournalRecord wait_record(milliseconds duration) {
+  v1::JournalRecord record;
+  record.mutable_wait()->set_duration_ms(std::max<std::int64_t>(duration.count(), 0));
+  return record;
+}
+
+/// Text that is not UTF-8 would spoil the message that the records of other tasks travel in.
+template <class Message>
+void check_child(const Message& child) {
+  if (const auto valid = check_texts(child); !valid) throw task_error(to_string(valid.failure()), false);
+}
+
+std::string counts_text(const v1::JournalEntry& entry) {
+  const auto& items = entry.items();
+  return R"({"task_id":")" + to_string(task_id{entry.child_task_id()}) + R"(","total":)" +
+         std::to_string(items.total()) + R"(,"completed":)" + std::to_string(items.completed()) + R"(,"failed":)" +
+         std::to_string(items.failed()) + R"(,"canceled":)" + std::to_string(items.canceled()) + R"(,"skipped":)" +
+         std::to_string(items.skipped()) + "}";
+}
+
+/// Reads the JSON object that the node stores for an answer.
+durable::answer answer_of(std::string_view text) {
+  durable::answer found;
+  for (std::size_t at = text.find('{'); at < text.size() && text[at] != '}'; at = skip_json_space(text, at)) {
+    at = skip_json_space(text, at + 1);
+    const auto key = take_json(text, at);
+    if (!key) break;
+    at = skip_json_space(text, skip_json_space(text, at) + 1);
+    const auto value = take_json(text, at);
+    if (!value) break;
+    if (*key == R"("approved")") found.is_approved = *value == "true";
+    if (*key == R"("data")" && *value != "null") found.data = *value;
+    if (*key == R"("message")" && value->starts_with('"')) found.message = json_string_value(*value);
+    if (*key == R"("by")" && value->starts_with('"')) found.by = json_string_value(*value);
+  }
+  return found;
+}
+
+}  // namespace
+
+std::string durable::handle::get() const {
+  const auto& entry = owner_->outcome(*this);
+  return entry.has_items() ? counts_text(entry) : entry.value();
+}
+
+durable::answer durable::handle::answer() const {
+  const auto& entry = owner_->outcome(*this);
+  auto found = answer_of(entry.value());
+  found.is_timed_out = entry.outcome() == v1::JournalEntry::OUTCOME_TIMED_OUT;
+  return found;
+}
+
+durable::replayer& task_context::journal() const { return session_.journal_of(task_); }
+
+std::string task_context::step(std::string_view name, const std::function<std::string()>& body,
+                               const v1::RetryPolicy& retry) {
+  return journal().step(name, body, retry);
+}
+
+std::string task_context::step_key() const {
+  const durable::replayer* used = task_->journal;
+  return used == nullptr ? std::string{} : used->step_key();
+}
+
+void task_context::sleep(std::string_view name, milliseconds duration) { start_sleep(name, duration).get(); }
+
+std::optional<std::string> task_context::signal(std::string_view name, std::optional<milliseconds> timeout) {
+  const auto& entry = journal().outcome(start_signal(name, timeout));
+  if (entry.key().kind() != v1::JournalKey::KIND_SIGNAL) return std::nullopt;
+  return entry.value().empty() ? "null" : entry.value();
+}
+
+durable::answer task_context::approval(std::string_view name, const durable::approval_options& options) {
+  return start_approval(name, options).answer();
+}
+
+std::string task_context::call(std::string_view type, std::string payload) {
+  return start(type, std::move(payload)).get();
+}
+
+std::string task_context::call(v1::TaskSpec child) { return start(std::move(child)).get(); }
+std::string task_context::call(v1::PlanDocument plan) { return start(std::move(plan)).get(); }
+
+durable::handle task_context::start(std::string_view type, std::string payload, durable::call_options options) {
+  v1::TaskSpec child;
+  child.set_type(std::string{type});
+  child.set_payload(std::move(payload));
+  return start(std::move(child), options);
+}
+
+durable::handle task_context::start(v1::TaskSpec child, durable::call_options options) {
+  check_child(child);
+  const std::string name = child.type();
+  v1::JournalRecord record;
+  *record.mutable_call()->mutable_task() = std::move(child);
+  record.mutable_call()->set_is_detached(options.detach);
+  return journal().start(v1::JournalKey::KIND_CALL, name, std::move(record));
+}
+
+durable::handle task_context::start(v1::PlanDocument plan, durable::call_options options) {
+  check_child(plan);
+  const std::string name = plan.name().empty() ? "plan" : plan.name();
+  v1::JournalRecord record;
+  *record.mutable_call()->mutable_plan() = std::move(plan);
+  record.mutable_call()->set_is_detached(options.detach);
+  return journal().start(v1::JournalKey::KIND_CALL, name, std::move(record));
+}
+
+durable::handle task_context::start_sleep(std::string_view name, milliseconds duration) {
+  return journal().start(v1::JournalKey::KIND_SLEEP, name, wait_record(duration));
+}
+
+durable::handle task_context::start_signal(std::string_view name, std::optional<milliseconds> timeout) {
+  return journal().start(v1::JournalKey::KIND_TIMEOUT, name, timeout ? wait_record(*timeout) : v1::JournalRecord{});
+}
+
+durable::handle task_context::start_approval(std::string_view name, const durable::approval_options& options) {
+  auto record = wait_record(options.timeout);
+  record.mutable_wait()->set_prompt(as_utf8(options.prompt));
+  for (const auto& approver : options.by) record.mutable_wait()->add_approvers(as_utf8(approver));
+  return journal().start(v1::JournalKey::KIND_APPROVAL, name, std::move(record));
+}
+
+std::vector<std::string> task_context::all(const std::vector<durable::handle>& handles) {
+  journal().wait_all(handles);
+  std::vector<std::string> values;
+  values.reserve(handles.size());
+  for (const auto& started : handles) values.push_back(started.get());
+  return values;
+}
+
+std::size_t task_context::first(const std::vector<durable::handle>& handles) { return journal().wait_first(handles); }
+bool task_context::changed(std::string_view name) { return journal().changed(name); }
+void task_context::fail_on_change() { journal().fail_on_change(); }
+void task_context::restart(std::string payload) { journal().restart(std::move(payload)); }
+
+}  // namespace hive

@@ -1,0 +1,90 @@
+#include "client/durable/journal_copy.hpp"
+
+#include <algorithm>
+
+namespace hive::durable {
+
+v1::JournalKey entry_key::message() const {
+  v1::JournalKey key;
+  key.set_kind(kind);
+  key.set_name(name);
+  key.set_count(count);
+  return key;
+}
+
+std::string entry_key::text() const { return count == 1 ? name : name + "#" + std::to_string(count); }
+
+bool has_history(const v1::JournalPage& page) {
+  return page.is_cancel_pending() || !page.next_page_token().empty() ||
+         std::any_of(page.entries().begin(), page.entries().end(), [](const v1::JournalEntry& entry) {
+           return entry.key().kind() != v1::JournalKey::KIND_SIGNAL ||
+                  entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED;
+         });
+}
+
+void journal_copy::add(const v1::JournalPage& page) {
+  for (const auto& entry : page.entries()) {
+    add(entry, page.now_unix_ms());
+    known_number_ = std::max(known_number_, entry.number());
+  }
+  last_number_ = std::max(last_number_, page.last_number());
+  if (page.is_cancel_pending()) note_cancel(page.last_number());
+}
+
+void journal_copy::add(const v1::JournalAnswer& answer, bool is_quiet) {
+  for (const auto& entry : answer.closed()) add(entry, answer.now_unix_ms());
+  if (answer.has_entry()) add(answer.entry(), answer.now_unix_ms());
+  if (!is_quiet) known_number_ = std::max(known_number_, answer.known_number());
+  last_number_ = std::max(last_number_, answer.last_number());
+  if (answer.is_cancel_pending()) note_cancel(answer.last_number());
+}
+
+void journal_copy::add(const v1::JournalEntry& entry, std::int64_t now_unix_ms) {
+  stored& place = entries_[entry_key::of(entry.key())];
+  if (place.entry.number() != 0) return;
+  place = {entry, std::nullopt};
+  if (entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED) {
+    canceled_number_ = std::max(canceled_number_, entry.number());
+    if (first_canceled_ == nullptr || entry.number() < first_canceled_->number()) first_canceled_ = &place.entry;
+  }
+  if (entry.number() != 0 || entry.due_unix_ms() == 0) return;
+  // Bounded, so that the sum is.
+  constexpr std::int64_t left_ms_max = 100LL * 365 * 24 * 3'600'000;
+  const std::chrono::milliseconds left{std::min(entry.due_unix_ms() - now_unix_ms, left_ms_max)};
+  place.due = std::chrono::steady_clock::now() + left;
+}
+
+void journal_copy::note_cancel(std::uint32_t last_number) {
+  pending_since_ = std::max(pending_since_.value_or(0), last_number);
+}
+
+const v1::JournalEntry* journal_copy::closed(const entry_key& key) const {
+  const auto found = entries_.find(key);
+  if (found == entries_.end()) return nullptr;
+  const v1::JournalEntry& entry = found->second.entry;
+  return entry.number() != 0 && entry.number() <= known_number_ ? &entry : nullptr;
+}
+
+const v1::JournalEntry* journal_copy::first_canceled() const {
+  return first_canceled_ != nullptr && first_canceled_->number() <= known_number_ ? first_canceled_ : nullptr;
+}
+
+std::uint32_t journal_copy::tries(const entry_key& key) const {
+  const auto found = entries_.find(key);
+  return found == entries_.end() ? 0 : found->second.entry.tries();
+}
+
+std::optional<journal_copy::time_point> journal_copy::due(const entry_key& key) const {
+  const auto found = entries_.find(key);
+  return found == entries_.end() ? std::nullopt : found->second.due;
+}
+
+std::set<entry_key> journal_copy::recorded() const {
+  std::set<entry_key> keys;
+  for (const auto& one : entries_) {
+    if (one.first.kind != v1::JournalKey::KIND_SIGNAL) keys.insert(keys.end(), one.first);
+  }
+  return keys;
+}
+
+}  // namespace hive::durable

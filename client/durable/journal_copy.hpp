@@ -1,0 +1,77 @@
+#pragma once
+
+#include <chrono>
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "hive/v1/journal.pb.h"
+
+namespace hive::durable {
+
+/// Identifies an entry within its journal.
+struct entry_key {
+  v1::JournalKey::Kind kind = v1::JournalKey::KIND_UNSPECIFIED;
+  std::string name;
+  std::uint32_t count = 0;
+
+  auto operator<=>(const entry_key&) const = default;
+
+  static entry_key of(const v1::JournalKey& key) { return {key.kind(), key.name(), key.count()}; }
+  [[nodiscard]] v1::JournalKey message() const;
+  /// NAME, or NAME#COUNT from the second on.
+  [[nodiscard]] std::string text() const;
+};
+
+/// Whether a function has used this journal. A task can get signals without being a durable function.
+bool has_history(const v1::JournalPage& page);
+
+/// A worker's copy of one journal. Not thread-safe.
+class journal_copy {
+ public:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  /// Takes in a page that continues from known_number() or earlier.
+  void add(const v1::JournalPage& page);
+  void add(const v1::JournalAnswer& answer, bool is_quiet);
+  /// A cancel was pending when the journal ended at this number. Answers can overtake each other.
+  void note_cancel(std::uint32_t last_number);
+
+  /// The closed entry, or null. An entry stays hidden until all lower numbers are known, or the function could see it
+  /// earlier than a replay would. The pointer stays valid.
+  [[nodiscard]] const v1::JournalEntry* closed(const entry_key& key) const;
+  /// The canceled entry with the lowest number, or null.
+  [[nodiscard]] const v1::JournalEntry* first_canceled() const;
+  [[nodiscard]] bool contains(const entry_key& key) const { return entries_.contains(key); }
+  /// The tries that an open step has had.
+  [[nodiscard]] std::uint32_t tries(const entry_key& key) const;
+  /// When an open wait ends, or when an open step's next try is due.
+  [[nodiscard]] std::optional<time_point> due(const entry_key& key) const;
+  /// The entries that the function has asked for in earlier attempts.
+  [[nodiscard]] std::set<entry_key> recorded() const;
+
+  [[nodiscard]] std::uint32_t known_number() const { return known_number_; }
+  [[nodiscard]] bool is_behind() const { return last_number_ > known_number_; }
+  [[nodiscard]] bool is_cancel_pending() const { return pending_since_ && *pending_since_ >= canceled_number_; }
+  [[nodiscard]] bool has_met_cancel() const { return canceled_number_ > 0; }
+
+ private:
+  struct stored {
+    v1::JournalEntry entry;
+    std::optional<time_point> due;
+  };
+
+  void add(const v1::JournalEntry& entry, std::int64_t now_unix_ms);
+
+  std::map<entry_key, stored> entries_;
+  const v1::JournalEntry* first_canceled_ = nullptr;
+  std::uint32_t known_number_ = 0;
+  std::uint32_t last_number_ = 0;
+  std::uint32_t canceled_number_ = 0;
+  std::optional<std::uint32_t> pending_since_;
+};
+
+}  // namespace hive::durable

@@ -1,0 +1,146 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "client/durable.hpp"
+#include "client/durable/journal_copy.hpp"
+#include "hive/v1/api.pb.h"
+
+namespace hive {
+class worker_session;
+struct running_task;
+}  // namespace hive
+
+namespace hive::durable {
+
+/// One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend.
+/// Thread-safe. Its mutex is never held while the session is called or a step runs, except to read the worker's load.
+class replayer {
+ public:
+  using kind = v1::JournalKey::Kind;
+
+  /// Fetches the pages that did not come with the assignment, and throws if it cannot.
+  replayer(worker_session& session, const std::shared_ptr<running_task>& task, bool replays_always);
+
+  // For task_context and handle; see there.
+  std::string step(std::string_view name, const std::function<std::string()>& body, const v1::RetryPolicy& retry);
+  bool changed(std::string_view name);
+  [[nodiscard]] std::string step_key() const;
+  /// Starts a wait or a call. A wait for a signal has the kind TIMEOUT, and a record without a body if it has none.
+  handle start(kind what, std::string_view name, v1::JournalRecord record);
+  /// Waits for the entry. Throws if it was canceled or has failed.
+  const v1::JournalEntry& outcome(const handle& started);
+  void wait_all(const std::vector<handle>& handles);
+  std::size_t wait_first(const std::vector<handle>& handles);
+  void fail_on_change();
+  [[noreturn]] void restart(std::string payload);
+  [[nodiscard]] bool is_replaying() const;
+  /// While steps run: the token that a cancel, or the end of the attempt, stops.
+  [[nodiscard]] std::optional<std::stop_token> step_token() const;
+
+  // For the session.
+  /// The node has said that a cancel is pending. Runs the stop callbacks of steps.
+  void note_cancel(std::uint32_t last_number);
+  /// Creates the children that the handler has started just before its end.
+  void finish();
+  /// The handler has let this failure pass.
+  void note_uncaught(const entry_failed& failure);
+  /// Replaces the last report if the journal has decided otherwise, and adds the signals that were taken.
+  void amend(v1::TaskReport& report, bool has_stopped) const;
+
+ private:
+  using lock_type = std::unique_lock<std::mutex>;
+  using time_point = journal_copy::time_point;
+
+  struct wait {
+    entry_key key;
+    std::uint32_t seen_number = 0;            // when it began
+    const v1::JournalEntry* entry = nullptr;  // once the handler has received it
+  };
+  struct name_use {
+    std::uint32_t count = 0;
+    std::thread::id thread;
+  };
+
+  // replayer.cpp: calls and records
+  entry_key next_key(lock_type& lock, kind what, std::string_view name);
+  void check_call(lock_type& lock, const std::string& what);
+  void check_not_over(lock_type& lock);
+  [[noreturn]] void end(lock_type& lock, v1::TaskReport report);
+  [[noreturn]] void fail(lock_type& lock, const std::string& message);
+  void begin_work(lock_type& lock);
+  void send_opens(lock_type& lock);
+  /// Returns the message if the node refuses the last record as invalid, and `may_be_invalid`.
+  std::optional<std::string> send(lock_type& lock, std::vector<v1::JournalRecord> records, bool may_be_invalid = false);
+  void receive(lock_type& lock, const v1::JournalEntry& entry);
+  const v1::JournalEntry& checked(lock_type& lock, const v1::JournalEntry& entry);
+
+  // steps.cpp
+  v1::JournalRecord::Step run_body(lock_type& lock, const entry_key& key, const std::function<std::string()>& body);
+  void record_step(lock_type& lock, const entry_key& key, v1::JournalRecord::Step ended, std::uint32_t seen_number);
+
+  // waiting.cpp
+  wait& wait_of(lock_type& lock, const handle& started);
+  [[nodiscard]] entry_key next_signal(const std::string& name) const;
+  [[nodiscard]] const v1::JournalEntry* find(const wait& one) const;
+  void take(lock_type& lock, wait& one, const v1::JournalEntry& entry);
+  void add_keys(const wait& one, std::vector<entry_key>& keys) const;
+  /// Returns when something may have changed, or at `until`. Suspends if waiting in place is not worth a slot.
+  void await_change(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all,
+                    time_point until = time_point::max());
+  [[nodiscard]] std::chrono::milliseconds patience(const std::vector<entry_key>& keys, bool needs_all) const;
+  void poll(lock_type& lock, time_point until);
+  [[noreturn]] void suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all);
+
+  worker_session& session_;
+  running_task& task_;  // owns this
+  const std::weak_ptr<running_task> shared_task_;
+  const bool replays_always_;
+
+  mutable std::mutex mutex_;
+  journal_copy copy_;
+  std::set<entry_key> unasked_;
+  std::map<std::pair<kind, std::string>, name_use> names_;
+  std::deque<wait> waits_;                                           // by handle
+  std::vector<std::pair<std::size_t, v1::JournalRecord>> unopened_;  // with their places in waits_
+  std::map<std::string, std::uint32_t> signals_taken_;
+  std::map<std::string, std::uint32_t> failed_numbers_;  // of the failures that were thrown, by entry_failed::entry()
+  std::map<std::thread::id, std::vector<entry_key>> awaited_by_thread_;
+  std::optional<v1::TaskReport> ending_;  // whatever the handler does from now on
+  std::stop_source step_stop_;
+  const std::thread::id home_thread_ = std::this_thread::get_id();
+  time_point active_at_ = std::chrono::steady_clock::now();
+  std::uint32_t start_number_ = 0;
+  std::uint32_t seen_number_ = 0;
+  std::uint32_t failed_number_ = 0;
+  std::size_t running_steps_ = 0;
+  bool has_untold_signals_ = false;
+  bool has_begun_work_ = false;
+  bool is_threaded_ = false;
+  bool is_lost_ = false;  // the node has refused this attempt
+  bool fails_on_change_ = false;
+};
+
+/// The step whose body runs on this thread.
+struct current_step {
+  const replayer* owner = nullptr;
+  const entry_key* key = nullptr;
+
+  static current_step& here();
+};
+
+}  // namespace hive::durable

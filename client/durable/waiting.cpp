@@ -1,0 +1,176 @@
+#include <algorithm>
+
+#include "client/durable/replayer.hpp"
+#include "client/session/worker_session.hpp"
+
+namespace hive::durable {
+namespace {
+
+/// How long a handler may keep its slot while it only waits.
+constexpr milliseconds linger{1'000};
+constexpr milliseconds signal_linger{250};
+/// After a poll has failed.
+constexpr milliseconds poll_pause{20};
+
+}  // namespace
+
+const v1::JournalEntry& replayer::outcome(const handle& started) {
+  wait_first({started});
+  lock_type lock(mutex_);
+  return checked(lock, *wait_of(lock, started).entry);
+}
+
+void replayer::wait_all(const std::vector<handle>& handles) {
+  lock_type lock(mutex_);
+  check_call(lock, "all()");
+  std::vector<wait*> left;
+  left.reserve(handles.size());
+  for (const auto& started : handles) left.push_back(&wait_of(lock, started));
+  while (true) {
+    for (wait* one : left) {
+      if (const auto* entry = find(*one)) take(lock, *one, *entry);
+    }
+    std::erase_if(left, [](const wait* one) { return one->entry != nullptr; });
+    if (left.empty()) break;
+    // A signal ends by either of two entries, which a suspension for all cannot say. So it waits for one at a time.
+    const auto signal = std::ranges::find(left, v1::JournalKey::KIND_TIMEOUT, [](wait* one) { return one->key.kind; });
+    std::vector<entry_key> keys;
+    if (signal != left.end()) add_keys(**signal, keys);
+    for (std::size_t i = 0; i < left.size() && signal == left.end(); ++i) add_keys(*left[i], keys);
+    await_change(lock, keys, signal == left.end());
+  }
+  for (const auto& started : handles) {
+    if (wait_of(lock, started).entry->outcome() == v1::JournalEntry::OUTCOME_CANCELED) throw canceled{};
+  }
+}
+
+std::size_t replayer::wait_first(const std::vector<handle>& handles) {
+  if (handles.empty()) throw task_error("handles: must not be empty", false);
+  lock_type lock(mutex_);
+  check_call(lock, "a wait");
+  while (true) {
+    const v1::JournalEntry* lowest = nullptr;
+    std::size_t winner = 0;
+    std::vector<entry_key> keys;
+    for (std::size_t i = 0; i < handles.size(); ++i) {
+      const wait& one = wait_of(lock, handles[i]);
+      const auto* entry = find(one);
+      if (entry == nullptr) add_keys(one, keys);
+      if (entry == nullptr || (lowest != nullptr && lowest->number() <= entry->number())) continue;
+      lowest = entry;
+      winner = i;
+    }
+    if (lowest != nullptr) {
+      take(lock, wait_of(lock, handles[winner]), *lowest);
+      if (lowest->outcome() == v1::JournalEntry::OUTCOME_CANCELED) throw canceled{};
+      return winner;
+    }
+    await_change(lock, keys, false);
+  }
+}
+
+replayer::wait& replayer::wait_of(lock_type&, const handle& started) {
+  if (started.owner_ != this || started.place_ >= waits_.size())
+    throw task_error("handles: must come from this attempt of the task", false);
+  return waits_[started.place_];
+}
+
+entry_key replayer::next_signal(const std::string& name) const {
+  const auto taken = signals_taken_.find(name);
+  entry_key key{v1::JournalKey::KIND_SIGNAL, name, taken == signals_taken_.end() ? 1 : taken->second + 1};
+  while (copy_.closed(key) != nullptr && copy_.closed(key)->outcome() == v1::JournalEntry::OUTCOME_CANCELED)
+    ++key.count;
+  return key;
+}
+
+const v1::JournalEntry* replayer::find(const wait& one) const {
+  if (one.entry != nullptr) return one.entry;
+  const auto* own = copy_.closed(one.key);
+  if (one.key.kind != v1::JournalKey::KIND_TIMEOUT) return own;
+  // The node does not know of a wait for a signal, so it cannot cancel it. The first cancel since its start ends it.
+  const auto* cancel = copy_.first_canceled();
+  if (cancel != nullptr && cancel->number() <= one.seen_number) cancel = nullptr;
+  const auto* lowest = own;
+  for (const auto* other : {copy_.closed(next_signal(one.key.name)), cancel}) {
+    if (other != nullptr && (lowest == nullptr || other->number() < lowest->number())) lowest = other;
+  }
+  return lowest;
+}
+
+void replayer::take(lock_type& lock, wait& one, const v1::JournalEntry& entry) {
+  if (one.entry != nullptr) return;
+  receive(lock, entry);
+  one.entry = &entry;
+  if (entry.key().kind() != v1::JournalKey::KIND_SIGNAL || entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED)
+    return;
+  signals_taken_[entry.key().name()] = entry.key().count();
+  has_untold_signals_ = true;
+}
+
+void replayer::add_keys(const wait& one, std::vector<entry_key>& keys) const {
+  const bool is_signal = one.key.kind == v1::JournalKey::KIND_TIMEOUT;
+  if (is_signal) keys.push_back(next_signal(one.key.name));
+  if (!is_signal || copy_.contains(one.key)) keys.push_back(one.key);
+}
+
+void replayer::await_change(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all, time_point until) {
+  if (!unopened_.empty()) return send_opens(lock);
+  check_not_over(lock);
+  if (copy_.is_behind()) {
+    send(lock, {v1::JournalRecord{}});
+    return;
+  }
+  const auto now = std::chrono::steady_clock::now();
+  const auto gives_up = running_steps_ > 0 ? now + linger : active_at_ + patience(keys, needs_all);
+  if (gives_up <= now) {
+    std::vector<entry_key> awaited = keys;
+    for (const auto& other : awaited_by_thread_)
+      awaited.insert(awaited.end(), other.second.begin(), other.second.end());
+    suspend(lock, awaited, needs_all && awaited.size() == keys.size());
+  }
+  if (is_threaded_) awaited_by_thread_[std::this_thread::get_id()] = keys;
+  poll(lock, std::min(until, gives_up));
+  awaited_by_thread_.erase(std::this_thread::get_id());
+  check_not_over(lock);
+}
+
+milliseconds replayer::patience(const std::vector<entry_key>& keys, bool needs_all) const {
+  if (copy_.is_cancel_pending()) return {};
+  if (is_threaded_) return linger;  // another thread may be between two steps
+  if (replays_always_ || !task_.assignment.spec().limits().empty() || session_.is_full() || session_.is_draining())
+    return {};
+  milliseconds longest{0};
+  milliseconds shortest = linger;
+  for (const auto& key : keys) {
+    const auto due = copy_.due(key);
+    milliseconds one = key.kind == v1::JournalKey::KIND_SIGNAL ? signal_linger : milliseconds{0};
+    if (key.kind == v1::JournalKey::KIND_CALL || (due && *due < active_at_ + linger)) one = linger;
+    longest = std::max(longest, one);
+    shortest = std::min(shortest, one);
+  }
+  return needs_all ? shortest : longest;
+}
+
+void replayer::poll(lock_type& lock, time_point until) {
+  v1::GetJournalRequest request;
+  request.set_task_id(task_.assignment.task_id());
+  request.set_after(copy_.known_number());
+  request.set_only_closed(true);
+  const auto left = std::chrono::ceil<milliseconds>(until - std::chrono::steady_clock::now());
+  request.set_wait_ms(std::max<std::int64_t>(left.count(), 1));
+  lock.unlock();
+  const auto page = session_.read_journal(request);
+  if (!page) std::this_thread::sleep_for(poll_pause);  // the suspension finds out what is wrong
+  lock.lock();
+  if (page) copy_.add(page->journal());
+}
+
+void replayer::suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all) {
+  v1::TaskReport report;
+  auto& suspension = *report.mutable_suspended();
+  for (const auto& key : std::set<entry_key>{keys.begin(), keys.end()}) *suspension.add_awaited() = key.message();
+  suspension.set_needs_all(needs_all);
+  end(lock, std::move(report));
+}
+
+}  // namespace hive::durable

@@ -1,0 +1,91 @@
+#include <algorithm>
+#include <future>
+#include <limits>
+#include <utility>
+
+#include "client/durable/replayer.hpp"
+#include "client/session/worker_session.hpp"
+
+namespace hive {
+namespace {
+
+/// How much longer than its wait a poll may take.
+constexpr milliseconds poll_allowance{1'000};
+
+}  // namespace
+
+durable::replayer& worker_session::journal_of(const running_task_ptr& task) {
+  if (durable::replayer* known = task->journal) return *known;
+  const std::lock_guard lock(task->journal_mutex);
+  if (!task->journal_owner) {
+    task->journal_owner = std::make_shared<durable::replayer>(*this, task, options_.replay_always);
+    task->journal = task->journal_owner.get();
+  }
+  return *task->journal_owner;
+}
+
+std::vector<v1::TaskResultItem> worker_session::ask(const running_task_ptr& task, std::vector<v1::TaskReport> reports) {
+  const auto answers = std::make_shared<std::vector<std::optional<v1::TaskResultItem>>>(reports.size());
+  const auto left = std::make_shared<std::size_t>(reports.size());
+  lock_type lock(mutex_);
+  for (std::size_t i = 0; i < reports.size() && !task->is_dropped && !task->is_ended; ++i) {
+    reports[i].set_task_id(task->assignment.task_id());
+    reports[i].set_attempt(task->assignment.attempt());
+    queue_report(lock, std::move(reports[i]), task, false);
+    reports_.back()->answered = [answers, left, i](const v1::TaskResultItem& item) {
+      (*answers)[i] = item;
+      --*left;
+    };
+  }
+  lock.unlock();
+  send_reports();
+  lock.lock();
+  settled_.wait(lock, [&] { return *left == 0 || task->cause != stop_cause::none || task->is_ended || is_stopping_; });
+  v1::TaskResultItem over;
+  *over.mutable_status() = to_status(error{errc::failed_precondition, "the attempt is over", {}});
+  std::vector<v1::TaskResultItem> items;
+  items.reserve(answers->size());
+  for (auto& answer : *answers) items.push_back(std::move(answer).value_or(over));
+  return items;
+}
+
+result<v1::GetJournalResponse> worker_session::read_journal(const v1::GetJournalRequest& request) {
+  using reply_type = result<v1::GetJournalResponse>;
+  const auto promise = std::make_shared<std::promise<reply_type>>();
+  auto answer = promise->get_future();
+  const auto timeout = request.wait_ms() == 0 ? milliseconds{0} : milliseconds{request.wait_ms()} + poll_allowance;
+  calls_->start<v1::GetJournalResponse>(
+      front::task_manager, request, repeat::always,
+      [promise](reply_type reply) { promise->set_value(std::move(reply)); }, timeout);
+  return answer.get();
+}
+
+bool worker_session::is_draining() const {
+  const std::lock_guard lock(mutex_);
+  return is_drain_requested_ || is_drained_;
+}
+
+bool worker_session::is_full() const {
+  const std::lock_guard lock(mutex_);
+  return threads_.size() - idle_threads_ >= options_.slots;
+}
+
+/// The node answers the empty record if the function is to undo its work, and refuses it if the attempt is over.
+bool worker_session::check_cancel(lock_type& lock, const running_task_ptr& task, stop_cause why) {
+  if (task->is_ended || (task->journal == nullptr && !durable::has_history(task->assignment.journal()))) return false;
+  auto body = make_report(*task);
+  body.mutable_record()->set_known_number(std::numeric_limits<std::uint32_t>::max());
+  queue_report(lock, std::move(body), task, false);
+  reports_.back()->answered = [this, task, why](const v1::TaskResultItem& item) {
+    if (static_cast<errc>(item.status().code()) != errc::none) return ask_to_stop(task, why);
+    if (!item.journal().is_cancel_pending()) return;
+    const std::uint32_t number = item.journal().last_number();
+    task->cancel_pending_at = number;
+    link_->shared().background().after(milliseconds{0}, [task, number] {
+      if (durable::replayer* journal = task->journal) journal->note_cancel(number);
+    });
+  };
+  return true;
+}
+
+}  // namespace hive
