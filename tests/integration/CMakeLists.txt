@@ -1,6 +1,6 @@
 # Real processes: hived, hive-worker, hivectl and a test worker, on free ports and temporary folders. One program for each
 # folder. Network namespaces and small disks need root; without it those tests skip.
-hive_test_program(hive_test_worker SOURCES support/test_worker.cpp LINKS hive::client)
+hive_test_program(hive_test_worker SOURCES support/test_worker.cpp support/durable_handlers.cpp LINKS hive::client)
 
 # The next version of hived, as far as others can tell.
 set(next_version ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}.99)
@@ -38,7 +38,7 @@ add_dependencies(hive_test_node hived hivectl hive-worker hive_test_worker hive_
 foreach(folder IN ITEMS cluster faults http plans programs work)
   file(GLOB test_files CONFIGURE_DEPENDS ${folder}/*_test.cpp)
   if(folder STREQUAL cluster)
-    list(APPEND test_files cluster/chaos.cpp cluster/judge.cpp cluster/limit_load.cpp)
+    list(APPEND test_files cluster/chaos.cpp cluster/durable_load.cpp cluster/judge.cpp cluster/limit_load.cpp)
   endif()
   hive_test(${folder}_integration SOURCES ${test_files} TIMEOUT 900 LABELS integration
             LINKS hive_test_node hive::core hive::persistence hive::replication hive::http LMDB::LMDB)

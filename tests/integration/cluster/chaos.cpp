@@ -104,6 +104,7 @@ chaos::chaos() : has_disks_(can_mount()) {
   for (std::size_t i = 0; i < worker_names.size(); ++i) workers_.push_back(start_worker(i));
   load_.emplace(*cluster_);
   limits_.emplace(*cluster_);
+  functions_.emplace(*cluster_);
   expect_progress("at the start");
 }
 
@@ -234,7 +235,9 @@ void chaos::strike(const fault& what) {
 }
 
 std::vector<std::string> chaos::finish() {
-  auto wrong = limits_->finish();  // first: it makes events
+  auto wrong = limits_->finish();  // these two first: they make events
+  const auto of_functions = functions_->finish();
+  wrong.insert(wrong.end(), of_functions.begin(), of_functions.end());
   const auto others = load_->finish();
   wrong.insert(wrong.end(), others.begin(), others.end());
   for (auto& one : workers_) {

@@ -82,6 +82,7 @@ void live_through(unsigned long seed, clock_type::time_point end, counts& done) 
   for (const auto& line : wrong) UNSCOPED_INFO(line);
   CHECK(wrong.empty());
   CHECK(world.plans() > 0);
+  CHECK(world.functions() > 0);
   for (const auto kind : possible) {
     CAPTURE(to_string(kind));
     CHECK(done[kind] > 0);

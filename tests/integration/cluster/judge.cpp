@@ -95,6 +95,28 @@ std::vector<std::string> check_concurrency(const std::vector<attempt>& attempts,
   return wrong;
 }
 
+std::vector<std::string> check_steps(std::istream& lines) {
+  std::vector<std::string> wrong;
+  std::map<std::string, std::pair<std::uint32_t, std::string>> returned;  // by step: the attempt and the value
+  std::string what;
+  std::string task;
+  std::uint32_t number = 0;
+  std::string step;
+  std::string value;
+  while (lines >> what >> task >> number >> step >> value) {
+    const std::string name = "the step " + step + " of " + task;
+    const auto known = returned.find(name);
+    if (known == returned.end()) {
+      if (what == "got") returned[name] = {number, value};
+    } else if (what == "got" && value != known->second.second) {
+      wrong.push_back(name + " returned two values");
+    } else if (what == "ran" && number >= known->second.first) {
+      wrong.push_back(name + " ran again after it had returned");
+    }
+  }
+  return wrong;
+}
+
 std::vector<std::string> check_retries(const std::vector<attempt>& attempts) {
   std::vector<std::string> wrong;
   std::map<std::uint64_t, const attempt*> last_by_task;

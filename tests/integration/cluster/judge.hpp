@@ -31,6 +31,11 @@ std::vector<std::string> check_concurrency(const std::vector<attempt>& attempts,
 /// No two attempts of one task ran at once, unless the earlier one was given up.
 std::vector<std::string> check_retries(const std::vector<attempt>& attempts);
 
+/// Reads lines of the form "ran|got TASK ATTEMPT STEP VALUE". Once a function has got a step's value, it always gets
+/// that value, and the step does not run again. An older attempt may still run it, because it cannot know that it is
+/// over.
+std::vector<std::string> check_steps(std::istream& lines);
+
 struct tenant {
   std::string group;
   std::int64_t weight = 1;

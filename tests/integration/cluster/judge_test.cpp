@@ -42,6 +42,16 @@ TEST_CASE("the judge ends an unfinished attempt only when its worker was killed"
         lines{"attempt 2 of task 1 started beside attempt 1 of task 1"});
 }
 
+TEST_CASE("the judge finds a step that runs again or changes its value after it has returned") {
+  const auto judged = [](const std::string& text) {
+    std::istringstream record{text};
+    return judge::check_steps(record);
+  };
+  CHECK(judged("ran t 1 a 5\nran t 3 a 6\ngot t 3 a 6\nran t 2 a 7\ngot t 4 a 6\nran u 4 a 8\n").empty());
+  CHECK(judged("ran t 1 a 5\ngot t 1 a 5\nran t 2 a 6\n") == lines{"the step a of t ran again after it had returned"});
+  CHECK(judged("got t 1 a 5\ngot t 2 a 6\n") == lines{"the step a of t returned two values"});
+}
+
 TEST_CASE("the judge finds a newcomer that starves the other tenants") {
   const std::vector<judge::tenant> tenants{{"a", 1, 0}, {"b", 2, 0}, {"n", 1, 9'000'000}};
   std::vector<judge::attempt> attempts;

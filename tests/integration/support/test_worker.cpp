@@ -13,6 +13,7 @@
 //   large  answers as many bytes as its payload says
 //   fail_large  fails for good, with a result of so many bytes
 //   sum    answers how many inputs it has and how many bytes of results
+// and those of durable_handlers.hpp. A worker named cpp-replaying suspends them after every entry.
 // Usage: hive_test_worker NAME SLOTS [CAPABILITY...]
 #include <unistd.h>
 
@@ -28,6 +29,7 @@
 #include <thread>
 
 #include "client/worker.hpp"
+#include "tests/integration/support/durable_handlers.hpp"
 
 namespace {
 
@@ -77,8 +79,10 @@ int main(int argument_count, char** arguments) {
   options.slots = static_cast<std::uint32_t>(std::stoul(arguments[2]));
   for (int index = 3; index < argument_count; ++index) options.capabilities.emplace_back(arguments[index]);
   options.connection = *settings;
+  options.replay_always = options.name == "cpp-replaying";
 
   hive::worker worker{options};
+  hive::test::add_durable_handlers(worker);
   worker.on("noop", [](hive::task_context& task) { return hive::task_output{task.payload()}; });
   worker.on("nap", [](hive::task_context& task) -> hive::task_outcome {
     if (nap(task, std::chrono::milliseconds{std::stol(task.payload())})) return hive::task_canceled{};
