@@ -19,6 +19,7 @@ from .errors import (
 DETAILS = ("error", "retry_after_ms")
 """The fields of a failure report that nodes below rules level 20 refuse."""
 
+_OWN_PACKAGES = (__package__, f"{__package__}.durable")
 _MESSAGE_MAX = 4000
 _TRACEBACK_BYTES_MAX = 8000
 _WAITS_MS_MAX = {"hold_limits": 3_600_000, "retry_after": 30 * 86_400_000}
@@ -56,7 +57,7 @@ def failure_report(failure: BaseException, traceback_text: str, is_retryable: Op
 def traceback_of(failure: BaseException) -> str:
     """The traceback with its chained exceptions, without the worker's own frames at the top."""
     frames = failure.__traceback__
-    while frames is not None and frames.tb_next and frames.tb_frame.f_globals.get("__package__") == __package__:
+    while frames is not None and frames.tb_next and frames.tb_frame.f_globals.get("__package__") in _OWN_PACKAGES:
         frames = frames.tb_next
     return sendable("".join(traceback.format_exception(type(failure), failure, frames)))
 

@@ -13,6 +13,7 @@ from .errors import UnavailableError
 from .worker_run import Run
 
 _BATCH_MAX = 1000
+_ASKS_MAX = 200  # each can create a child, and the node serves nobody else while it applies a batch
 _BATCH_BYTES_MAX = 1024 * 1024
 _LOG_BYTES_MAX = 4 * 1024 * 1024
 _LOG_WAIT_SECONDS = 0.1
@@ -99,17 +100,18 @@ class Outbox:
     def take_batch(self) -> List[Report]:
         """What goes into one request, in order."""
         batch: List[Report] = []
-        size = 0
+        size = asks = 0
         most = 1 if self._singly else _BATCH_MAX
         self._singly = max(self._singly - 1, 0)
         with self._lock:
-            while self._reports and len(batch) < most and size < _BATCH_BYTES_MAX:
+            while self._reports and len(batch) < most and size < _BATCH_BYTES_MAX and asks < _ASKS_MAX:
                 report = self._reports.popleft()
                 if report.kind == "progress":
                     report = report._replace(text=self._progress.pop(report.run.name))
                 elif report.kind == "log":
                     self._log_bytes -= len(report.text)
                 size += len(report.text)
+                asks += report.answer is not None
                 batch.append(report)
         return batch
 
