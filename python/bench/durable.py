@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""Measures durable functions against a node on a temporary folder.
+
+    bench/durable.py [--rounds N] [--suspended N]
+
+HIVED names the node's program, and TMPDIR decides about the disk. Worker and caller share this process. Each figure is
+the median of the rounds. With --suspended, it measures instead what so many suspended functions cost the node.
+"""
+
+import argparse
+import asyncio
+import os
+import statistics
+import sys
+import time
+from collections.abc import Awaitable
+from pathlib import Path
+from typing import Callable
+
+sys.path.insert(0, os.environ.get("BENCH_SOURCE", str(Path(__file__).resolve().parents[1] / "src")))
+
+from hive_orchestration import Context, Worker, set_client, task
+from hive_orchestration.testing import Server
+
+WINDOW = 32
+ENTRIES = 10_000
+BATCH = 10_000
+
+
+async def stamp() -> float:
+    """A step that does nothing."""
+    return time.monotonic()
+
+
+@task
+async def async_steps(ctx: Context, count: int) -> list[float]:
+    """The times of the first and the last step."""
+    stamps = [await ctx.step("stamp", stamp) for _ in range(count)]
+    return [stamps[0], stamps[-1]]
+
+
+@task
+def plain_steps(ctx: Context, count: int) -> list[float]:
+    """The same as a plain function."""
+    stamps = [ctx.step("stamp", time.monotonic) for _ in range(count)]
+    return [stamps[0], stamps[-1]]
+
+
+@task
+async def long_journal(ctx: Context) -> float:
+    """Returns the time at which its replay has ended."""
+    for _ in range(ENTRIES):
+        await ctx.step("stamp", stamp)
+    await ctx.approval("replay")
+    return time.monotonic()
+
+
+@task
+async def sleeper(ctx: Context) -> None:
+    """Stays suspended."""
+    await ctx.sleep("month", 30 * 86_400)
+
+
+async def step_ms(submit: Callable[[int], Awaitable[Awaitable[list[float]]]]) -> float:
+    """The time from one step to the next."""
+    first, last = await (await submit(100))
+    return (last - first) * 1000 / 99
+
+
+async def functions_per_second(count: int = 1000) -> float:
+    """Functions of five steps, until the caller has each result."""
+    left = iter(range(count))
+
+    async def caller() -> None:
+        for _ in left:
+            await (await async_steps.submit_async(5))
+
+    began = time.monotonic()
+    await asyncio.gather(*(caller() for _ in range(WINDOW)))
+    return count / (time.monotonic() - began)
+
+
+async def first_step_ms() -> float:
+    """From the call to the body of the first step, in an idle system."""
+    samples = []
+    for _ in range(100):
+        await asyncio.sleep(0.005)
+        began = time.monotonic()
+        first, _ = await (await async_steps.submit_async(1))
+        samples.append((first - began) * 1000)
+    return statistics.median(samples)
+
+
+def replay_seconds(server: Server) -> float:
+    """From the answer that wakes a function to the end of its replay, with reading the journal."""
+    handle = long_journal.submit()
+    while server.client.get_task(handle.task_id).reason != "suspended":
+        time.sleep(0.1)
+    began = time.monotonic()
+    handle.approve("replay")
+    return handle.result() - began
+
+
+def measure_speed(server: Server, rounds: int) -> None:
+    """Prints the figures for steps and replays."""
+    figures: dict[str, Callable[[], float]] = {
+        "a step in async def, ms": lambda: asyncio.run(step_ms(async_steps.submit_async)),
+        "a step in def, ms": lambda: asyncio.run(step_ms(plain_steps.submit_async)),
+        "functions of five steps, 1/s": lambda: asyncio.run(functions_per_second()),
+        "call to first step, p50 ms": lambda: asyncio.run(first_step_ms()),
+    }
+    with Worker(tasks=[async_steps, plain_steps, long_journal], slots=WINDOW):
+        asyncio.run(functions_per_second(WINDOW))
+        for name, measure in figures.items():
+            print(f"{name}: {statistics.median(measure() for _ in range(rounds)):.2f}", flush=True)
+        print(f"replay of {ENTRIES:,} entries, s: {replay_seconds(server):.2f}")
+
+
+def print_node_cost(server: Server, count: int) -> None:
+    """Prints the node's memory without mapped files, before and after a restart, and how long the start takes."""
+
+    def memory_mb() -> float:
+        assert server._process is not None
+        lines = Path(f"/proc/{server._process.pid}/status").read_text().splitlines()
+        return next(int(line.split()[1]) for line in lines if line.startswith("RssAnon")) / 1024
+
+    before = memory_mb()
+    server.stop()
+    began = time.monotonic()
+    server.start()
+    seconds = time.monotonic() - began
+    print(f"{count:,} suspended: {before:.0f} MB, start in {seconds:.3f} s, then {memory_mb():.0f} MB", flush=True)
+
+
+def measure_suspended(server: Server, count: int) -> None:
+    """Compares an empty node with one that has ``count`` suspended functions."""
+    print_node_cost(server, 0)
+    with Worker(tasks=[sleeper], slots=256):
+        for done in range(0, count, BATCH):
+            server.client.create_tasks([{"task_type": "sleeper"}] * min(BATCH, count - done))
+            while server.client.list_tasks(status="queued", limit=1):
+                time.sleep(0.05)
+    counts = server.client.list_tasks(task_type="sleeper", limit=1, with_counts=True).counts
+    print_node_cost(server, counts.by_state["blocked"])
+
+
+def main() -> None:
+    """Runs what the arguments ask for."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--suspended", type=int, default=0)
+    arguments = parser.parse_args()
+    with Server() as server:
+        set_client(server.client)
+        if arguments.suspended:
+            measure_suspended(server, arguments.suspended)
+        else:
+            measure_speed(server, arguments.rounds)
+
+
+if __name__ == "__main__":
+    main()
