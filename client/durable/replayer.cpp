@@ -4,7 +4,7 @@
 #include <stdexcept>
 
 #include "base/utf8.hpp"
-#include "client/session/worker_session.hpp"
+#include "client/worker.hpp"
 
 namespace hive::durable {
 namespace {
@@ -43,14 +43,14 @@ current_step& current_step::here() {
   return step;
 }
 
-replayer::replayer(worker_session& session, const std::shared_ptr<running_task>& task, bool replays_always)
-    : session_(session), task_(*task), shared_task_(task), replays_always_(replays_always) {
-  copy_.add(task_.assignment.journal());
+replayer::replayer(std::unique_ptr<attempt_link> link, bool replays_always)
+    : link_(std::move(link)), replays_always_(replays_always) {
+  copy_.add(link_->assignment().journal());
   v1::GetJournalRequest request;
-  request.set_task_id(task_.assignment.task_id());
-  request.set_page_token(task_.assignment.journal().next_page_token());
+  request.set_task_id(link_->assignment().task_id());
+  request.set_page_token(link_->assignment().journal().next_page_token());
   while (!request.page_token().empty()) {
-    const auto page = session_.read_journal(request);
+    const auto page = link_->read(request);
     if (!page) throw std::runtime_error("cannot read the journal: " + to_string(page.failure()));
     copy_.add(page->journal());
     request.set_page_token(page->journal().next_page_token());
@@ -113,7 +113,7 @@ void replayer::amend(v1::TaskReport& report, bool has_stopped) const {
     decided.set_task_id(report.task_id());
     decided.set_attempt(report.attempt());
     report = std::move(decided);
-  } else if (task_.cause == stop_cause::none && (is_lost_ || (has_stopped && copy_.has_met_cancel()))) {
+  } else if (!link_->is_over() && (is_lost_ || (has_stopped && copy_.has_met_cancel()))) {
     report.mutable_canceled();
   } else if (report.has_failed() && failed_number_ != 0) {
     report.mutable_journal()->set_failed_number(failed_number_);
@@ -141,9 +141,8 @@ void replayer::check_call(lock_type& lock, const std::string& what) {
 }
 
 void replayer::check_not_over(lock_type&) {
-  if (const std::int64_t number = task_.cancel_pending_at; number >= 0)
-    copy_.note_cancel(static_cast<std::uint32_t>(number));
-  is_lost_ = is_lost_ || task_.cause != stop_cause::none;
+  if (const auto number = link_->cancel_pending_at()) copy_.note_cancel(*number);
+  is_lost_ = is_lost_ || link_->is_over();
   if (ending_ || is_lost_) throw suspended{};
 }
 
@@ -168,7 +167,7 @@ void replayer::begin_work(lock_type& lock) {
     record.add_passed_by(key.text());
   }
   lock.unlock();
-  session_.report_log(shared_task_.lock(), v1::TaskLogChunk::STREAM_STDERR, "hive: " + message + "\n");
+  link_->log("hive: " + message + "\n");
   lock.lock();
   send(lock, {std::move(record)});
   if (fails_on_change_) fail(lock, message);
@@ -196,7 +195,7 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
   }
   if (std::exchange(has_untold_signals_, false)) add_taken(signals_taken_, reports.back());
   lock.unlock();
-  const auto items = session_.ask(shared_task_.lock(), std::move(reports));
+  const auto items = link_->ask(std::move(reports));
   lock.lock();
   active_at_ = std::chrono::steady_clock::now();
   for (std::size_t i = 0; i < items.size(); ++i) {

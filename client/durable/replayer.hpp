@@ -17,24 +17,20 @@
 #include <vector>
 
 #include "client/durable.hpp"
+#include "client/durable/attempt_link.hpp"
 #include "client/durable/journal_copy.hpp"
 #include "hive/v1/api.pb.h"
-
-namespace hive {
-class worker_session;
-struct running_task;
-}  // namespace hive
 
 namespace hive::durable {
 
 /// One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend.
-/// Thread-safe. Its mutex is never held while the session is called or a step runs, except to read the worker's load.
+/// Thread-safe. Its mutex is never held while the link blocks or a step runs.
 class replayer {
  public:
   using kind = v1::JournalKey::Kind;
 
   /// Fetches the pages that did not come with the assignment, and throws if it cannot.
-  replayer(worker_session& session, const std::shared_ptr<running_task>& task, bool replays_always);
+  replayer(std::unique_ptr<attempt_link> link, bool replays_always);
 
   // For task_context and handle; see there.
   std::string step(std::string_view name, const std::function<std::string()>& body, const v1::RetryPolicy& retry);
@@ -106,9 +102,7 @@ class replayer {
   void poll(lock_type& lock, time_point until);
   [[noreturn]] void suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all);
 
-  worker_session& session_;
-  running_task& task_;  // owns this
-  const std::weak_ptr<running_task> shared_task_;
+  const std::unique_ptr<attempt_link> link_;
   const bool replays_always_;
 
   mutable std::mutex mutex_;

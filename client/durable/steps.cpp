@@ -8,7 +8,7 @@
 #include "base/json_scanner.hpp"
 #include "base/utf8.hpp"
 #include "client/durable/replayer.hpp"
-#include "client/session/worker_session.hpp"
+#include "client/worker.hpp"
 
 namespace hive::durable {
 namespace {
@@ -72,7 +72,7 @@ std::string replayer::step(std::string_view name, const std::function<std::strin
       record_step(lock, key, ended_as(v1::JournalEntry::OUTCOME_CANCELED), seen_number);
     } else if (due && *due > std::chrono::steady_clock::now()) {
       await_change(lock, {key}, false, *due);
-    } else if (session_.is_draining()) {
+    } else if (link_->is_draining()) {
       suspend(lock, {}, false);
     } else {
       begin_work(lock);
@@ -105,7 +105,7 @@ bool replayer::changed(std::string_view name) {
 std::string replayer::step_key() const {
   const current_step& step = current_step::here();
   if (step.owner != this) return {};
-  const auto& assignment = task_.assignment;
+  const auto& assignment = link_->assignment();
   return to_string(task_id{assignment.task_id()}) + "/" + std::to_string(assignment.journal().generation()) + "/" +
          step.key->name + "#" + std::to_string(step.key->count);
 }
@@ -132,14 +132,15 @@ step_end replayer::run_body(lock_type& lock, const entry_key& key, const std::fu
   const auto began = std::chrono::steady_clock::now();
   step_end ended;
   {
-    const std::stop_callback with_task{task_.stop.get_token(), [&stop] { stop.request_stop(); }};
+    const std::stop_callback with_task{link_->stop_token(), [&stop] { stop.request_stop(); }};
     const current_step outer = std::exchange(current_step::here(), {this, &key});
     ended = try_once(body);
     current_step::here() = outer;
   }
   // As for a handler, an empty result after a request to stop does not complete work that was cut short.
   const bool has_value = !ended.value().empty() && ended.value() != "null";
-  const bool is_cut_short = ended.outcome() == v1::JournalEntry::OUTCOME_FAILED || (!has_value && task_.may_know_stop);
+  const bool is_cut_short =
+      ended.outcome() == v1::JournalEntry::OUTCOME_FAILED || (!has_value && link_->may_know_stop());
   if (stop.stop_requested() && is_cut_short) ended = ended_as(v1::JournalEntry::OUTCOME_CANCELED);
   ended.set_ran_ms((std::chrono::steady_clock::now() - began) / std::chrono::milliseconds{1});
   lock.lock();

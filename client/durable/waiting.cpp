@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "client/durable/replayer.hpp"
-#include "client/session/worker_session.hpp"
+#include "client/worker.hpp"
 
 namespace hive::durable {
 namespace {
@@ -137,7 +137,7 @@ void replayer::await_change(lock_type& lock, const std::vector<entry_key>& keys,
 milliseconds replayer::patience(const std::vector<entry_key>& keys, bool needs_all) const {
   if (copy_.is_cancel_pending()) return {};
   if (is_threaded_) return linger;  // another thread may be between two steps
-  if (replays_always_ || !task_.assignment.spec().limits().empty() || session_.is_full() || session_.is_draining())
+  if (replays_always_ || !link_->assignment().spec().limits().empty() || link_->is_full() || link_->is_draining())
     return {};
   milliseconds longest{0};
   milliseconds shortest = linger;
@@ -153,13 +153,13 @@ milliseconds replayer::patience(const std::vector<entry_key>& keys, bool needs_a
 
 void replayer::poll(lock_type& lock, time_point until) {
   v1::GetJournalRequest request;
-  request.set_task_id(task_.assignment.task_id());
+  request.set_task_id(link_->assignment().task_id());
   request.set_after(copy_.known_number());
   request.set_only_closed(true);
   const auto left = std::chrono::ceil<milliseconds>(until - std::chrono::steady_clock::now());
   request.set_wait_ms(std::max<std::int64_t>(left.count(), 1));
   lock.unlock();
-  const auto page = session_.read_journal(request);
+  const auto page = link_->read(request);
   if (!page) std::this_thread::sleep_for(poll_pause);  // the suspension finds out what is wrong
   lock.lock();
   if (page) copy_.add(page->journal());

@@ -12,13 +12,45 @@ namespace {
 /// How much longer than its wait a poll may take.
 constexpr milliseconds poll_allowance{1'000};
 
+class session_link final : public durable::attempt_link {
+ public:
+  session_link(worker_session& session, const running_task_ptr& task)
+      : session_(session), task_(*task), shared_(task) {}
+
+  [[nodiscard]] const v1::TaskAssignment& assignment() const override { return task_.assignment; }
+  std::vector<v1::TaskResultItem> ask(std::vector<v1::TaskReport> reports) override {
+    return session_.ask(shared_.lock(), std::move(reports));
+  }
+  result<v1::GetJournalResponse> read(const v1::GetJournalRequest& request) override {
+    return session_.read_journal(request);
+  }
+  void log(std::string_view text) override {
+    session_.report_log(shared_.lock(), v1::TaskLogChunk::STREAM_STDERR, text);
+  }
+  [[nodiscard]] bool is_draining() const override { return session_.is_draining(); }
+  [[nodiscard]] bool is_full() const override { return session_.is_full(); }
+  [[nodiscard]] bool is_over() const override { return task_.cause != stop_cause::none; }
+  [[nodiscard]] std::stop_token stop_token() const override { return task_.stop.get_token(); }
+  [[nodiscard]] bool may_know_stop() const override { return task_.may_know_stop; }
+  [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override {
+    const std::int64_t number = task_.cancel_pending_at;
+    return number < 0 ? std::nullopt : std::optional{static_cast<std::uint32_t>(number)};
+  }
+
+ private:
+  worker_session& session_;
+  const running_task& task_;  // owns the replayer, and so this link
+  std::weak_ptr<running_task> shared_;
+};
+
 }  // namespace
 
 durable::replayer& worker_session::journal_of(const running_task_ptr& task) {
   if (durable::replayer* known = task->journal) return *known;
   const std::lock_guard lock(task->journal_mutex);
   if (!task->journal_owner) {
-    task->journal_owner = std::make_shared<durable::replayer>(*this, task, options_.replay_always);
+    task->journal_owner =
+        std::make_shared<durable::replayer>(std::make_unique<session_link>(*this, task), options_.replay_always);
     task->journal = task->journal_owner.get();
   }
   return *task->journal_owner;

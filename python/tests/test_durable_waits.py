@@ -100,14 +100,14 @@ def test_a_draining_worker_hands_a_function_over_at_its_next_step(scene):
 def test_a_suspension_cannot_be_caught_and_finally_runs_its_step_at_the_true_end(scene):
     @scene.task
     def function(ctx):
-        try:
-            with suppress(Exception):
-                yield ctx.signal("go")
-            scene.note("woken")
-        finally:
-            with suppress(Suspended):
+        with suppress(Suspended):
+            try:
+                with suppress(Exception):
+                    yield ctx.signal("go")
+                scene.note("woken")
+            finally:
                 yield ctx.step("cleanup", scene.note, "cleanup")
-            return "returned"  # noqa: B012 - this must not end a suspended task
+        return "returned"
 
     scene.work()
     handle = function.submit()
