@@ -63,6 +63,8 @@ def do_plans(api: Connection) -> str:
     api.ask("GetStepInputs", task_id=status["steps"][1]["task_id"])
     api.ask("ControlPlan", {"expected_revision": status["plan"]["revision"]}, plan_id=plan, action="pause")
     api.ask("ListPlans", state="paused", created_after="1h", name_contains="P")
+    done = api.ask("CreatePlan", {"document": {"steps": [{"name": "a", "task": {}}]}})["plan_id"]
+    api.ask("RerunPlan", {"from_steps": ["a"]}, plan_id=done)
     return str(plan)
 
 

@@ -281,6 +281,17 @@ def try_conditions(trial):
         replays = [trial.ask(operation, body, headers={"Idempotency-Key": "k"})["is_replay"] for _ in range(2)]
         assert replays == [False, True]
         trial.prove(operation, "Idempotency-Key")
+    file = {"file": {"name": "keyed.yaml", "text": "name: keyed\nsteps: [{name: a, wait: 1ms}]\n"}}
+    trial.ask("DefinePlan", file)
+    done = trial.plan("done", {"name": "a", "task": {}})
+    for operation, body, fields in (
+        ("SubmitPlanFile", file, {}),
+        ("RunDefinition", {}, {"name": "keyed"}),
+        ("RerunPlan", {"all": True}, {"plan_id": done}),
+    ):
+        once = {"Idempotency-Key": operation}
+        assert [trial.ask(operation, body, headers=once, **fields)["is_replay"] for _ in range(2)] == [False, True]
+        trial.prove(operation, "Idempotency-Key")
 
 
 def try_waits(trial):
