@@ -277,3 +277,17 @@ def test_a_restored_copy_lacks_the_bytes_and_removes_nothing_until_it_adopts_the
         assert len(objects_in(store)) == 1
         rig.ctl("file", "adopt")
         eventually(lambda: not objects_in(store), "the store is empty")
+
+
+def test_a_definition_and_a_schedule_take_a_file_as_a_parameter(shared, tmp_path):
+    (tmp_path / "source").write_text("given\n")
+    plan = shared.write_plan("""params: {source: {required: true}}
+steps:
+  - {name: show, run: cat in, files: {in: "${{ params.source }}"}}""")
+    parameter = ("-p", f"source=@{tmp_path}/source")
+    shared.ctl("plan", "define", plan)
+    run = shared.ctl("plan", "run", "test", *parameter).split()[0]
+    shared.wait(run)
+    assert shared.ctl("task", "outputs", f"{run}/show") == "given\n"
+    shared.ctl("schedule", "create", "files", "--every", "1d", "--plan", plan, *parameter)
+    assert shared.ctl("file", "put", tmp_path / "source").strip() in shared.ctl("-o", "json", "schedule", "show", "files")

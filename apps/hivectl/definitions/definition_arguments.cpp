@@ -32,13 +32,15 @@ std::string versioned_name(const std::string& name, std::uint32_t version) {
 }
 
 result<v1::DefinitionCall> read_definition_call(client& connection, const std::string& text,
-                                                const std::vector<std::string>& parameters) {
+                                                std::vector<std::string> parameters, const file_uploader& upload) {
   auto call = parse_definition_name(text);
   if (!call || parameters.empty()) return call;
   const auto stored = connection.get_definition(call->name(), call->version());
   if (!stored) return stored.failure();
+  packed_plan plan{stored->document()};
+  if (const auto sent = upload_file_parameters(upload, parameters, plan); !sent) return sent.failure();
   v1::PlanDocument head;
-  *head.mutable_parameters() = stored->document().parameters();
+  *head.mutable_parameters() = plan.head().parameters();
   if (const auto set = set_parameters(parameters, head); !set) return set.failure();
   call->set_arguments(head.arguments());
   *call->mutable_number_spellings() = head.number_spellings();

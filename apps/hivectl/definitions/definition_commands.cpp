@@ -89,7 +89,8 @@ result<int> define_file(const session& context, client& connection, const defini
 }
 
 result<int> start_definition(const session& context, client& connection, const definition_options& options) {
-  const auto call = read_definition_call(connection, options.name, options.parameters);
+  const auto call =
+      read_definition_call(connection, options.name, options.parameters, uploader_of(connection, options.is_dry_run));
   if (!call) return call.failure();
   v1::RunDefinitionRequest request;
   request.set_name(call->name());
@@ -260,7 +261,9 @@ void add_run(CLI::App& plans, session& context) {
   const auto [command, options] = add_definition_command(
       plans, context, "run", "Start a plan from a definition and print the plan's id.", start_definition);
   command.add_option("name", options.name, "Definition, as NAME or NAME@VERSION")->required();
-  command.add_option("-p,--param", options.parameters, "Set a plan parameter, as NAME=VALUE; repeatable")
+  command
+      .add_option("-p,--param", options.parameters,
+                  "Set a plan parameter, as NAME=VALUE, or NAME=@PATH for a file; repeatable")
       ->allow_extra_args(false);
   command
       .add_option("--target", options.targets,

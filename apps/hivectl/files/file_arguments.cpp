@@ -65,13 +65,6 @@ std::set<std::string> parameters_used_as_files(const packed_plan& plan) {
   return names;
 }
 
-result<v1::FileRef> upload(session& context, const std::string& path, bool is_dry_run) {
-  if (is_dry_run) return file_client::reference_of(path);
-  const auto connection = context.connection();
-  if (!connection) return error{errc::invalid_argument, "cannot upload " + path + " with these settings", "--param"};
-  return file_client{*connection}.put(path, shown_transfer());
-}
-
 }  // namespace
 
 transfer_options shown_transfer() {
@@ -115,8 +108,21 @@ result<std::string> find_tree(client& connection, const std::string& text) {
                "FILE"};
 }
 
-result<void> upload_file_parameters(session& context, std::vector<std::string>& given, packed_plan& plan,
-                                    bool is_dry_run) {
+file_uploader uploader_of(const client& connection, bool is_dry_run) {
+  if (is_dry_run) return file_client::reference_of;
+  return [files = file_client{connection}](const std::string& path) { return files.put(path, shown_transfer()); };
+}
+
+file_uploader uploader_of(session& context, bool is_dry_run) {
+  if (is_dry_run) return file_client::reference_of;
+  return [&context](const std::string& path) -> result<v1::FileRef> {
+    const auto connection = context.connection();
+    if (!connection) return error{errc::invalid_argument, "cannot upload " + path + " with these settings", "--param"};
+    return uploader_of(*connection, /*is_dry_run=*/false)(path);
+  };
+}
+
+result<void> upload_file_parameters(const file_uploader& upload, std::vector<std::string>& given, packed_plan& plan) {
   std::optional<std::set<std::string>> used;
   for (v1::PlanParameter& parameter : *plan.head().mutable_parameters()) {
     const std::string start = parameter.name() + "=@";
@@ -127,7 +133,7 @@ result<void> upload_file_parameters(session& context, std::vector<std::string>& 
       if (used->contains(parameter.name())) parameter.set_type(v1::PlanParameter::TYPE_OBJECT);
     }
     if (core::type_of(parameter) != v1::PlanParameter::TYPE_OBJECT) continue;
-    const auto file = upload(context, text->substr(start.size()), is_dry_run);
+    const auto file = upload(text->substr(start.size()));
     if (!file) return file.failure();
     *text = parameter.name() + "=" + to_json_reference(*file);
   }

@@ -75,14 +75,17 @@ result<void> set_policies(const set_schedule_options& options, v1::ScheduleSpec&
 }
 
 /// A CronWorkflow also gives times and policies, which the options then override.
-result<void> set_plan(const set_schedule_options& options, v1::ScheduleSpec& spec, std::vector<v1::Limit>& locks) {
+result<void> set_plan(const set_schedule_options& options, const file_uploader& upload, v1::ScheduleSpec& spec,
+                      std::vector<v1::Limit>& locks) {
   if (options.has_task_options)
     return error{errc::invalid_argument, "cannot be combined with a command or task options", "--plan"};
   v1::ScheduleSpec imported;
   auto source = read_plan_source(options.plan_file, options.source, &imported);
   if (!source) return source.failure();
   print_plan_warnings(source->plan, options.source);
-  if (const auto set = set_parameters(options.parameters, source->plan.head()); !set) return set.failure();
+  std::vector<std::string> values = options.parameters;
+  if (auto sent = upload_file_parameters(upload, values, source->plan); !sent) return sent;
+  if (const auto set = set_parameters(values, source->plan.head()); !set) return set.failure();
   if (!imported.cron().empty()) {
     spec.clear_cron();
     spec.clear_time_zone();
@@ -109,11 +112,12 @@ result<void> set_task(const set_schedule_options& options, v1::ScheduleSpec& spe
   return {};
 }
 
-result<void> set_definition(client& connection, const set_schedule_options& options, v1::ScheduleSpec& spec) {
+result<void> set_definition(client& connection, const set_schedule_options& options, const file_uploader& upload,
+                            v1::ScheduleSpec& spec) {
   if (options.definition.empty()) return {};
   if (options.has_task_options || !options.plan_file.empty())
     return error{errc::invalid_argument, "cannot be combined with --plan, a command or task options", "--definition"};
-  auto call = read_definition_call(connection, options.definition, options.parameters);
+  auto call = read_definition_call(connection, options.definition, options.parameters, upload);
   if (!call) return call.failure();
   *spec.mutable_definition() = *std::move(call);
   spec.clear_task();
@@ -121,10 +125,11 @@ result<void> set_definition(client& connection, const set_schedule_options& opti
   return {};
 }
 
-result<void> set_all(const set_schedule_options& options, v1::ScheduleSpec& spec, std::vector<v1::Limit>& locks) {
+result<void> set_all(const set_schedule_options& options, const file_uploader& upload, v1::ScheduleSpec& spec,
+                     std::vector<v1::Limit>& locks) {
   spec.set_name(options.name);
   if (options.definition.empty()) {
-    if (auto set = options.plan_file.empty() ? set_task(options, spec) : set_plan(options, spec, locks); !set)
+    if (auto set = options.plan_file.empty() ? set_task(options, spec) : set_plan(options, upload, spec, locks); !set)
       return set;
   }
   if (auto set = set_times(options.times, spec); !set) return set;
@@ -233,8 +238,10 @@ int set_schedule(session& context, const set_schedule_options& options) {
   v1::SetScheduleRequest request;
   request.set_is_new(options.is_new);
   request.set_is_dry_run(options.is_dry_run);
+  const file_uploader upload = uploader_of(context, options.is_dry_run);
   if (options.is_new) {  // what is wrong here needs no node
-    if (const auto set = set_all(options, *request.mutable_spec(), locks); !set) return fail(context, set.failure());
+    if (const auto set = set_all(options, upload, *request.mutable_spec(), locks); !set)
+      return fail(context, set.failure());
   }
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
@@ -243,9 +250,10 @@ int set_schedule(session& context, const set_schedule_options& options) {
     if (!known) return fail(context, known.failure());
     request.mutable_spec()->Swap(known->mutable_schedule()->mutable_spec());
     request.set_expected_revision(known->schedule().revision());
-    if (const auto set = set_all(options, *request.mutable_spec(), locks); !set) return fail(context, set.failure());
+    if (const auto set = set_all(options, upload, *request.mutable_spec(), locks); !set)
+      return fail(context, set.failure());
   }
-  if (const auto set = set_definition(*connection, options, *request.mutable_spec()); !set)
+  if (const auto set = set_definition(*connection, options, upload, *request.mutable_spec()); !set)
     return fail(context, set.failure());
   if (options.is_dry_run) locks.clear();
   if (const auto provided = provide_locks(*connection, locks); !provided) return fail(context, provided.failure());
