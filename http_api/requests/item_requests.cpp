@@ -5,6 +5,7 @@
 #include <google/protobuf/descriptor.h>
 #include <nlohmann/json.hpp>
 
+#include "base/file_tree.hpp"
 #include "base/trace_context.hpp"
 #include "hive/v1/status.pb.h"
 #include "http_api/requests/conditions.hpp"
@@ -163,7 +164,8 @@ result<operation_request> make_request(const schema::operation& what, const api_
                                        const request_limits& limits, schema::read_options options) {
   operation_request made{new_message(*what.request), false, nullptr};
   set_defaults(*made.message);
-  options.bytes_max = limits.message_bytes_max;
+  const bool is_listing = what.request == v1::AddTreeRequest::descriptor();
+  options.bytes_max = is_listing ? listing_bytes_max : limits.message_bytes_max;
   const auto* const item = message_item(what);
   if (takes_list(what) && begins_list(call.request.body)) {
     made.is_list = true;

@@ -154,7 +154,10 @@ def test_items_are_the_files_of_a_folder_and_their_outputs_are_gathered_in_order
         files: {in: "${{ item }}"}
         run: tr a-z A-Z < in > up.txt; echo ${{ item.path }}
         outputs: {up: up.txt}
-      - {name: join, needs: each, run: 'ls p/*/*; wc -l < "$HIVE_INPUTS_DIR/each.jsonl"', files: {p: "${{ steps.each.files.up }}"}}""")
+      - name: join
+        needs: each
+        files: {p: "${{ steps.each.files.up }}"}
+        run: ls p/*/*; wc -l < $HIVE_INPUTS_DIR/each.jsonl""")
     assert set(states(steps).values()) == {"completed"}
     assert shared.ctl("task", "outputs", f"{plan}/each") == "a\ns/b\nt\n"
     assert shared.ctl("task", "outputs", f"{plan}/each", "--file", "up") == "A\nB\nC\n"
@@ -290,4 +293,5 @@ steps:
     shared.wait(run)
     assert shared.ctl("task", "outputs", f"{run}/show") == "given\n"
     shared.ctl("schedule", "create", "files", "--every", "1d", "--plan", plan, *parameter)
-    assert shared.ctl("file", "put", tmp_path / "source").strip() in shared.ctl("-o", "json", "schedule", "show", "files")
+    tree = shared.ctl("file", "put", tmp_path / "source").strip()
+    assert tree in shared.ctl("-o", "json", "schedule", "show", "files")

@@ -12,7 +12,11 @@ steps:
     run: echo build >> $RUNS; echo ${{ params.word }} > app; echo ${{ params.noise }} >&2
     outputs: {app: app}
     cache: {ttl: 1h}
-  - {name: test, needs: build, run: "echo test >> $RUNS; cat app", files: {app: "${{ steps.build.files.app }}"}, cache: true}
+  - name: test
+    needs: build
+    files: {app: "${{ steps.build.files.app }}"}
+    run: echo test >> $RUNS; cat app
+    cache: true
 """
 
 
