@@ -75,7 +75,9 @@ result<void> marked_store::check_reachable() {
 
 result<void> marked_store::adopt() {
   const auto written = store_.put(mark_name, core::read_file_ledger(*context_.store->read()).mark());
-  return written ? (was_reachable_ = false, check_reachable()) : note_failure(written.failure());
+  if (!written) return note_failure(written.failure());
+  was_reachable_ = false;
+  return check_reachable();
 }
 
 result<void> marked_store::put(const v1::ChangeFiles::Object& object, std::string_view bytes) {

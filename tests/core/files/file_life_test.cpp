@@ -248,8 +248,12 @@ TEST_CASE("plans with equal steps and items all end, and leave no file, whatever
     std::swap(held[random() % held.size()], held.back());
     v1::TaskReport said = held.back();
     held.pop_back();
-    if (does_fail) said.mutable_failed();
-    does_fail ? on.say(said) : on.complete_with(said, on.upload(std::to_string(random() % 3)));
+    if (does_fail) {
+      said.mutable_failed();
+      on.say(said);
+    } else {
+      on.complete_with(said, on.upload(std::to_string(random() % 3)));
+    }
   };
   for (int i = 0; i < 120; ++i) {
     if (!plans.empty()) on.plan = plans[random() % plans.size()];
@@ -268,7 +272,10 @@ TEST_CASE("plans with equal steps and items all end, and leave no file, whatever
     if (choice == 6 || choice == 7) lease_all();
     if (choice > 7 && !held.empty()) end_one(choice == 8);
   }
-  for (const std::uint64_t id : plans) on.plan = id, on.resume();
+  for (const std::uint64_t id : plans) {
+    on.plan = id;
+    on.resume();
+  }
   for (on.tick_all(), lease_all(); !held.empty(); on.tick_all(), lease_all()) end_one(false);
   for (const std::uint64_t id : plans) {
     on.plan = id;
