@@ -1,3 +1,4 @@
+#include <cstdlib>
 #include <random>
 
 #include "base/file_tree.hpp"
@@ -134,7 +135,7 @@ TEST_CASE_METHOD(file_fixture, "a task, a plan's argument and a schedule each ke
   v1::TaskSpec spec;
   spec.set_type("t");
   *spec.add_files() = upload("of the task");
-  create_task("single", spec);
+  const std::uint64_t single = create_task("single", spec);
   v1::PlanDocument made = document({{"a"}});
   made.add_parameters()->set_name("source");
   made.set_arguments(R"({"source":)" + to_json_reference(upload("of the plan")) + "}");
@@ -148,6 +149,7 @@ TEST_CASE_METHOD(file_fixture, "a task, a plan's argument and a schedule each ke
   applied(set);
   pass(2 * file_hold_ms);
   CHECK(totals().trees() == 3);
+  ids["single"] = single;
   cancel_step("single");
   cancel();
   pass(8 * file_hold_ms);
@@ -231,9 +233,10 @@ TEST_CASE_METHOD(file_fixture, "a cache key depends on the work, not on names, l
 }
 
 TEST_CASE("plans with equal steps and items all end, and leave no file, whatever happens to them") {
-  const unsigned seed = GENERATE(range(0U, 6U));
+  const char* const asked = std::getenv("HIVE_PROPERTY_SEQUENCES");
+  const unsigned long seed = GENERATE_COPY(range(0UL, asked != nullptr ? std::stoul(asked) : 6UL));
   INFO("seed " << seed);
-  std::mt19937 random{seed};
+  std::mt19937_64 random{seed};
   file_fixture on;
   std::vector<std::uint64_t> plans;
   std::vector<v1::TaskReport> held;
