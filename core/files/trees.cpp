@@ -170,6 +170,8 @@ v1::Outcome want_pieces(context& on, const v1::ChangeFiles& command) {
 
 v1::Outcome note_stored(context& on, const v1::ChangeFiles::Object& object) {
   if (!is_sha256_hex(object.hash())) return refuse(invalid("hash", "must be 64 lower-case hexadecimal digits"));
+  if (object.generation() > read_file_ledger(on.tables).generations())
+    return refuse(invalid("generation", "has not been handed out"));
   v1::Outcome outcome;
   auto piece = read_piece(on.tables, object.hash());
   if (!piece || piece->generation() != object.generation()) {  // its hold ended during the upload
