@@ -137,7 +137,7 @@ std::optional<started_item> item_source::start_next() {
     const auto [index, was] = take_next();
     const task_id id{array_.id + index};
     array_.row.set_under_way(array_.row.under_way() + 1);
-    on_.tables.put(table::array_item, item_key(array_.id, item_kind::under_way, index), {});
+    on_.tables.insert(table::array_item, item_key(array_.id, item_kind::under_way, index), {});
 
     started_item started{id, was ? require_step(on_, id) : new_item(on_, array_.id, head_, has_attempt_rules_),
                          common_};

@@ -9,6 +9,7 @@
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/machine/event_writer.hpp"
+#include "core/machine/row_caches.hpp"
 #include "core/machine/rules.hpp"
 #include "core/tables/noted_transaction.hpp"
 
@@ -94,6 +95,7 @@ struct machine::state : machine_state {
   std::optional<std::string> failed_at;
   bool skips_digest = false;
   event_writer events;
+  row_caches caches;
 
   /// Makes table::event follow a command that has succeeded. `before`: the numbers as they were before it.
   void store_events(const meta_values& before, effects& out, table_transaction& tables, content_hash* digest) {
@@ -108,6 +110,7 @@ struct machine::state : machine_state {
 machine::machine(core_limits limits, std::uint16_t shard) : state_(std::make_unique<state>()) {
   state_->limits = state_->given_limits = limits;
   state_->shard = shard;
+  state_->rows = &state_->caches;
   state_->meta.signatures_counted = 1;  // from the first task on
 }
 machine::~machine() = default;

@@ -5,7 +5,10 @@
 
 #include "base/utf8.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/machine/row_caches.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/serialize.hpp"
+#include "core/records/spec_rows.hpp"
 #include "core/tasks/annotations.hpp"
 #include "core/time/retention.hpp"
 
@@ -39,28 +42,34 @@ bool read_message(const table_reader& tables, table where, std::string_view at,
 }
 
 void put_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message) {
-  message.SerializeToString(&on.state.scratch);
+  serialize(message, on.state.scratch);
   on.tables.put(where, at, on.state.scratch);
 }
 
 void append_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message) {
-  message.SerializeToString(&on.state.scratch);
+  serialize(message, on.state.scratch);
   on.tables.append(where, at, on.state.scratch);
 }
 
 void insert_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message) {
-  message.SerializeToString(&on.state.scratch);
+  serialize(message, on.state.scratch);
   on.tables.insert(where, at, on.state.scratch);
 }
 
 void replace_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message) {
-  message.SerializeToString(&on.state.scratch);
+  serialize(message, on.state.scratch);
   on.tables.replace(where, at, on.state.scratch);
 }
 
 std::optional<v1::TaskStatus> load_status(const context& on, task_id id) {
-  std::optional<v1::TaskStatus> status{std::in_place};
-  if (!read_message(on.tables, table::task_status, key{}.u64(id.value), *status)) status.reset();
+  std::optional<v1::TaskStatus> status;
+  const auto row = on.tables.get(table::task_status, key{}.u64(id.value));
+  if (!row) return status;
+  if (const v1::TaskStatus* const kept = on.state.rows->find_status(id.value, *row)) {
+    status.emplace(*kept);
+  } else {
+    parse(table::task_status, *row, status.emplace());
+  }
   return status;
 }
 
@@ -69,14 +78,15 @@ void store_status(context& on, task_id id, const v1::TaskStatus& status) {
   if (on.has_level_20() && status.updated_unix_ms() != on.now) {
     v1::TaskStatus updated = status;
     updated.set_updated_unix_ms(on.now);
-    return put_message(on, table::task_status, key{}.u64(id.value), updated);
+    return store_status(on, id, updated);
   }
   put_message(on, table::task_status, key{}.u64(id.value), status);
+  // The rules read a step's status several times. Any other they read once, which does not repay the copy.
+  if (status.plan_id() != 0 && status.array_id() == 0) on.state.rows->keep_status(id.value, on.state.scratch, status);
 }
 
 void insert_status(context& on, task_id id, const v1::TaskStatus& status) {
-  status.SerializeToString(&on.state.scratch);
-  on.tables.insert(table::task_status, key{}.u64(id.value), on.state.scratch);
+  insert_message(on, table::task_status, key{}.u64(id.value), status);
 }
 
 namespace {
@@ -84,15 +94,12 @@ namespace {
 /// Smaller ones take less than a row of their own would.
 constexpr std::size_t apart_bytes_min = 512;
 
-v1::TaskSpec required(std::optional<v1::TaskSpec>&& spec, task_id id) {
-  if (!spec) throw table_error(errc::data_loss, to_string(id) + " has no spec");
-  return *std::move(spec);
-}
+[[noreturn]] void throw_no_spec(task_id id) { throw table_error(errc::data_loss, to_string(id) + " has no spec"); }
 
 /// The row of a spec, into the scratch buffer. True: a mark stands in the place of its payload.
 bool serialize_spec(context& on, const v1::TaskSpec& spec) {
   std::string& row = on.state.scratch;
-  spec.SerializeToString(&row);
+  serialize(spec, row);
   if (spec.payload().size() < apart_bytes_min || !on.has_level_19()) return false;
   const std::string_view payload = views::find_payload(row);
   row.replace(static_cast<std::size_t>(payload.data() - row.data()), payload.size(), views::payload_mark);
@@ -101,10 +108,16 @@ bool serialize_spec(context& on, const v1::TaskSpec& spec) {
 
 }  // namespace
 
-v1::TaskSpec require_spec(const context& on, task_id id) { return required(views::read_spec(on.tables, id.value), id); }
+v1::TaskSpec require_spec(const context& on, task_id id) {
+  v1::TaskSpec spec;
+  if (!views::read_spec_into(on.tables, id.value, spec)) throw_no_spec(id);
+  return spec;
+}
 
 v1::TaskSpec require_spec_without_payload(const context& on, task_id id) {
-  return required(views::read_spec_without_payload(on.tables, id.value), id);
+  auto spec = views::read_spec_without_payload(on.tables, id.value);
+  if (!spec) throw_no_spec(id);
+  return *std::move(spec);
 }
 
 void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {

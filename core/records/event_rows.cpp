@@ -6,6 +6,7 @@
 #include <google/protobuf/wire_format_lite.h>
 
 #include "core/records/event_row_format.hpp"
+#include "core/records/serialize.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::core {
@@ -32,11 +33,18 @@ void set_numbers(v1::Event& event, std::uint64_t seq, const event_numbers& numbe
   task.set_total_ms(static_cast<std::int64_t>(numbers[4]));
 }
 
-void append_varint(std::string& bytes, std::uint64_t value) {
-  std::array<std::uint8_t, varint_bytes_max> digits{};
-  const auto* const end = google::protobuf::io::CodedOutputStream::WriteVarint64ToArray(value, digits.data());
-  for (const auto* digit = digits.data(); digit != end; ++digit) bytes.push_back(static_cast<char>(*digit));
-}
+/// Collects varints on the stack, so that a row grows once for all of them.
+class varint_list {
+ public:
+  void add(std::uint64_t value) { end_ = google::protobuf::io::CodedOutputStream::WriteVarint64ToArray(value, end_); }
+  [[nodiscard]] std::string_view bytes() const {
+    return {reinterpret_cast<const char*>(bytes_.data()), static_cast<std::size_t>(end_ - bytes_.data())};
+  }
+
+ private:
+  std::array<std::uint8_t, varint_bytes_max*(1 + std::tuple_size_v<event_numbers>)> bytes_{};
+  std::uint8_t* end_ = bytes_.data();
+};
 
 /// Walks through the events of a row of either layout, and parses only those that are asked for.
 class event_row_cursor {
@@ -105,31 +113,36 @@ void split_event::assign(v1::Event& event) {
   const std::uint64_t seq = event.seq();
   numbers = numbers_of(event);
   set_numbers(event, 0, {});
-  event.SerializeToString(&pattern);
+  serialize(event, pattern);
   set_numbers(event, seq, numbers);
 }
 
 bool event_row::add(const split_event& event) {
-  const std::size_t size_before = bytes_.size();
-  if (bytes_.empty()) bytes_.push_back(shared_row_mark);
   std::size_t index = 0;
   while (index < patterns_.size() &&
-         std::string_view{bytes_}.substr(patterns_[index].begin, patterns_[index].size) != event.pattern)
+         std::string_view{bytes_.data() + patterns_[index].begin, patterns_[index].size} != event.pattern)
     ++index;
-  append_varint(bytes_, index);
   const bool is_new = index == patterns_.size();
-  if (is_new) append_varint(bytes_, event.pattern.size());
-  const pattern_place place{bytes_.size(), event.pattern.size()};
-  if (is_new) bytes_ += event.pattern;
+  varint_list head;  // before a new pattern
+  varint_list rest;
+  (is_new ? head : rest).add(index);
+  if (is_new) head.add(event.pattern.size());
   for (std::size_t i = 0; i < last_.size(); ++i) {
     const auto change = static_cast<std::int64_t>(event.numbers[i] - last_[i]);
-    append_varint(bytes_, google::protobuf::internal::WireFormatLite::ZigZagEncode64(change));
+    rest.add(google::protobuf::internal::WireFormatLite::ZigZagEncode64(change));
   }
-  if (size_before != 0 && bytes_.size() > bytes_max) {
-    bytes_.resize(size_before);
+  const std::size_t record_bytes = head.bytes().size() + (is_new ? event.pattern.size() : 0) + rest.bytes().size();
+  if (bytes_.empty()) {
+    bytes_.push_back(shared_row_mark);
+  } else if (bytes_.size() + record_bytes > bytes_max) {
     return false;
   }
-  if (is_new) patterns_.push_back(place);
+  if (is_new) {
+    bytes_ += head.bytes();
+    patterns_.push_back({bytes_.size(), event.pattern.size()});
+    bytes_ += event.pattern;
+  }
+  bytes_ += rest.bytes();
   last_ = event.numbers;
   return true;
 }

@@ -5,6 +5,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "core/records/spec_rows.hpp"
 #include "hive/v1/array.pb.h"
 
 namespace hive::core::views {
@@ -45,15 +46,26 @@ std::string_view find_payload(std::string_view row) {
   return {};
 }
 
-std::optional<v1::TaskSpec> read_spec(const table_reader& tables, std::uint64_t id) {
+bool read_spec_into(const table_reader& tables, std::uint64_t id, v1::TaskSpec& spec) {
   const key at = key{}.u64(id);
   const auto row = tables.get(table::task_spec, at);
-  if (!row) return read_spec_of_item(tables, id);
-  auto spec = parse_record<v1::TaskSpec>(table::task_spec, row);
-  if (!spec->payload().empty() || find_payload(*row) != payload_mark) return spec;
+  if (!row) {
+    auto shared = read_spec_of_item(tables, id);
+    if (shared) spec = *std::move(shared);
+    return shared.has_value();
+  }
+  if (!spec.ParseFromArray(row->data(), static_cast<int>(row->size())))
+    throw table_error(errc::data_loss, "table task_spec: a record cannot be parsed");
+  if (!spec.payload().empty() || find_payload(*row) != payload_mark) return true;
   const auto payload = tables.get(table::task_payload, at);
   if (!payload) throw table_error(errc::data_loss, to_string(task_id{id}) + " has lost its payload");
-  spec->set_payload(payload->data(), payload->size());
+  spec.mutable_payload()->assign(*payload);
+  return true;
+}
+
+std::optional<v1::TaskSpec> read_spec(const table_reader& tables, std::uint64_t id) {
+  std::optional<v1::TaskSpec> spec{std::in_place};
+  if (!read_spec_into(tables, id, *spec)) spec.reset();
   return spec;
 }
 

@@ -246,10 +246,17 @@ const signature_table::ask& signature_table::entry::find_obstacle() const {
                            [&](const ask& left, const ask& right) { return sharers(left) < sharers(right); });
 }
 
+namespace {
+
+/// Not inline: at() runs some 30 times for each task.
+[[noreturn, gnu::noinline]] void throw_no_signature(std::uint32_t id) {
+  throw table_error(errc::data_loss, "signature " + std::to_string(id) + " does not exist");
+}
+
+}  // namespace
+
 const signature_table::entry& signature_table::at(std::uint32_t id) const {
-  if (id == 0 || id > entries_.size()) {
-    throw table_error(errc::data_loss, "signature " + std::to_string(id) + " does not exist");
-  }
+  if (id == 0 || id > entries_.size()) throw_no_signature(id);
   ++visits_;
   return entries_[id - 1];
 }

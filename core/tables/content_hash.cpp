@@ -6,7 +6,11 @@
 #include <array>
 #include <cstddef>
 #include <cstring>
+#include <initializer_list>
 #include <string>
+
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
 
 namespace hive::core {
 namespace {
@@ -32,6 +36,24 @@ void add_message(content_hash& hash, const google::protobuf::MessageLite& messag
   scratch.clear();
   message.AppendToString(&scratch);
   hash.add(scratch);
+}
+
+/// Removes fields from a serialized message, which is cheaper than clearing them in a copy of the message.
+void erase_fields(std::string& message, std::initializer_list<int> numbers) {
+  using google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream in{reinterpret_cast<const std::uint8_t*>(message.data()),
+                                            static_cast<int>(message.size())};
+  std::size_t kept = 0;
+  for (std::size_t begin = 0; const std::uint32_t tag = in.ReadTag();) {
+    if (!WireFormatLite::SkipField(&in, tag)) break;
+    const auto end = static_cast<std::size_t>(in.CurrentPosition());
+    if (std::find(numbers.begin(), numbers.end(), WireFormatLite::GetTagFieldNumber(tag)) == numbers.end()) {
+      if (kept != begin) std::memmove(message.data() + kept, message.data() + begin, end - begin);
+      kept += end - begin;
+    }
+    begin = end;
+  }
+  message.resize(kept);
 }
 
 }  // namespace
@@ -70,14 +92,12 @@ std::uint64_t row_hash_of(std::string_view bytes) {
 }
 
 std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& asked) {
-  v1::TaskSpec content = spec;
-  content.clear_idempotency_key();
-  content.clear_retry();
-  content.clear_trace_parent();  // who asks again does so with another one
-  content.clear_trace_state();
+  std::string scratch = spec.SerializeAsString();
+  // Who asks again does so with another trace.
+  erase_fields(scratch, {v1::TaskSpec::kIdempotencyKeyFieldNumber, v1::TaskSpec::kRetryFieldNumber,
+                         v1::TaskSpec::kTraceParentFieldNumber, v1::TaskSpec::kTraceStateFieldNumber});
   content_hash hash;
-  std::string scratch;
-  add_message(hash, content, scratch);
+  hash.add(scratch);
   add_message(hash, asked, scratch);
   return hash.value();
 }
