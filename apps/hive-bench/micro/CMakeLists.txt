@@ -1,3 +1,7 @@
+# hive_instructions: the workload of scripts/dev/count-instructions.
+hive_program(hive_instructions SOURCES instruction_workload.cpp LINKS hive::core hive::persistence)
+set_target_properties(hive_instructions PROPERTIES EXCLUDE_FROM_ALL ON)
+
 # hive_micro: Google Benchmark micro-benchmarks, so that a regression shows where it is. docs/internals/benchmark-tool.md says more.
 option(HIVE_BENCH "Offer the micro-benchmarks (target hive_micro)" ON)
 find_package(benchmark QUIET)
