@@ -8,6 +8,7 @@
 #include "core/tables/keys.hpp"
 #include "core/workers/assignment_size.hpp"
 #include "tests/actors/fixture.hpp"
+#include "tests/actors/poison.hpp"
 #include "tests/core/model/command_generator.hpp"
 #include "tests/core/model/task_model.hpp"
 #include "tests/temporary_folder.hpp"
@@ -20,7 +21,7 @@ using commitment = entry_maker::commitment;
 v1::Command create_command(const std::string& key = {}) {
   v1::Command command;
   command.mutable_create_task()->mutable_spec()->set_type("noop");
-  command.mutable_create_task()->mutable_spec()->set_idempotency_key(key);
+  test::poison::set_key(*command.mutable_create_task()->mutable_spec(), key);
   return command;
 }
 

@@ -14,6 +14,7 @@
 #include "core/machine/rules_level.hpp"
 #include "tests/actors/failing_store.hpp"
 #include "tests/actors/fixture.hpp"
+#include "tests/actors/poison.hpp"
 #include "tests/temporary_folder.hpp"
 
 namespace hive::test {
@@ -234,7 +235,7 @@ class cluster_fixture : public system_fixture {
     for (int i = 0; i < count; ++i) {
       request.add_specs()->set_type("noop");
       request.mutable_specs(i)->set_title("task " + std::to_string(i));
-      if (!key.empty()) request.mutable_specs(i)->set_idempotency_key(key + std::to_string(i));
+      if (!key.empty()) poison::set_key(*request.mutable_specs(i), key + std::to_string(i));
     }
     return call<v1::CreateTasksResponse>(tasks(id), request);
   }

@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "core/machine/rules_level.hpp"
+#include "tests/actors/poison.hpp"
 #include "tests/actors/replicator/cluster_fixture.hpp"
 #include "tests/actors/replicator/disk_image.hpp"
 #include "tests/core/model/random_source.hpp"
@@ -273,7 +274,7 @@ class random_life : cluster_fixture {
       spec.set_type("noop");
       spec.set_payload(std::to_string(++payloads_) + std::string(padding, ' '));
     }
-    request.mutable_specs(1)->set_idempotency_key("poison " + std::to_string(payloads_));
+    test::poison::set_key(*request.mutable_specs(1), "poison " + std::to_string(payloads_));
     send<v1::CreateTasksResponse>(
         client_, members.at(id).runtime->directory().task_manager, request, [this, request](const auto& made) {
           CHECK(made.items(1).status().code() == v1::ERROR_CODE_INTERNAL);

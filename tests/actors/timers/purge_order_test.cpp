@@ -99,7 +99,7 @@ TEST_CASE_METHOD(purge_order_fixture, "events that a webhook has not received ar
   for (int i = 0; i < 2; ++i) create(500);
   std::vector<std::uint64_t> left{finished(v1::TASK_STATE_FAILED), finished(v1::TASK_STATE_COMPLETED)};
   advance(std::chrono::seconds{121});
-  CHECK(purged_for(100'000 + 2'000 * 60, left).size() == 2);
+  CHECK(purged_for(150'000, left).size() == 2);  // more than one task and the delivered events take
   CHECK(first_event() == undelivered);
   purged_for(10'000, left);
   CHECK(first_event() > undelivered);

@@ -2,6 +2,7 @@
 
 #include "actors/context/peer_network.hpp"
 #include "tests/actors/fixture.hpp"
+#include "tests/actors/poison.hpp"
 #include "tests/temporary_folder.hpp"
 
 namespace hive::test {
@@ -68,7 +69,7 @@ struct writing_node : node_fixture {
         auto& spec = *request->commands.emplace_back().mutable_create_task()->mutable_spec();
         spec.set_type("noop");
         spec.set_title(titles[i]);
-        if (titles[i] == "poison") spec.set_idempotency_key("poison");
+        if (titles[i] == "poison") poison::set_key(spec, "poison");
         self->request(runtime->writer(), caf::infinite, std::move(request))
             .then([&found, i](const ledger_reply_ptr& reply) { found[i] = reply->outcomes.at(0).status(); },
                   [&found, i](const caf::error& failure) { found[i] = to_status(to_error(failure)); });
