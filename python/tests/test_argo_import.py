@@ -71,7 +71,7 @@ def outputs(node, submit):
 
 def test_artifacts_come_from_steps_raw_data_and_the_command_line(outputs, tmp_path):
     (tmp_path / "local").write_text("local\n")
-    made = {"artifacts": [{"name": "the-file", "path": "/work/out.txt", "globalName": "shared"}]}
+    made = {"artifacts": [{"name": "the-file", "path": "/data/out.txt", "globalName": "shared"}]}
     wanted = [
         {"name": "a", "path": "/a/data"},
         {"name": "raw", "path": "/b/data", "raw": {"data": "raw\n"}},
@@ -83,7 +83,7 @@ def test_artifacts_come_from_steps_raw_data_and_the_command_line(outputs, tmp_pa
             call("make", "make"),
             call("use", "use", {}, [{"name": "a", "from": "{{steps.make.outputs.artifacts.the-file}}"}]),
         ),
-        shell("make", "echo made > /work/out.txt", outputs=made),
+        shell("make", "echo made > /data/out.txt", outputs=made),
         shell("use", "cat /a/data {{inputs.artifacts.raw.path}} /c /d", inputs={"artifacts": wanted}),
     ]
     assert outputs(workflow(templates), "-p", f"remote=@{tmp_path}/local")("use") == "made\nraw\nlocal\nmade\n"

@@ -19,7 +19,7 @@ const textOf = (node: Node, text: string): JsonText => text.slice(node.offset, n
 
 function keepText(record: Record<string, unknown>, tree: Node, text: string, [name, ...rest]: string[]) {
   if (name === "*") {
-    for (const [at, item] of tree.type === "array" ? tree.children!.entries() : []) keepText(record[at] as Record<string, unknown>, item, text, rest);
+    for (const [at, item] of (tree.type === "array" && tree.children?.entries()) || []) keepText(record[at] as Record<string, unknown>, item, text, rest);
     return;
   }
   const node = findNodeAtLocation(tree, [name]);
@@ -39,7 +39,7 @@ export function parseResponse(text: string): unknown {
 export const itemsOf = (list: JsonText): JsonText[] => (parseTree(list)?.children ?? []).map((item) => textOf(item, list));
 
 /** The members of a JSON object. */
-export const membersOf = (object: JsonText): [string, JsonText][] => (parseTree(object)?.children ?? []).map(({ children }) => [children![0].value, textOf(children![1], object)]);
+export const membersOf = (object: JsonText): [string, JsonText][] => (parseTree(object)?.children ?? []).map(({ children = [] }) => [children[0].value, textOf(children[1], object)]);
 
 /** Returns `text` if it is one JSON value, and throws an error that names `field` if not. */
 export function checkJson(field: string, text: string): JsonText {

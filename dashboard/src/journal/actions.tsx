@@ -62,14 +62,15 @@ function RerunForm({ id, from, close }: { id: string; from?: JournalKey; close: 
     go(`/tasks/${started.task_id}`);
   };
   const kept = preview.data?.kept.slice(0, keptShownMax) ?? [];
-  const rest = (preview.data?.kept_count ?? 0) - kept.length;
+  const keptCount = preview.data?.kept_count ?? 0;
+  const rest = keptCount - kept.length;
   return (
     <Form label="Start the rerun" onSubmit={submit} buttons={<Back onClick={close} />}>
       <p>A new task starts {from ? `at ${nameOf(from)}` : "from the beginning"}. This task stays as it is.</p>
       {!preview.data && <Missing problem={preview.problem} />}
       {kept.length > 0 && (
         <p>
-          It keeps {plural(preview.data!.kept_count, "entry", "entries")}: {kept.map(nameOf).join(", ")}
+          It keeps {plural(keptCount, "entry", "entries")}: {kept.map(nameOf).join(", ")}
           {rest > 0 && ` and ${count(rest)} more`}.
         </p>
       )}

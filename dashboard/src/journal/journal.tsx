@@ -4,8 +4,8 @@ import { now } from "../api/live";
 import { useRead } from "../api/query";
 import { isFinal, type Task } from "../api/types";
 import type { JournalEntry } from "../api/workflow_types";
-import { TaskLink, WorkerLink } from "../parts/links";
-import { Facts, Json, Missing } from "../parts/page";
+import { WorkerLink } from "../parts/links";
+import { Code, Facts, Json, Missing } from "../parts/page";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { duration, plural } from "../parts/text";
@@ -15,7 +15,7 @@ import { fullNameOf, nameOf, readEntries, readPage, stateOf } from "./entries";
 
 const approvalsMax = 10;
 
-const Child = ({ entry }: { entry: JournalEntry }) => (entry.is_plan ? <a href={`plans/${entry.child_task_id}`}>child plan</a> : <TaskLink id={entry.child_task_id!}>child task</TaskLink>);
+const Child = ({ entry }: { entry: JournalEntry }) => (entry.is_plan ? <a href={`plans/${entry.child_task_id}`}>child plan</a> : <a href={`tasks/${entry.child_task_id}`}>child task</a>);
 
 function Note({ entry }: { entry: JournalEntry }) {
   if (entry.child_task_id) return <Child entry={entry} />;
@@ -49,7 +49,7 @@ function Details({ task, entry }: { task: Task; entry: JournalEntry }) {
         ]}
       />
       {entry.message && entry.outcome !== "completed" && <p class="problem">{[entry.error?.type, entry.message].filter(Boolean).join(": ")}</p>}
-      {entry.error?.traceback && entry.outcome !== "completed" && <pre tabIndex={0}>{entry.error.traceback}</pre>}
+      {entry.error?.traceback && entry.outcome !== "completed" && <Code text={entry.error.traceback} />}
       {value !== undefined && <Json text={value} />}
     </section>
   );

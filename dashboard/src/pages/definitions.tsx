@@ -6,7 +6,7 @@ import { get, queryOf, request } from "../api/request";
 import type { Definition, DefinitionRun, Parameter } from "../api/workflow_types";
 import { useFields } from "../parts/address";
 import { Back, DialogButton, Form } from "../parts/form";
-import { Facts, Missing, Page } from "../parts/page";
+import { Code, Facts, Missing, Page } from "../parts/page";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { count } from "../parts/text";
@@ -128,7 +128,7 @@ export function DefinitionPage({ name }: { name: string }) {
       {version.source && (
         <section>
           <h2>Plan file</h2>
-          <pre tabIndex={0}>{version.source}</pre>
+          <Code text={version.source} />
         </section>
       )}
     </Page>

@@ -18,7 +18,7 @@ async function downloadWithToken(route: string, name: string) {
 }
 
 function Download({ tree, path, name }: { tree: string; path?: string; name: string }) {
-  const fileName = (path ?? name).split("/").pop()!;
+  const fileName = (path ?? name).replace(/^.*\//s, "");
   const route = `/files/${tree}/content${queryOf({ path, name: fileName })}`;
   const press = (event: Event) => {
     if (!readToken()) return;

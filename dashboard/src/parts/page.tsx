@@ -52,7 +52,10 @@ export const Facts = ({ facts }: { facts: [string, ComponentChildren][] }) => (
   </dl>
 );
 
-export const Json = ({ text }: { text: JsonText }) => <pre tabIndex={0}>{useMemo(() => indentJson(text), [text])}</pre>;
+/** Preformatted text. It takes the focus, so that a keyboard can scroll it. */
+export const Code = ({ text }: { text: string }) => <pre tabIndex={0}>{text}</pre>;
+
+export const Json = ({ text }: { text: JsonText }) => <Code text={useMemo(() => indentJson(text), [text])} />;
 
 /** Views of one thing beside each other; which one is open stands in the address. */
 export function Tabs({ names, open, onOpen }: { names: Record<string, string>; open: string; onOpen: (key: string) => void }) {

@@ -23,7 +23,7 @@ export function argumentsOf(parameters: Parameter[], edits: Edits): JsonText {
 export const parametersOf = (given: JsonText = "{}"): Parameter[] => membersOf(given).map(([name, value]) => ({ name, type: value.startsWith('"') ? "string" : undefined, default_value: value }));
 
 function Field({ parameter, text, onEdit }: { parameter: Parameter; text: string; onEdit: (text: string) => void }) {
-  const shared = { value: text, required: parameter.is_required, onInput: (event: { currentTarget: { value: string } }) => onEdit(event.currentTarget.value) };
+  const shared = { id: `parameter-${parameter.name}`, value: text, required: parameter.is_required, onInput: (event: { currentTarget: { value: string } }) => onEdit(event.currentTarget.value) };
   const choices = choicesOf(parameter).map((one) => textOf(parameter, one));
   if (choices.length > 0)
     return (
@@ -42,7 +42,7 @@ function Field({ parameter, text, onEdit }: { parameter: Parameter; text: string
 export const ParameterFields = ({ parameters, edits, onEdit }: { parameters: Parameter[]; edits: Edits; onEdit: (edits: Edits) => void }) => (
   <>
     {parameters.map((one) => (
-      <label key={one.name}>
+      <label key={one.name} for={`parameter-${one.name}`}>
         <span>
           {one.name} <small class="quiet">{[one.type ?? "JSON", one.is_required && "required", one.description].filter(Boolean).join(" · ")}</small>
         </span>
