@@ -13,7 +13,7 @@ from file_stores import FolderStore, SeaweedStore
 from waiting_for import eventually
 
 COUNT = int(os.environ.get("HIVE_TEST_FILES", "24"))
-HOLD_SECONDS = 2 if COUNT < 100 else 10
+HOLD_SECONDS = 2 if COUNT < 100 else 60  # longer than the first upload takes
 
 # Items wait at three gates, so that each fault comes while work is under way.
 PIPELINE = """params: {source: {type: object, required: true}}
