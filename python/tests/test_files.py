@@ -295,3 +295,23 @@ steps:
     shared.ctl("schedule", "create", "files", "--every", "1d", "--plan", plan, *parameter)
     tree = shared.ctl("file", "put", tmp_path / "source").strip()
     assert tree in shared.ctl("-o", "json", "schedule", "show", "files")
+
+
+def test_files_go_into_a_sub_plan_come_out_of_it_and_are_reused_by_a_rerun(shared):
+    plan, _ = shared.run("""steps:
+      - {name: make, run: echo make >> $RUNS; echo a > f, outputs: {f: f}}
+      - name: child
+        needs: make
+        params: {source: "${{ steps.make.files.f }}"}
+        plan:
+          params: {source: {type: object, required: true}}
+          steps: [{name: twice, run: cat in in > g, files: {in: "${{ params.source }}"}, outputs: {g: g}}]
+          outputs: {g: "${{ steps.twice.files.g }}"}
+      - {name: show, needs: child, run: cat in, files: {in: "${{ steps.child.files.g }}"}}""")
+    assert shared.ctl("task", "outputs", f"{plan}/show") == "a\na\n"
+    again = shared.json("plan", "rerun", plan, "--from", "child")["plan_id"]
+    shared.wait(again)
+    shared.ctl("task", "purge", plan)
+    assert shared.ctl("task", "outputs", f"{again}/show") == "a\na\n"
+    assert shared.ctl("file", "get", f"{again}/make/f", "-") == "a\n"
+    assert shared.runs() == ["make"]
