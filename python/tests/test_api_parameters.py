@@ -4,8 +4,8 @@ import re
 from contextlib import closing
 
 from api_document import API, Connection
-from journal_session import Session, entry_key
 from api_files import do_files
+from journal_session import Session, entry_key
 from raw_http import event_stream, port_of
 from webhook_receiver import Receiver
 
