@@ -6,6 +6,8 @@
 #include "core/machine/commands.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/revision.hpp"
+#include "core/tables/keys.hpp"
 
 namespace hive::test {
 namespace {
@@ -84,6 +86,12 @@ std::optional<std::string> generated_history::variable(const std::string& name) 
   if (name == "now") return std::to_string(now_unix_ms_);
   if (name == "serial") return std::to_string(++serial_);
   if (name == "staged") return staged_plan_ == 0 ? std::nullopt : std::optional{std::to_string(staged_plan_)};
+  if (name == "source_revision") {  // of the plan that the staged one runs again
+    v1::PlanSpec staged;
+    const auto row = tables_.get(core::table::plan, core::plan_key(plan_id{staged_plan_}));
+    if (!row || !staged.ParseFromString(std::string{*row}) || staged.rerun_of_plan_id() == 0) return std::nullopt;
+    return core::revision_of(tables_, core::table::plan_status, core::plan_key(plan_id{staged.rerun_of_plan_id()}));
+  }
   const std::string kind = name.substr(0, name.find('.'));
   record& chosen = picked_[kind];
   if (!chosen) chosen = pick(kind);
