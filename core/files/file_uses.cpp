@@ -20,6 +20,11 @@ void hold_tree(context& on, const file_owner& owner, std::string_view tree) {
 void hold_spec_files(context& on, const file_owner& owner, const v1::TaskSpec& spec) {
   for (const v1::FileRef& file : spec.files()) hold_tree(on, owner, file.tree());
   for (const v1::FileInput& input : spec.input_files()) hold_tree(on, owner, input.file().tree());
+  // A plan file can have references in these, and has no way to list them.
+  const v1::FanOut& items = spec.fan_out();
+  for (const std::string* json : {&spec.payload(), &items.items(), &items.include()})
+    hold_files_named_in(on, owner, *json);
+  for (const v1::FanOut::Axis& axis : items.axes()) hold_files_named_in(on, owner, axis.values());
 }
 
 void hold_document_files(context& on, const file_owner& owner, const v1::PlanDocuments& documents) {

@@ -230,6 +230,7 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
   leave_out_held(on, plan.spec.staged_parent().limits(), *spec.mutable_limits());
   insert_spec(on, id, spec);
+  if (!names_files(spec)) hold_spec_files(on, task_owner(id), spec);  // otherwise insert_spec() has done this
 
   v1::TaskStatus status = new_status(on, spec);
   status.set_state(v1::TASK_STATE_BLOCKED);

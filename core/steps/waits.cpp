@@ -7,6 +7,7 @@
 #include "base/time_text.hpp"
 #include "base/wording.hpp"
 #include "core/expr/json.hpp"
+#include "core/files/file_uses.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plans/plan_record.hpp"
@@ -149,6 +150,7 @@ v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const 
   if (const auto refused = check_approver(step.wait().approvers(), on.by)) return refuse(*refused);
   const auto answer = read_answer(on, update);
   if (!answer) return refuse(answer.failure());
+  hold_files_named_in(on, task_owner(id), answer->result());
   if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) {
     end_with(on, id, status, *answer);
     return accept(id, status);
