@@ -4,6 +4,7 @@
 
 #include "base/file_tree.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/json_template.hpp"
 #include "core/scope/array_rows.hpp"
 
 namespace hive::core {
@@ -46,6 +47,19 @@ void add_items(std::string& to, const table_reader& tables, std::uint64_t array,
   }
 }
 
+/// The step whose output, results or files are the items of the array `step_task`; empty if there is none. A part of an
+/// output, as in `steps.scan.json.names`, does not count, because the items may read the rest.
+std::string source_of_items(const table_reader& tables, std::uint64_t step_task) {
+  const auto spec = views::read_spec_without_payload(tables, step_task);
+  if (!spec || !spec->fan_out().items().starts_with(R"("${{)")) return {};
+  const auto references = expr::check_json_template(spec->fan_out().items());
+  if (!references || references->size() != 1) return {};
+  const std::vector<std::string>& path = references->front();
+  if (path.size() < 3 || path[0] != "steps") return {};
+  const bool is_whole = path.size() == 3 && (path[2] == "json" || path[2] == "output" || path[2] == "results");
+  return is_whole || path[2] == "files" ? path[1] : std::string{};
+}
+
 }  // namespace
 
 std::string hash_of_needs(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
@@ -55,8 +69,12 @@ std::string hash_of_needs(const table_reader& tables, task_id id, const v1::Task
   const std::uint64_t first_step = own - status.step_index();
   expr::budget cost;
   cost.work_left = needs_work_max;
+  // An item's own value stands for the step that listed it. Otherwise one changed item would make all of them run.
+  const std::string source = views::is_item(status) ? source_of_items(tables, own) : std::string{};
   std::string text;
   for (const std::uint32_t need : step->needs()) {
+    const auto needed = source.empty() ? std::nullopt : views::read_step(tables, status.plan_id(), need);
+    if (needed && needed->name() == source) continue;
     const auto ended = views::read_status(tables, first_step + need);
     if (ended && ended->is_array() && ended->array_id() != 0) {
       add_items(text, tables, ended->array_id(), cost);
