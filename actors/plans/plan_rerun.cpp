@@ -61,7 +61,7 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
   auto response = core::choose_reuse(*tables, *earlier, request, draft, context.limits);
   if (!response) return response.failure();
   prepared_rerun prepared{{}, *std::move(response)};
-  prepared.response.mutable_warnings()->Assign(commands->warnings.begin(), commands->warnings.end());
+  prepared.response.mutable_warnings()->Add(commands->warnings.begin(), commands->warnings.end());
   if (request.dry_run()) return prepared;
   draft.begin.set_idempotency_key(request.idempotency_key());
   if (!request.idempotency_key().empty()) draft.begin.set_content_hash(hash_of_rerun(request));

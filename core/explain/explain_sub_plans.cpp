@@ -55,11 +55,24 @@ void explain_plan_origin(const table_reader& tables, task_id id, const v1::TaskS
                      to_string(plan_id{spec->parent_plan_id()}) + ", and is canceled and retried through that plan.");
 }
 
+/// For a step that has failed more than once in a plan whose `finally` steps have run.
+void explain_removed_set_up(const table_reader& tables, const v1::TaskStatus& status, v1::ExplainTaskResponse& answer) {
+  const auto plan = read_plan_status(tables, status.plan_id());
+  if (!plan || plan->finally_steps() == 0 || !is_final_state(plan->state())) return;
+  const auto step = read_step(tables, status.plan_id(), status.step_index());
+  if (!step || step->is_finally() || step->needs().empty()) return;
+  answer.add_details(
+      "If a `finally` step removed what an earlier step set up, a retry cannot help: use hivectl plan rerun " +
+      to_string(plan_id{status.plan_id()}) + " --from STEP with that earlier step.");
+}
+
 }  // namespace
 
 void explain_sub_plans(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
                        v1::ExplainTaskResponse& answer) {
   if (status.is_plan_parent()) explain_plan_origin(tables, id, status, answer);
+  if (status.state() == v1::TASK_STATE_FAILED && status.plan_id() != 0 && status.attempt() > 1)
+    explain_removed_set_up(tables, status, answer);
   if (status.reason() == v1::REASON_WAITS_FOR_SIGNAL) explain_signal_wait(tables, status, now_unix_ms, answer);
   if (status.reason() == v1::REASON_SUB_PLAN) explain_running_sub_plan(tables, status, answer);
   if (status.sub_plan().plan_id() != 0)

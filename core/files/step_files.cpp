@@ -18,7 +18,8 @@ result<v1::FileRef> find_file(const context& on, const expr::value& reference, c
   const expr::value hash = reference.member("$file");
   if (!hash.is_string())
     return invalid_field(field, "must be a file, such as steps.NAME.files.OUTPUT, got " +
-                                    std::string{reference.type_name()} + " (pass a local file with -p NAME=@PATH)");
+                                    std::string{reference.type_name()} +
+                                    " (-p NAME=@PATH uploads a parameter that has `type: object`)");
   const auto tree = read_tree(on.tables, hash.as_string());
   if (!tree) return error{errc::not_found, "there is no file " + in_quotes(hash.as_string()), field};
   v1::FileRef file;

@@ -10,9 +10,11 @@
 
 #include "base/nearest_name.hpp"
 #include "core/plan_documents/linking.hpp"
+#include "core/records/file_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/step_end.hpp"
 #include "core/rerun/step_changes.hpp"
+#include "core/scope/array_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -72,6 +74,24 @@ std::string fault_of_outcome(const v1::PlanStep& step, const v1::TaskStatus& sta
   return may_have_ended_plan ? "it can end the plan" : "";
 }
 
+bool has_lost_file(const table_reader& tables, std::uint64_t task) {
+  const auto owned = keys_after(tables, table::file_owner, result_owner_bytes(task));
+  return std::any_of(owned.begin(), owned.end(), [&](const std::string& hash) {
+    const auto tree = read_tree(tables, hash);
+    return tree && tree->pieces_missing() != 0;
+  });
+}
+
+/// Whether the store has lost a piece of a file in the result of the step, or of one of its items.
+bool has_lost_output(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status) {
+  if (read_file_ledger(tables).totals().pieces_damaged() == 0) return false;
+  const std::uint32_t items = status.array_id() == 0 ? 0 : read_array(tables, status.array_id()).next();
+  for (std::uint32_t index = 0; index < items; ++index) {
+    if (has_lost_file(tables, status.array_id() + index)) return true;
+  }
+  return has_lost_file(tables, task);
+}
+
 class reuse_chooser {
  public:
   reuse_chooser(const table_reader& tables, const stored_plan& earlier, const v1::RerunPlanRequest& request,
@@ -125,6 +145,20 @@ class reuse_chooser {
     return made;
   }
 
+  /// The first reused step that a worker ran and that a running step depends on; empty if there is none. Call this
+  /// after the last decide().
+  [[nodiscard]] std::string first_reused_input() const {
+    std::vector<bool> is_input(actions_.size());
+    std::string first;
+    for (std::size_t index = actions_.size(); index-- > 0;) {
+      const v1::PlanStep& step = next_.steps[index].step();
+      if (step.is_finally() || (!is_input[index] && actions_[index] != rerun_step::ACTION_RUN)) continue;
+      for (const std::uint32_t need : step.needs()) is_input[need] = true;
+      if (step.reuse().state() == v1::TASK_STATE_COMPLETED && !step.needs_no_worker()) first = step.name();
+    }
+    return first;
+  }
+
  private:
   std::string why_not_reused(std::uint32_t index, std::uint32_t earlier_index, const v1::TaskStatus& status) {
     const v1::PlanStep& step = next_.steps[index].step();
@@ -137,6 +171,8 @@ class reuse_chooser {
              (actions_[need] == rerun_step::ACTION_RUN ? ", which runs" : ", which is left out");
     }
     if (std::string why = fault_of_outcome(old_step, status); !why.empty()) return why;
+    if (has_lost_output(tables_, earlier_.spec.first_step_task_id() + earlier_index, status))
+      return "the file store has lost one of its outputs";
     if (need_names(next_, index) != need_names(earlier_.draft, earlier_index)) return "its needs have changed";
     return changes_.find(earlier_index, status, index);
   }
@@ -175,6 +211,21 @@ void add_to_response(rerun_step step, v1::RerunPlanResponse& response) {
   }
 }
 
+bool has_run_finally(const table_reader& tables, const stored_plan& plan) {
+  for (std::uint32_t index = 0; index < plan.draft.steps.size(); ++index) {
+    if (!plan.draft.steps[index].step().is_finally()) continue;
+    const auto status = views::read_status(tables, plan.spec.first_step_task_id() + index);
+    if (status && status->state() != v1::TASK_STATE_SKIPPED) return true;
+  }
+  return false;
+}
+
+/// A plan does not say what its `finally` steps undo, and repeating a successful step unasked could do harm.
+std::string set_up_warning(plan_id earlier, const std::string& reused) {
+  return "the `finally` steps have run. If they removed what a reused step such as " + in_quotes(reused) +
+         " set up, rerun from that step: hivectl plan rerun " + hive::to_string(earlier) + " --from " + reused;
+}
+
 /// The result and the outputs may name steps that are left out. They stay in the documents, for a later rerun.
 void set_result_aside(v1::BeginPlan& begin) {
   v1::PlanDocument& head = *begin.mutable_document();
@@ -211,6 +262,10 @@ result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const sto
     auto step = chooser.decide(index);
     if (!step) return step.failure();
     add_to_response(*std::move(step), response);
+  }
+  if (request.from_steps().empty() && has_run_finally(tables, earlier)) {
+    if (const std::string reused = chooser.first_reused_input(); !reused.empty())
+      response.add_warnings(set_up_warning(earlier.id, reused));
   }
   begin.set_rerun_of_plan_id(earlier.id.value);
   // A step that was asked to run must not take its result from the cache instead.

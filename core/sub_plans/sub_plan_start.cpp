@@ -89,7 +89,10 @@ result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id
   v1::BeginPlan begin;
   v1::PlanDocument& head = *begin.mutable_document();
   head = std::move(*document.mutable_head());
-  if (head.name().empty()) head.set_name(require_plan_step(on, outer.id, step.step_index()).name());
+  const std::string step_name = require_plan_step(on, outer.id, step.step_index()).name();
+  if (head.name().empty()) head.set_name(step_name);
+  const auto names_step = [&](const std::string& name) { return name == "*" || name == step_name; };
+  if (std::any_of(outer.spec.no_cache().begin(), outer.spec.no_cache().end(), names_step)) head.add_no_cache("*");
   head.mutable_limits()->MergeFrom(step.limits());
   merge_limit_uses(*head.mutable_limits());
   leave_out_outer_limits(link, *head.mutable_limits());

@@ -335,6 +335,14 @@ int show_graph(session& context, const std::string& plan, const std::string& for
 
 using plan_change = result<v1::PlanState> (client::*)(plan_id, std::string, std::string);
 
+/// A retry keeps completed steps, although the `finally` steps may have undone their work.
+void note_kept_set_up(client& connection, plan_id plan) {
+  const auto found = connection.get_execution_plan_status(plan, false);
+  if (!found || found->plan().status().finally_steps() == 0) return;
+  std::cerr << "note: completed steps do not run again. If `finally` removed what one of them set up, use: "
+            << "hivectl plan rerun " << to_string(plan) << " --from STEP\n";
+}
+
 /// `whole`: the same with --all, if there is such a thing.
 void add_change(CLI::App& plans, session& context, const char* name, const char* about, plan_change change,
                 plan_change whole = nullptr) {
@@ -356,6 +364,7 @@ void add_change(CLI::App& plans, session& context, const char* name, const char*
         if (!state) return state.failure();
         if (context.out.is_table()) {
           context.out.print_line(to_string(plan) + "  " + context.out.colored_state(name_of(*state)));
+          if (change == &client::retry_plan) note_kept_set_up(connection, plan);
         } else {
           v1::Plan changed;
           changed.set_id(plan.value);

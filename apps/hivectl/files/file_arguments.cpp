@@ -150,12 +150,14 @@ result<void> set_no_cache(const std::vector<std::string>& steps, packed_plan& pl
   if (steps.empty()) return {};
   std::vector<std::string> cached;
   for (std::size_t i = 0; i < plan.size(); ++i) {
-    if (const v1::PlanStepSpec step = plan.step(i); step.task().has_cache()) cached.push_back(step.name());
+    const v1::PlanStepSpec step = plan.step(i);
+    if (step.task().has_cache() || step.has_sub_plan()) cached.push_back(step.name());
   }
   for (const std::string& name : steps) {
     if (name != "*" && std::find(cached.begin(), cached.end(), name) == cached.end())
       return error{errc::invalid_argument,
-                   "the plan has no step '" + name + "' with a cache" + did_you_mean(name, cached), "--no-cache"};
+                   "the plan has no step '" + name + "' with a cache or a sub-plan" + did_you_mean(name, cached),
+                   "--no-cache"};
     plan.head().add_no_cache(name);
   }
   return {};

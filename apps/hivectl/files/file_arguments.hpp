@@ -34,7 +34,7 @@ inline result<void> upload_file_parameters(session& context, std::vector<std::st
 
 /// Adds --no-cache [STEP]. Without a step, `steps` gets "*".
 void add_no_cache_option(CLI::App& command, std::vector<std::string>& steps);
-/// Refuses a name that is not that of a step with a cache.
+/// Refuses a name that is not that of a step with a cache or a sub-plan.
 result<void> set_no_cache(const std::vector<std::string>& steps, packed_plan& plan);
 
 }  // namespace hive::hivectl
