@@ -215,6 +215,7 @@ TEST_CASE_METHOD(entry_fixture, "a command whose rule throws on the leader is no
 TEST_CASE_METHOD(entry_fixture,
                  "a rule that throws on a follower only stops that one, if the leader has given a verdict") {
   v1::CommandBatch batch;
+  batch.add_commands()->mutable_raise_rules()->set_level(core::rules_level_max);  // poison needs unique keys
   *batch.add_commands() = create_command("poison");
   SECTION("it has") {
     batch.mutable_verdict();
