@@ -112,7 +112,13 @@ void remote_worker::tick() {
   follow_link();
   if (stage_ == stage::registered) send_heartbeat();
   const auto pause = stage_ == stage::registered ? heartbeat_interval_ : std::min(register_pause, heartbeat_interval_);
-  node_->timers().after(pause, posting([this] { tick(); }));
+  const auto due = steady_clock::now() + pause;
+  node_->timers().at(due, posting([this, due] {
+                       // While this thread was busy or starved, the worker's next request may have waited unread.
+                       const auto now = steady_clock::now();
+                       heard_ = std::min(now, heard_ + (now - due));
+                       tick();
+                     }));
 }
 
 void remote_worker::follow_link() {
