@@ -23,6 +23,8 @@ constexpr milliseconds report_timeout{10'000};
 constexpr milliseconds report_pause{50};
 constexpr std::size_t report_message_bytes_max = 900UL * 1024;
 constexpr std::size_t report_items_max = 1'000;
+/// Each journal record can create a child, and the node serves nobody else while it applies a message.
+constexpr std::size_t report_records_max = 200;
 /// In the moving mean of the times that they take.
 constexpr int answers_in_mean = 8;
 constexpr std::size_t log_chunk_bytes_max = 64UL * 1024;
@@ -227,7 +229,8 @@ std::vector<queued_report_ptr> worker_session::take_reports(lock_type& lock, std
   std::vector<queued_report_ptr> taken;
   std::deque<queued_report_ptr> kept;
   std::size_t bytes = 0;
-  while (!reports_.empty() && taken.size() < items_max) {
+  std::size_t records = 0;
+  while (!reports_.empty() && taken.size() < items_max && records < report_records_max) {
     auto& report = reports_.front();
     const bool is_early = may_wait(lock, *report);
     if (is_early || report->task->is_reporting) {
@@ -239,6 +242,7 @@ std::vector<queued_report_ptr> worker_session::take_reports(lock_type& lock, std
     const std::size_t size = report->body.ByteSizeLong();
     if (!taken.empty() && bytes + size + 8 > report_message_bytes_max) break;
     bytes += size + 8;
+    if (report->body.has_record()) ++records;
     report_bytes_ -= size;
     if (report->task->queued_progress == report) report->task->queued_progress = nullptr;
     if (report->task->queued_started == report) report->task->queued_started = nullptr;
