@@ -11,11 +11,13 @@ from durable_scene import in_all_modes, only_async, only_plain, outcomes, scene,
 from waiting_for import SECONDS
 
 from hive_orchestration import (
+    EventBus,
     FailedPreconditionError,
     StepFailed,
     TaskError,
     TaskFailedError,
 )
+from hive_orchestration.worker_session import Session
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -334,6 +336,8 @@ def test_new_work_before_recorded_steps_is_named(scene, on_change):
 
     worker = scene.work()
     task = scene.ended(handle)
+    (event,) = EventBus(scene.client).get_events("task.diverged")
+    assert (event.task_id, event.message) == (handle.task_id, "removed")
     if on_change == "warn":
         assert task.result == "added"
         assert "has not asked for removed" in scene.client.get_task_logs(handle.task_id)
@@ -395,3 +399,27 @@ def test_a_restart_empties_the_journal_and_keeps_the_signals_that_were_not_taken
     scene.work()
     assert (handle.result(SECONDS), scene.notes()) == ([1, 2, 3], ["1", "2", "3"])
     assert [entry.name for entry in handle.journal()] == ["charge", "round"]
+
+
+def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monkeypatch):
+    """Filling a real journal takes too long, so the node's refusal is put in on the way."""
+    refusal = {"code": "resource_exhausted", "field": "journal", "message": "the function must call restart"}
+    send = Session.report
+
+    def report(session, reports, *more):
+        is_refused = [b'"overflow"' in one for one in reports]
+        answer = send(session, [one for one, refused in zip(reports, is_refused) if not refused], *more)
+        items = iter(answer.get("items", ()))
+        return {**answer, "items": [{"status": refusal} if refused else next(items) for refused in is_refused]}
+
+    monkeypatch.setattr(Session, "report", report)
+
+    @scene.task
+    def function(ctx):
+        yield ctx.step("overflow", scene.note, "ran")
+        scene.note("went on")
+
+    scene.work()
+    ended = scene.ended(function.submit())
+    assert (ended.state, scene.notes()) == ("failed", ["ran"])
+    assert ended.message == "the node refused the step overflow: the function must call restart"

@@ -289,6 +289,35 @@ def test_a_child_is_a_typed_function_a_type_an_array_or_a_plan(scene):
     assert len(scene.client.list_tasks(parent_task_id=handle.task_id)) == 4
 
 
+def test_a_child_can_be_a_stored_definition(scene):
+    for word in ("hello", "bye"):
+        text = f"params:\n  who: world\nsteps:\n  - name: idle\nresult: \"'{word} ' + params.who\"\n"
+        scene.client.define_plan("greet.yaml", name="greet", text=text)
+
+    @scene.task
+    def function(ctx):
+        calls = [ctx.start(definition="greet@1", params={"who": "you"}), ctx.start(definition="unknown")]
+        first, refused = yield ctx.all(calls, return_exceptions=True)
+        return first, (yield ctx.call(definition="greet")), isinstance(refused, TaskFailedError)
+
+    scene.work()
+    handle = function.submit()
+    assert handle.result(SECONDS) == ["hello you", "bye world", True]
+    assert sorted(outcomes(handle)) == [("greet", "completed"), ("greet#2", "completed"), ("unknown", "failed")]
+
+
+@only_plain
+def test_a_signal_carries_typed_values_within_lists_and_dicts(scene):
+    @scene.task
+    def function(ctx):
+        return ctx.signal("days", result_type=dict[str, list[datetime.date]])["free"][0].day
+
+    scene.work()
+    handle = function.submit()
+    handle.signal("days", {"free": [datetime.date(2026, 1, 5)]})
+    assert handle.result(SECONDS) == 5
+
+
 def test_a_call_raises_what_became_of_its_child(scene):
     @scene.task
     def child():

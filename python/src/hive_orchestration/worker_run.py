@@ -156,7 +156,7 @@ class Run(Context):
         except BaseException as failure:
             if self._durable is not None:
                 with suppress(asyncio.CancelledError):
-                    await self._durable.finish_async()
+                    await self._durable.finish_async(failure)
             report = self._last_report(None, failure)
         finally:
             self.task = None

@@ -55,15 +55,16 @@ class DurableCalls:
         change the task."""
         return self._front().approval(name, prompt=prompt, by=by, timeout=timeout, waits=True)
 
-    def call(self, child: Any, /, *args: Any, **kwargs: Any) -> Any:
+    def call(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
         """Runs a child and returns its result. Raises TaskFailedError or TaskCanceledError.
 
         ``child`` is a task function with its arguments, a type with a payload and the options of ``create_task``, or
-        a :class:`PlanBuilder`. An array returns its counts and ``task_id``. With ``detach=True``, the child goes on
-        when this task ends; a function that has a parameter of that name gets the keyword instead."""
+        a :class:`PlanBuilder`. Without it, ``definition="NAME"`` or ``"NAME@VERSION"`` runs a stored definition with
+        ``params``. An array returns its counts and ``task_id``. With ``detach=True``, the child goes on when this task
+        ends; a function that has a parameter of that name gets the keyword instead."""
         return self._front().call(child, args, kwargs, waits=True)
 
-    def start(self, child: Any, /, *args: Any, **kwargs: Any) -> Any:
+    def start(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
         """Like :meth:`call`, but returns a handle at once, also in a plain function. ``child`` can also be
         ``ctx.step``, ``ctx.sleep``, ``ctx.signal`` or ``ctx.approval``, followed by its arguments."""
         front = self._front()
@@ -78,7 +79,7 @@ class DurableCalls:
 
     def first(self, *handles: Any) -> Any:
         """Waits for the first of several handles, or of one list, and returns that handle; call its ``result()``. The
-        others go on, and a signal that loses is not taken."""
+        others go on, and a signal that loses is not taken. In ``async def``, tasks and coroutines are handles too."""
         is_list = len(handles) == 1 and isinstance(handles[0], Iterable) and not hasattr(handles[0], "wait")
         return self._front().first(list(handles[0] if is_list else handles))
 

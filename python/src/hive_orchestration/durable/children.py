@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
 
 from ..codec import Codec
+from ..definition_calls import definition_call
 from ..errors import InvalidArgumentError
 from ..plan_builder import PlanBuilder
 from ..specs import task_spec
@@ -21,7 +22,7 @@ class Child(NamedTuple):
 
 
 def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Child:
-    """Raises InvalidArgumentError if ``target`` is no task function, type or plan."""
+    """Raises InvalidArgumentError if ``target`` is no task function, type or plan, and no definition is named."""
     is_parameter = isinstance(target, TaskFunction) and target.signature.accepts("detach")
     flags = {"is_detached": True} if not is_parameter and kwargs.pop("detach", False) else {}
     if isinstance(target, TaskFunction):
@@ -36,8 +37,12 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Child:
     if isinstance(target, PlanBuilder) and not args and not kwargs:
         document = target.document()
         return Child(document.get("name") or "plan", None, lambda: {"plan": document, **flags})
+    if target is None and not args and kwargs.keys() - {"params"} == {"definition"}:
+        wanted = definition_call(kwargs["definition"], kwargs.get("params"))
+        body = {"definition": kwargs["definition"], "arguments": wanted.get("arguments", {}), **flags}
+        return Child(wanted["name"], None, lambda: body)
     raise InvalidArgumentError(
-        f"must be a task function, a task type, or a plan without arguments, got {target!r:.200}",
+        f"must be a task function, a task type, a plan without arguments, or definition=, got {target!r:.200}",
         field="child",
         next_step="decorate the function with @task, or run it with ctx.step",
     )

@@ -93,7 +93,11 @@ def _journal_of(task_id: str) -> Steps[Items[Record]]:
 
 
 def _plain(value: Any, field: str) -> Any:
-    """Dataclasses, dates and the like as JSON values."""
+    """Dataclasses, dates and the like as JSON values, also within lists and dicts."""
+    if isinstance(value, (list, tuple)):
+        return [_plain(one, field) for one in value]
+    if isinstance(value, dict):
+        return {key: _plain(one, field) for key, one in value.items()}
     codec = Codec.of(type(value), field, is_strict=False)
     return value if codec is None else codec.encode_result(value)
 

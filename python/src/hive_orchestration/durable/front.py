@@ -143,8 +143,11 @@ class Front:
         """See :meth:`Context.first`."""
         if not handles:
             raise InvalidArgumentError("must not be empty", field="handles")
+        driver = self._driver()
+        if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
+            return _raced([asyncio.ensure_future(handle) for handle in handles])
         group = Group(self._waits_of(handles), functools.partial(_winner, handles), is_all=False)
-        return self._give(self._driver(), group, None, waits=True)
+        return self._give(driver, group, None, waits=True)
 
     def restart(self, payload: Any, arguments: Mapping[str, Any]) -> NoReturn:
         """See :meth:`Context.restart`."""
@@ -172,11 +175,12 @@ class Front:
         """Waits for the work that a plain function has left behind."""
         blocking.finish(self.journal)
 
-    async def finish_async(self) -> None:
-        """The same for an async function."""
+    async def finish_async(self, failure: BaseException | None = None) -> None:
+        """The same for an async function, which may have ended with ``failure``."""
         driver = self._driver()
         assert driver is not None
-        await driver.finish()
+        is_canceled = isinstance(failure, asyncio.CancelledError) and self.journal.ledger.canceled_number > 0
+        await driver.finish(is_canceled=is_canceled)
 
     def _next_key(self, kind: str, name: str) -> Key:
         with self.journal.lock:
@@ -284,3 +288,27 @@ def _gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) -
         return results
 
     return asyncio.ensure_future(gather())
+
+
+def _raced(futures: Sequence[asyncio.Future[Any]]) -> asyncio.Future[Any]:
+    """``ctx.first`` over coroutines of the function's own. Results come one at a time, so a replay has the same
+    winner."""
+    winner = futures[0].get_loop().create_future()
+
+    def settle(ended: asyncio.Future[Any]) -> None:
+        if winner.done():
+            return
+        failure = asyncio.CancelledError() if ended.cancelled() else ended.exception()
+        if isinstance(failure, (Suspended, asyncio.CancelledError)):
+            winner.set_exception(failure)
+        else:
+            winner.set_result(ended)
+
+    def release(_: object) -> None:
+        for future in futures:
+            future.remove_done_callback(settle)
+
+    for future in futures:
+        future.add_done_callback(settle)
+    winner.add_done_callback(release)
+    return winner

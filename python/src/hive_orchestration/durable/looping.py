@@ -23,6 +23,16 @@ else:
 _ROUNDS_MAX = 1000  # code that spins on sleep(0) never comes to rest
 _BLIND_ROUNDS = 50  # for event loops that do not show what is ready to run
 _UNWIND_SECONDS = 1.0
+_TIMEOUT_CALLBACKS = (  # of asyncio's wait, wait_for, timeout and as_completed, in several versions
+    "_release_waiter",
+    "Timeout._on_timeout",
+    "as_completed.<locals>._on_timeout",
+    "_AsCompletedIterator._handle_timeout",
+)
+_TIMEOUT_TEXT = (
+    "the function uses an asyncio timeout outside a step, and a replay cannot repeat it: move it into the step,"
+    " pass timeout= to the signal or approval, or use ctx.first(call, ctx.sleep(name, seconds))"
+)
 
 
 class Pending(_Future):
@@ -52,6 +62,8 @@ class Pending(_Future):
 
     def cancel(self, msg: Any = None) -> bool:
         """Stops waiting. The step, wait or child goes on."""
+        if self._driver.is_spreading_cancel:
+            return False  # asyncio then cancels the waiting task when the entry has closed
         self._driver.withdraw(self)
         return super().cancel(msg)
 
@@ -91,7 +103,8 @@ class LoopDriver:
     def __init__(self, journal: Journal, loop: asyncio.AbstractEventLoop) -> None:
         self.journal = journal
         self.loop = loop
-        self.agenda = Agenda(self.wake)
+        self.agenda = Agenda(self.wake, self._spread_cancel)
+        self.is_spreading_cancel = False
         self.main: asyncio.Task[Any] | None = None
         """The task that runs the function, while it has not ended."""
         self._owner = current.get(None)
@@ -139,10 +152,13 @@ class LoopDriver:
             with suppress(RuntimeError):  # the loop is closed
                 self.loop.call_soon_threadsafe(self._turn, context=self._variables)
 
-    async def finish(self) -> None:
-        """After the function's end: waits for the steps that it has started, and ends the tasks that it has left."""
+    async def finish(self, *, is_canceled: bool) -> None:
+        """After the function's end: waits for the steps that it has started, and ends the tasks that it has left.
+
+        ``gather`` passes a cancel on as soon as one branch has ended. So after a cancel, the other tasks may first
+        complete their cleanup."""
         self.main = None
-        self.journal.is_finishing = True
+        self.journal.is_finishing = not is_canceled
         self._finished = self.loop.create_future()
         self.wake()
         try:
@@ -161,12 +177,17 @@ class LoopDriver:
             self.wake()
             return
         self._rounds = 0
+        self.is_spreading_cancel = False
+        if self._finished is not None and not self._listening:
+            journal.is_finishing = True
         with journal.lock:
             is_live = journal.ending is None
             if is_live and not journal.is_finishing and journal.hand_over(self.agenda):
                 self.wake()
                 return
-            taken = journal.take_work(self.agenda) if is_live else []
+            if is_live and self._listening and not journal.is_finishing and self._has_timeout():
+                journal.fail(_TIMEOUT_TEXT)
+            taken = journal.take_work(self.agenda) if journal.ending is None else []
         for work in taken:
             work.start()
         with journal.lock:
@@ -175,8 +196,30 @@ class LoopDriver:
             is_quiet = not journal.busy
         if journal.ending is not None:
             self._unwind()
-        if is_quiet and self._finished is not None and not self._finished.done():
+        is_over = journal.is_finishing or journal.ending is not None
+        if is_quiet and is_over and self._finished is not None and not self._finished.done():
             self._finished.set_result(None)
+
+    def _spread_cancel(self) -> None:
+        """Cancels the function's own task. ``TaskGroup`` and ``gather`` would swallow a cancel that only their branches
+        meet. Until the code has come to rest, journal calls keep waiting, so that children end before the cleanup."""
+        if self.main is not None:
+            self.is_spreading_cancel = True
+            self.main.cancel()
+
+    def _has_timeout(self) -> bool:
+        """Whether code of the function is within ``asyncio.timeout``, ``wait_for`` or the like."""
+        timers = getattr(self.loop, "_scheduled", ())
+        if not timers or self.journal.link.is_local:  # there, the timeout may be the caller's
+            return False
+        return any(
+            self._is_own(timer) and getattr(timer._callback, "__qualname__", "") in _TIMEOUT_CALLBACKS
+            for timer in timers
+            if not timer._cancelled
+        )
+
+    def _is_own(self, handle: Any) -> bool:
+        return handle._context.get(current) is self._owner and handle._context.get(in_step) is None
 
     def _is_at_rest(self) -> bool:
         """Whether no code of the function is ready to run. The loop is shared with other functions and with steps."""
@@ -185,10 +228,7 @@ class LoopDriver:
             return self._rounds >= _BLIND_ROUNDS
         if not ready:
             return True
-        return not any(
-            handle._context.get(current) is self._owner and handle._context.get(in_step) is None
-            for handle in ready.copy()  # other threads add to it
-        )
+        return not any(map(self._is_own, ready.copy()))  # other threads add to it
 
     def _look_again_after(self, seconds: float | None) -> None:
         self._cancel_timer()

@@ -126,7 +126,8 @@ class Step(Work):
         try:
             journal.send(self, self._record(end), blocks=blocks)
         except (TypeError, ValueError, RecursionError) as failure:
-            journal.send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}")))
+            hint = ", or pass result_type= to the step" if str(failure).endswith("return type") else ""
+            journal.send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}{hint}")))
         except Exception as failure:  # such as the upload of a file in the result
             journal.send(self, self._record(self._failed(failure)))
 

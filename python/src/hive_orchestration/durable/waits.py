@@ -85,11 +85,13 @@ class Group(Wait):
 class Agenda:
     """The results that are ready for one event loop, or for one blocked thread."""
 
-    __slots__ = ("ready", "wake")
+    __slots__ = ("before_cancel", "ready", "wake")
 
-    def __init__(self, wake: Callable[[], None]) -> None:
+    def __init__(self, wake: Callable[[], None], before_cancel: Optional[Callable[[], None]] = None) -> None:
+        """``before_cancel`` is called once, and takes the turn before the first canceled result."""
         self.ready: list[tuple[int, int, Wait]] = []
         self.wake = wake
+        self.before_cancel = before_cancel
 
 
 class Waits:
@@ -138,12 +140,17 @@ class Waits:
         return 0
 
     def hand_over(self, agenda: Agenda) -> None:
-        """Hands over the result that :meth:`next_number` has found."""
-        number, _, wait = heapq.heappop(agenda.ready)
-        if isinstance(wait, Single) and not wait.number:
-            entry = wait.entry = self._entry_of(wait)
-            if entry is not None and entry.key.kind == SIGNAL and entry.outcome != CANCELED:
+        """Hands over the result that :meth:`next_number` has found, or announces that it is a cancel."""
+        number, _, wait = agenda.ready[0]
+        if isinstance(wait, Single) and not wait.number and (entry := self._entry_of(wait)) is not None:
+            if entry.outcome == CANCELED and (announce := agenda.before_cancel) is not None:
+                agenda.before_cancel = None
+                announce()
+                return
+            wait.entry = entry
+            if entry.key.kind == SIGNAL and entry.outcome != CANCELED:
                 self.signals_taken[entry.key.name] = entry.key.ordinal
+        heapq.heappop(agenda.ready)
         self._settle(wait, number)
 
     def keys_of(self, wait: Single) -> tuple[Key, ...]:

@@ -1,0 +1,87 @@
+"""Durable functions that use asyncio's own tools."""
+
+import asyncio
+import sys
+
+import pytest
+from durable_scene import only_async, outcomes, scene  # noqa: F401
+from waiting_for import SECONDS
+
+# ruff: noqa: F811 - the fixture is imported
+
+pytestmark = only_async
+HOUR = 3600
+
+
+async def in_group(branches):
+    async with asyncio.TaskGroup() as group:
+        for branch in branches:
+            group.create_task(branch)
+
+
+JOINS = {
+    "gather": lambda branches: asyncio.gather(*branches),
+    "return_exceptions": lambda branches: asyncio.gather(*branches, return_exceptions=True),
+    **({"TaskGroup": in_group} if sys.version_info >= (3, 11) else {}),
+}
+
+
+@pytest.mark.parametrize("join", JOINS)
+def test_a_cancel_of_branches_ends_the_function_after_each_has_cleaned_up(scene, join):
+    @scene.task(on_change="fail")
+    async def function(ctx):
+        async def branch(number):
+            try:
+                await ctx.call("nobody")
+            finally:
+                for _ in range(number):
+                    await ctx.sleep("settle", 0.001)
+                await ctx.step("undo", scene.note, f"undone {number}")
+
+        await JOINS[join]([branch(number) for number in range(3)])
+        await ctx.step("deploy", scene.note, "deployed")
+
+    scene.work(replay_always=True)
+    handle = function.submit()
+    scene.wait_open(handle, "nobody#3")
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
+    assert sorted(scene.notes()) == ["undone 0", "undone 1", "undone 2"]
+    assert sorted(outcome for _, outcome in outcomes(handle)) == ["canceled"] * 3 + ["completed"] * 6
+
+
+def test_an_asyncio_timeout_is_refused_outside_steps_and_works_within_them(scene):
+    async def model():
+        return await asyncio.wait_for(asyncio.sleep(0.01, "answer"), HOUR)
+
+    @scene.task
+    async def function(ctx):
+        await ctx.all([ctx.step("within", model), ctx.sleep("beside", 0)])
+        await asyncio.wait_for(ctx.step("around", scene.note, "ran"), HOUR)
+
+    scene.work()
+    handle = function.submit()
+    ended = scene.ended(handle)
+    assert (ended.state, scene.notes()) == ("failed", [])
+    assert "ctx.first(call, ctx.sleep" in ended.message
+    assert sorted(outcomes(handle)) == [("beside", "completed"), ("within", "completed")]
+
+
+def test_first_races_a_coroutine_against_a_deadline_and_leaves_a_losing_signal(scene):
+    @scene.task(on_change="fail")
+    async def function(ctx):
+        async def agent(seconds):
+            await ctx.sleep("think", seconds)
+            return "done"
+
+        quick = await ctx.first(agent(0.001), ctx.signal("steer"))
+        await ctx.approval("more")
+        deadline = ctx.sleep("deadline", 0.001)
+        return quick.result(), await ctx.first(agent(HOUR), deadline) is deadline, await ctx.signal("steer")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_open(handle, "more")
+    handle.signal("steer", "left")
+    handle.approve()
+    assert handle.result(SECONDS) == ["done", True, "left"]
