@@ -149,6 +149,9 @@ result<session_step> read_reports(api_call& call) {
   options.extras = {{"reports", &list}};
   v1::ReportTasksRequest request;
   if (auto read = schema::read_json(body_of(call.request), request, options); !read) return read.failure();
+  // The session in the path sets these two.
+  if (request.worker_id() != 0) return error{errc::invalid_argument, "unknown field", "worker_id"};
+  if (request.session() != 0) return error{errc::invalid_argument, "unknown field", "session"};
   if (auto read = read_member_list(list, request, "reports", reports_max); !read) return read.failure();
   if (request.prefetch() > claim_tasks_max)
     return error{errc::invalid_argument, "must be at most " + std::to_string(claim_tasks_max), "prefetch"};

@@ -75,6 +75,13 @@ def test_a_bad_claim_is_refused_by_name(server, value):
     assert (answer.status, answer.json()["field"]) == (400, "claim")
 
 
+@pytest.mark.parametrize(("field", "value"), [("worker_id", "worker-0000000000001"), ("session", 5)])
+def test_a_report_cannot_name_a_worker_or_a_session(server, field, value):
+    session, first, _ = busy_worker(server, "names-" + field)
+    answer = ask(server, "POST", session + "/reports", {"reports": [{**first, "completed": {}}], field: value})
+    assert (answer.status, answer.json().get("field")) == (400, field)
+
+
 def test_a_node_stops_cleanly_while_reports_are_under_way():
     sent = []
 
