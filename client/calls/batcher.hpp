@@ -36,16 +36,15 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
     callback done;
     steady_time deadline;
     std::optional<error> refusal = std::nullopt;  // for the moment; says more than that the time was over
-    std::string on_behalf_of = {};                // whom a node asks for
   };
 
   explicit batcher(std::weak_ptr<channel> owner) : owner_(std::move(owner)) {}
 
-  void add(item body, callback done, std::string on_behalf_of = {}) {
+  void add(item body, callback done) {
     auto owner = owner_.lock();
     if (!owner) return done(closed());
     std::vector<entry> one;
-    one.push_back({std::move(body), std::move(done), owner->total_deadline(), {}, std::move(on_behalf_of)});
+    one.push_back({std::move(body), std::move(done), owner->total_deadline()});
     add(std::move(one));
   }
 
@@ -91,7 +90,6 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
     callback done;
     steady_time deadline;
     std::optional<error> refusal;
-    std::string on_behalf_of;
   };
   struct batch {
     request body;
@@ -150,11 +148,7 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
         break;
       taken.deadline = taken.callers.empty() ? first.deadline : std::min(taken.deadline, first.deadline);
       bytes += size;
-      if constexpr (requires { taken.body.add_on_behalf_of(first.on_behalf_of); }) {
-        if (!first.on_behalf_of.empty()) taken.body.add_on_behalf_of(first.on_behalf_of);
-      }
-      taken.callers.push_back(
-          {std::move(first.done), first.deadline, std::move(first.refusal), std::move(first.on_behalf_of)});
+      taken.callers.push_back({std::move(first.done), first.deadline, std::move(first.refusal)});
       Policy::add(taken.body, std::move(first.body));
       queue_.pop_front();
     }
@@ -203,7 +197,7 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
       error failure = to_error(got.status());
       if (is_refused_for_now(failure) && std::chrono::steady_clock::now() + refused_pause < callers[i].deadline)
         again.push_back({Policy::item_of(content.get_as<request>(0), static_cast<int>(i)), std::move(callers[i].done),
-                         callers[i].deadline, std::move(failure), std::move(callers[i].on_behalf_of)});
+                         callers[i].deadline, std::move(failure)});
       else if (was_answer_lost && confirm_ && failure.code == errc::failed_precondition)
         confirm_(Policy::item_of(content.get_as<request>(0), static_cast<int>(i)), std::move(failure),
                  std::move(callers[i].done));
