@@ -67,3 +67,13 @@ export const Back = ({ onClick }: { onClick: () => void }) => (
     Back
   </button>
 );
+
+export const Warnings = ({ warnings = [] }: { warnings?: string[] }) => (
+  <>
+    {warnings.map((one) => (
+      <p key={one} class="why">
+        Warning: {one}
+      </p>
+    ))}
+  </>
+);

@@ -5,7 +5,7 @@ import { withJson } from "../api/json";
 import { useQuery, useRead } from "../api/query";
 import { Problem, request } from "../api/request";
 import { isFinal, type Plan } from "../api/types";
-import { Back, DialogButton, Form, messageOf } from "../parts/form";
+import { Back, DialogButton, Form, messageOf, Warnings } from "../parts/form";
 import { Missing } from "../parts/page";
 import { Table, type Column } from "../parts/table";
 import { count, plural, words } from "../parts/text";
@@ -23,6 +23,7 @@ interface Rerun {
   run_count: number;
   reused_count: number;
   left_out_count: number;
+  warnings?: string[];
 }
 
 const columns: Column<RerunStep>[] = [
@@ -69,6 +70,7 @@ function RerunForm({ plan, step, close }: { plan: Plan; step?: string; close: ()
             A new plan runs {plural(preview.run_count, "step")} and reuses {count(preview.reused_count)}
             {preview.left_out_count > 0 && `; it leaves out ${count(preview.left_out_count)}`}.
           </p>
+          <Warnings warnings={preview.warnings} />
           <Table label="Steps of the rerun" columns={columns} rows={preview.steps} keyOf={(one) => one.name} height="14rem" empty="The plan has no steps." />
         </>
       ) : (

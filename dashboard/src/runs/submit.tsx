@@ -5,7 +5,7 @@ import { withJson } from "../api/json";
 import { request } from "../api/request";
 import type { Parameter } from "../api/workflow_types";
 import { attempt } from "../parts/actions";
-import { Form } from "../parts/form";
+import { Form, Warnings } from "../parts/form";
 import { Page } from "../parts/page";
 import { plural } from "../parts/text";
 import { argumentsOf, ParameterFields, type Edits } from "./parameters";
@@ -59,11 +59,7 @@ export function SubmitPage() {
           <textarea required rows={16} spellcheck={false} value={file.text} onInput={(event) => setFile({ ...file, text: event.currentTarget.value })} />
         </label>
         {report && <p role="status">The plan is valid, and has {plural(report.step_count, "step")}.</p>}
-        {report?.warnings?.map((one) => (
-          <p key={one} class="why">
-            Warning: {one}
-          </p>
-        ))}
+        <Warnings warnings={report?.warnings} />
         <ParameterFields parameters={parameters} edits={edits} onEdit={setEdits} />
       </Form>
     </Page>
