@@ -161,6 +161,23 @@ v1::Command early_answer(const v1::Outcome& plan) {
   return command;
 }
 
+/// Random commands rarely bring a durable function to its total timeout either.
+void time_out_a_function(const std::function<v1::Outcome(const v1::Command&)>& apply, std::int64_t now_unix_ms) {
+  const auto apply_text = [&](const std::string& text) {
+    v1::Command command;
+    REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &command));
+    command.set_time_unix_ms(now_unix_ms += 10);
+    return apply(command);
+  };
+  const auto task = apply_text(R"(create_task { spec { type: "late" timeouts { total_ms: 35 } } })");
+  const auto worker = apply_text(R"(register_worker { spec { name: "late" slots: 1 task_types: "late" } })");
+  const std::string worker_id = std::to_string(worker.id());
+  apply_text("offer_slots { session: 1 slots: 1 worker_id: " + worker_id + " }");
+  apply_text("reporting_worker_id: " + worker_id + " report { task_id: " + std::to_string(task.id()) +
+             R"( attempt: 1 record { key { kind: KIND_SLEEP name: "nap" count: 1 } wait { duration_ms: 1000 } } })");
+  apply_text("tick { limit: 100 }");
+}
+
 /// The text fields below `type` that have a v1::Wording beside them.
 void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::string>& found,
                         std::set<std::string> above = {}) {
@@ -200,6 +217,7 @@ TEST_CASE("a member that words every message differently answers and digests the
       return outcome;
     };
     apply_to_both(early_answer(apply_to_both(plan_with_approval())));
+    time_out_a_function(apply_to_both, history.generate().time_unix_ms());
     for (int i = 0; i < worded_history_commands; ++i) apply_to_both(history.generate());
     CHECK(check(tables).violations_size() == 0);
   }
