@@ -88,9 +88,9 @@ std::optional<std::string> generated_history::variable(const std::string& name) 
   if (name == "staged") return staged_plan_ == 0 ? std::nullopt : std::optional{std::to_string(staged_plan_)};
   if (name == "source_revision") {  // of the plan that the staged one runs again
     v1::PlanSpec staged;
-    const auto row = tables_.get(core::table::plan, core::plan_key(plan_id{staged_plan_}));
+    const auto row = tables_.get(core::table::plan, core::key{}.u64(staged_plan_));
     if (!row || !staged.ParseFromString(std::string{*row}) || staged.rerun_of_plan_id() == 0) return std::nullopt;
-    return core::revision_of(tables_, core::table::plan_status, core::plan_key(plan_id{staged.rerun_of_plan_id()}));
+    return core::revision_of(tables_, core::table::plan_status, core::key{}.u64(staged.rerun_of_plan_id()));
   }
   const std::string kind = name.substr(0, name.find('.'));
   record& chosen = picked_[kind];
