@@ -55,6 +55,7 @@ const std::string& section_title(const std::string& section) {
       {"plans", "Size limits for plans."},
       {"workers", "Worker heartbeats and failure detection."},
       {"events", "The event log and its subscribers."},
+      {"testing", "Settings for nodes that tests start."},
       {"client", "Settings for hivectl, hive-worker and programs that use the C++ client."},
   };
   return titles.at(section);

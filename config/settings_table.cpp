@@ -201,8 +201,7 @@ std::vector<setting> outgoing_sections(node_config& config) {
       {"tracing", "proxy", &config.tracing.proxy, "HTTP proxy for the collector.", 0, 0, check_url, "a URL or empty"},
       {"testing", "skip_time", &config.testing.skip_time,
        "For tests only: whenever no task is queued or running, move the node's clock to the end of the next wait. "
-       "Never "
-       "use it with data that you need."},
+       "Never use it with data that you need."},
   };
 }
 
