@@ -3,6 +3,7 @@
 #include <google/protobuf/text_format.h>
 
 #include <algorithm>
+#include <array>
 #include <catch2/catch.hpp>
 #include <functional>
 #include <memory>
@@ -103,28 +104,39 @@ struct rewording {
 struct text_tracing {
   std::string operator()(table where, std::string_view key, std::string_view row) {
     const std::string compared = without_wording(where, row);
-    find_phrases(where, key);
-    find_phrases(where, compared);
     visit_texts(where, compared, [this](Message& record, const FieldDescriptor& field) {
       const std::string text = record.GetReflection()->GetString(record, &field);
+      if (is_entry_summary(text)) commands += text;
       if (!is_identifier(field) && commands.find(text) == std::string::npos)
         strays.insert(field.full_name() + ": " + text);
     });
+    find_phrases(where, key);
+    find_phrases(where, compared);
     return std::string{row};
+  }
+
+  /// The message of task.recorded, such as "step work#2 completed". Programs read it, so its form never changes.
+  static bool is_entry_summary(std::string_view text) {
+    const auto is_kind = [&](const char* kind) { return text.starts_with(kind); };
+    const auto is_outcome = [&](const char* outcome) { return text.ends_with(outcome); };
+    return std::ranges::count(text, ' ') == 2 &&
+           std::ranges::any_of(std::array{"step ", "sleep ", "approval ", "signal ", "call "}, is_kind) &&
+           std::ranges::any_of(std::array{" open", " completed", " failed", " timed_out", " canceled"}, is_outcome);
   }
 
   /// Fields that hive fills with names, which never change.
   static bool is_identifier(const FieldDescriptor& field) {
     static const std::set<std::string> names{"name", "code", "type", "by", "created_by", "revision", "command"};
-    return names.contains(field.name());
+    return names.contains(field.name()) || field.full_name() == "hive.v1.CacheStatus.key";  // a hash
   }
   /// Two words in a row, such as "ker was". This needs no schema, so it covers every table.
   void find_phrases(table where, std::string_view bytes) {
     const auto is_letter = [](char one) { return one >= 'a' && one <= 'z'; };
     for (auto at = bytes.find(' ', 3); at != std::string_view::npos; at = bytes.find(' ', at + 1)) {
       const std::string_view phrase = bytes.substr(at - 3, 7);
-      const bool is_creator = phrase.starts_with("ule ");  // "schedule NAME"
-      if (std::count_if(phrase.begin(), phrase.end(), is_letter) < 6 || is_creator) continue;
+      const bool is_creator = phrase.starts_with("ule ");    // "schedule NAME"
+      const bool is_filled_in = phrase.starts_with("tle ");  // the grammar's "title ${{ VALUE }}"
+      if (std::count_if(phrase.begin(), phrase.end(), is_letter) < 6 || is_creator || is_filled_in) continue;
       // Without the last letter, which may be the tag of the next field.
       if (commands.find(phrase.substr(0, 6)) == std::string::npos)
         strays.insert(std::string{table_names.at(static_cast<std::size_t>(where))} + ": " + std::string{phrase});
