@@ -121,7 +121,9 @@ void describe_sessions(json& paths, type_describer& types) {
   reports = session("ReportOverHttp", "Report task progress and results. They are durable once this returns.",
                     describe_object({{"reports", list_of(types.message(*v1::TaskReport::descriptor()))},
                                      {"prefetch", number(0, 4'096)}}),
-                    extended(types, *v1::ReportTasksResponse::descriptor(), {{"tasks", tasks}}));
+                    types.message(*v1::ReportTasksResponse::descriptor()));
+  // The schema keeps its name, which generated clients use.
+  types.schemas["ReportTasksResponse"]["properties"]["tasks"] = tasks;
   reports["parameters"].push_back(
       describe_parameter("claim", "query", number(0, 4'096), "Also return up to this many new tasks, without waiting"));
   paths[one + "/heartbeat"]["post"] = session(

@@ -56,8 +56,9 @@ std::string reference_row(const std::string& name, const exported_metric& metric
 
 std::string metrics_reference() {
   // A metric belongs to the first section whose pattern matches the start of its name.
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 7> sections{{
-      {"Tasks and plans", "task|plans|dispatch"},
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> sections{{
+      {"Tasks and plans", "task|plans|dispatch|journal|signals"},
+      {"Files and the step cache", "file|cache"},
       {"Queues, limits and schedules", "queue|limit|schedule"},
       {"Workers", "workers|slots"},
       {"Events", "event"},

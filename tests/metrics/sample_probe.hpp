@@ -62,6 +62,7 @@ inline void fill_every_metric(node_probe& probe) {
     queue->set_oldest_queued_unix_ms(1'000);
     seen.status.add_limits()->set_name("database");
     seen.status.add_webhooks()->set_name("chat");
+    seen.status.mutable_files()->set_bytes(4);
     seen.status.set_next_schedule_unix_ms(2'000);
     seen.status.set_workers_active(4);
     seen.status.set_workers_lost(1);
