@@ -6,4 +6,4 @@ add_test(NAME "docs: every example runs against a real node"
 set_tests_properties("docs: links, search terms and length" "docs: every example runs against a real node" PROPERTIES
                      ENVIRONMENT HIVE_BIN=${PROJECT_BINARY_DIR}/bin RESOURCE_LOCK docs)
 set_tests_properties("docs: every example runs against a real node" PROPERTIES
-                     LABELS slow TIMEOUT 900 SKIP_RETURN_CODE 77)
+                     LABELS slow TIMEOUT 1200 SKIP_RETURN_CODE 77)

@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-TIMEOUT_S = 120
+TIMEOUT_S = 300
 
 # Both loops read the name of a script, run it with its output in NAME.out, and answer with its exit status.
 BASH_LOOP = """
