@@ -111,7 +111,10 @@ void remote_worker::tick() {
   }
   follow_link();
   if (stage_ == stage::registered) send_heartbeat();
-  const auto pause = stage_ == stage::registered ? heartbeat_interval_ : std::min(register_pause, heartbeat_interval_);
+  auto pause = stage_ == stage::registered ? heartbeat_interval_ : std::min(register_pause, heartbeat_interval_);
+  // Look again as soon as the worker can have been silent for too long.
+  const auto left = claim_ || on_first_ ? grace_ : grace_ - std::chrono::duration_cast<milliseconds>(silence);
+  pause = std::min(pause, std::max(left, register_pause));
   const auto due = steady_clock::now() + pause;
   node_->timers().at(due, posting([this, due] {
                        // While this thread was busy or starved, the worker's next request may have waited unread.
@@ -160,8 +163,7 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
   unanswered_since_.reset();
   worker_id_ = reply->worker().id();
   session_ = reply->worker().session();
-  // A silent worker is noticed at the same pace.
-  heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 500));
+  heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 60'000));
   grace_ = milliseconds(std::max<std::int64_t>(reply->grace_ms(), 100));
   if (reply->worker().state() == v1::WORKER_STATE_DRAINING) set_draining(true);
   std::set<key> lost;
