@@ -77,8 +77,8 @@ def test_hivectl_shows_signals_approves_cancels_and_reruns(node, api):
     again = hivectl(node, "task", "signal", "--by-unique-key", "release-1", "steer", "--idempotency-key", "k")
     assert "already" in again
     assert "not valid JSON" in hivectl(node, "task", "signal", task, "steer", "left", status=11)
-    answer = ["--reject", "--message", "not yet", "--data", "[1]", "--as", "the release team"]
-    assert "ship rejected" in hivectl(node, "task", "approve", task, *answer)
+    answer = ["task", "approve", task, "--reject", "--message", "not yet", "--data", "[1]", "--as", "the release team"]
+    assert "ship rejected" in hivectl(node, *answer)
     entries = json.loads(hivectl(node, "-o", "json", "task", "journal", task))["journal"]["entries"]
     said = entries[2]["value"]
     assert (said["approved"], said["message"], said["data"]) == (False, "not yet", [1])
