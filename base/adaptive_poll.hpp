@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <thread>
 
 namespace hive {
@@ -14,19 +13,13 @@ class adaptive_poll {
  public:
   using clock = std::chrono::steady_clock;
 
-  /// A window of 0 turns polling off.
-  explicit adaptive_poll(std::chrono::microseconds window) : window_(window) {}
-
-  /// The window in an environment variable, in microseconds; 0 if it is not set.
-  static std::chrono::microseconds window_in(const char* variable) {
-    const char* const text = std::getenv(variable);
-    return std::chrono::microseconds{text == nullptr ? 0 : std::strtol(text, nullptr, 10)};
-  }
+  /// Longer than a round trip with its fsync on a fast disk, so that a caller who waits for each answer keeps it going.
+  static constexpr std::chrono::microseconds window{500};
 
   /// Call after each piece of work.
   void note_work(clock::time_point now = clock::now()) {
     streak_ = now < ends_at_ ? std::min(streak_ + 1, streak_min) : 0;
-    ends_at_ = now + window_;
+    ends_at_ = now + window;
   }
 
   /// Whether to look for work once more. If so, other threads have been offered the core.
@@ -39,7 +32,6 @@ class adaptive_poll {
  private:
   static constexpr int streak_min = 8;
 
-  std::chrono::microseconds window_;
   clock::time_point ends_at_;
   int streak_ = 0;
 };

@@ -51,7 +51,7 @@ class turn_handler final : public network::event_handler {
 
  private:
   struct polling {
-    adaptive_poll rule{adaptive_poll::window_in("POLL_NETWORK_US")};
+    adaptive_poll rule;
     bool is_on = false;
   };
 

@@ -15,7 +15,7 @@ void sole_writer_state::on_flush() {
   requests->note_woken();
   if (!requests->has_work()) return;
   requests->run_cycle();
-  thread_local adaptive_poll polling(adaptive_poll::window_in("POLL_WRITER_US"));
+  thread_local adaptive_poll polling;
   polling.note_work();
   while (self->mailbox().empty() && polling.keep_polling()) {
   }

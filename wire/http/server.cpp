@@ -364,9 +364,7 @@ void server::start() {
   state_->accept();
   state_->sweep();
   state_->thread = std::thread([core = state_->core] {
-    const auto window = adaptive_poll::window_in("POLL_NETWORK_US");
-    if (window.count() == 0) core->io.run();
-    adaptive_poll polling(window);
+    adaptive_poll polling;
     while (!core->io.stopped()) {
       const std::size_t awaited = polling.keep_polling() ? 0 : core->io.run_one();
       if (awaited + core->io.poll() > 0) polling.note_work();
