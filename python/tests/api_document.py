@@ -27,8 +27,8 @@ class Operation:
 
     @property
     def body(self) -> Optional[Mapping[str, Any]]:
-        """The schema of the request's body."""
-        if "requestBody" not in self.description:
+        """The schema of the request's body, if that is JSON."""
+        if JSON not in self.description.get("requestBody", {}).get("content", {}):
             return None
         schema: Mapping[str, Any] = self.description["requestBody"]["content"][JSON]["schema"]
         return schema

@@ -122,7 +122,8 @@ class Generator:
     def _body(self, one: Operation) -> bytes:
         rng = self._random
         if one.body is None:
-            return rng.choice(_BODIES) if rng.random() < 0.05 else b""
+            takes_bytes = "requestBody" in one.description
+            return rng.choice(_BODIES) if takes_bytes or rng.random() < 0.05 else b""
         if rng.random() < 0.1:
             return rng.choice(_BODIES)
         body = self._value(one.body, 0)
