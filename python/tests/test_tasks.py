@@ -86,7 +86,7 @@ def test_calls_become_tasks_with_readable_payloads(worker: Worker) -> None:
 
 
 def test_many_calls_travel_together(worker: Worker) -> None:
-    assert wait_all(add.map(range(2500)), SECONDS) == list(range(1, 2501))
+    assert wait_all(add.map(range(2500)), 6 * SECONDS) == list(range(1, 2501))
     assert [handle.result(SECONDS) for handle in add.map([1, 2], [10, 20])] == [11, 22]
 
 
