@@ -113,8 +113,8 @@ class file_service::engine {
   std::jthread tidier_;
 };
 
-file_service::file_service(caf::actor_system& system, service_context_ptr context, ledger_actor writer)
-    : engine_(std::make_shared<engine>(system, std::move(context), std::move(writer))) {}
+file_service::file_service(caf::actor_system& system, const service_context_ptr& context, ledger_actor writer)
+    : engine_(std::make_shared<engine>(system, context, std::move(writer))) {}
 
 file_service::~file_service() = default;
 

@@ -15,7 +15,7 @@ constexpr std::size_t awaited_named_max = 10;
 std::string describe_wait(const table_reader& tables, task_id id, const v1::JournalEntry& entry, std::int64_t now) {
   const std::int64_t due = entry.due_unix_ms();
   const std::string until = due == 0 ? "" : " until " + format_time(due) + " (" + format_wait(due, now) + ")";
-  const std::string start = describe_key(entry.key()) + " since " + format_time(entry.opened_unix_ms()) + until;
+  std::string start = describe_key(entry.key()) + " since " + format_time(entry.opened_unix_ms()) + until;
   switch (entry.key().kind()) {
     case v1::JournalKey::KIND_STEP:
       return "the next try of " + start + "; try " + std::to_string(entry.tries()) + " failed: " + entry.message();

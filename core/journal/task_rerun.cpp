@@ -151,7 +151,7 @@ v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
   list_kept(on, source, copy, outcome);
   if (command.dry_run()) return outcome;
 
-  const v1::Outcome created = create_copy(on, command, copy);
+  v1::Outcome created = create_copy(on, command, copy);
   if (!is_ok(created.status())) return created;
   outcome.MergeFrom(created);
   if (created.is_replay()) return outcome;

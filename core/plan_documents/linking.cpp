@@ -79,7 +79,7 @@ class definition_linker {
     for (const v1::PlannedStep& planned : plan.steps()) {
       const v1::PlanStep& step = planned.step();
       if (step.sub_plan() == 0) continue;
-      const auto below = link_call(step.name(), step.sub_plan(), planned.task().payload(), plan.head(), depth + 1);
+      auto below = link_call(step.name(), step.sub_plan(), planned.task().payload(), plan.head(), depth + 1);
       if (!below) return below;
       height = std::max(height, *below + 1);
     }

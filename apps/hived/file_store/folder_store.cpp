@@ -24,7 +24,7 @@ error folder_failure(const char* action, const fs::path& path, int code) {
 
 class folder_store final : public piece_store {
  public:
-  folder_store(fs::path folder, bool is_shared) : root_(fs::absolute(std::move(folder))), is_shared_(is_shared) {}
+  folder_store(const fs::path& folder, bool is_shared) : root_(fs::absolute(folder)), is_shared_(is_shared) {}
 
   result<void> put(const std::string& name, std::string_view bytes) override {
     const fs::path path = root_ / name;

@@ -178,7 +178,7 @@ TEST_CASE_METHOD(nested_plans, "a plan can use 1,000 different sub-plans") {
   REQUIRE_FALSE(checked);
   CHECK_THAT(checked.failure().message, Contains("at most 1000 different"));
   many.mutable_steps()->RemoveLast();
-  CHECK(validate_plan(std::move(many), {}));
+  CHECK(validate_plan(v1::PlanDocument{many}, {}));
 }
 
 TEST_CASE_METHOD(nested_plans, "each item runs its own sub-plan, and the results keep the order of the items") {
