@@ -24,7 +24,7 @@ error folder_failure(const char* action, const fs::path& path, int code) {
 
 class folder_store final : public piece_store {
  public:
-  folder_store(const fs::path& folder, bool is_shared) : root_(fs::absolute(folder)), is_shared_(is_shared) {}
+  folder_store(fs::path root, bool is_shared) : root_(std::move(root)), is_shared_(is_shared) {}
 
   result<void> put(const std::string& name, std::string_view bytes) override {
     const fs::path path = root_ / name;
@@ -86,6 +86,7 @@ class folder_store final : public piece_store {
 }  // namespace
 
 std::shared_ptr<piece_store> make_folder_store(std::filesystem::path folder, bool is_shared) {
+  folder = fs::absolute(folder);
   return std::make_shared<folder_store>(std::move(folder), is_shared);
 }
 
