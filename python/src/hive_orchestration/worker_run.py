@@ -170,7 +170,7 @@ class Run(Context):
 
     def _declares_files(self) -> bool:
         spec = self._assignment["spec"]
-        return "input_files" in spec or "outputs" in spec
+        return bool(spec.get("input_files") or spec.get("outputs"))
 
     def _stage_files(self) -> None:
         if files := self.attempt_files():
