@@ -408,7 +408,8 @@ def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monk
 
     def report(session, reports, *more):
         is_refused = [b'"overflow"' in one for one in reports]
-        answer = send(session, [one for one, refused in zip(reports, is_refused) if not refused], *more)
+        others = [one for one, refused in zip(reports, is_refused) if not refused]
+        answer = send(session, others, *more) if others else {}
         items = iter(answer.get("items", ()))
         return {**answer, "items": [{"status": refusal} if refused else next(items) for refused in is_refused]}
 
