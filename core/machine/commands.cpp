@@ -239,10 +239,10 @@ bool needs_room(const v1::Command& command) {
 }
 
 std::uint32_t level_of(const v1::Command& command) {
-  if (needs_level_20(command)) return level_20;
-  if (uses_sub_plans(command)) return level_20;
   const auto* kind = find_kind(command);
-  return kind == nullptr ? rules_level_min : kind->level(command);
+  const std::uint32_t level = kind == nullptr ? rules_level_min : kind->level(command);
+  if (level < level_20 && (needs_level_20(command) || uses_sub_plans(command))) return level_20;
+  return level;
 }
 
 v1::Outcome apply_command(context& on, const v1::Command& command) {

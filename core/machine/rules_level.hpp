@@ -12,14 +12,16 @@ namespace hive::core {
 //   5  plain tasks and plans; the level of new and converted data until it is raised
 //  19  step rules, arrays, limits, queues, schedules, bulk changes, webhooks and the digest
 //  20  text that hive words is marked (v1::Wording) and left out of the digest, revisions and error groups
+//  21  the rules of release 1.2.0
 //
 // No release stored a level from 6 to 18, and their rules are gone: such data is refused.
 //
 // There is one level per release. To change what a command writes, make the change depend on the level of the next
-// release, as with on.has_level_20(). tests/core/machine/rules_level_test.cpp fails if a released level changes.
+// release, as with on.has_level_21(). tests/core/machine/rules_level_test.cpp fails if a released level changes.
 inline constexpr std::uint32_t rules_level_min = 5;
 inline constexpr std::uint32_t level_19 = 19;
 inline constexpr std::uint32_t level_20 = 20;
+inline constexpr std::uint32_t level_21 = 21;
 
 /// The highest level up to `level` that a release has used.
 constexpr std::uint32_t usable_level(std::uint32_t level) { return level < level_19 ? rules_level_min : level; }
