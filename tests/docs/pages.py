@@ -1,4 +1,4 @@
-"""Reads the Markdown pages: their examples, links, anchors and words. README.md here describes the markers."""
+"""Reads the Markdown pages: their examples, links and anchors. README.md here describes the markers."""
 
 import re
 import subprocess
@@ -15,7 +15,6 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 MARKERS = {"parse only", "fails", "background", "eventually", "output varies"}
 COMMENT = re.compile(r"<!--\s*(example|examples|test):(.*?)-->", re.DOTALL)
 FILE_NAME = re.compile(r"(?:#|//) ((?:[\w-]+/)*[\w-]+\.[a-z]+)\n")
-GENERATED = re.compile(r"<!-- generated.*?<!-- end generated -->", re.DOTALL)
 
 
 class PageError(Exception):
@@ -42,7 +41,7 @@ class Block:
 
 
 def manual() -> list[Path]:
-    """The pages whose examples run and whose words count."""
+    """The pages whose examples run."""
     beside = [REPOSITORY / name for name in ("README.md", "CONTRIBUTING.md", "python/README.md")]
     return beside + sorted((REPOSITORY / "docs").rglob("*.md"))
 
@@ -130,9 +129,3 @@ def broken_links(page: Path) -> list[str]:
         if not path.exists() or (anchor and path.suffix == ".md" and anchor not in anchors(path.read_text())):
             broken.append(target)
     return broken
-
-
-def hand_written_words(text: str) -> int:
-    """Words as `wc -w` counts them, without generated pages and generated parts of pages."""
-    text = GENERATED.sub("", text)
-    return 0 if "<!-- generated" in "".join(text.splitlines()[:5]) else len(text.split())
