@@ -24,6 +24,7 @@
 
 namespace hive {
 
+class listening_watch;
 class poster;
 class peer_network;
 class piece_store;
@@ -78,6 +79,8 @@ struct service_context {
   std::atomic<std::uint64_t> file_bytes_max{0};
   /// Who is at the other end of which connection.
   std::shared_ptr<gate::peer_table> processes = std::make_shared<gate::peer_table>();
+  /// Tells when the threads that read from connections were held up. Null: they never are.
+  std::shared_ptr<listening_watch> listening;
   mailbox_table mailboxes;
   /// Of each read_pool, at most. 0: facades read themselves, as they must in virtual time.
   std::size_t reader_threads = 0;

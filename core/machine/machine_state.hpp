@@ -98,6 +98,8 @@ struct context {
   std::uint64_t work_done = 0;                  // of expressions, in units of expr::budget
   const v1::ScheduledTime* made_for = nullptr;  // while a schedule makes a task or a plan
   bool has_small_budget = false;                // see core/machine/row_budget.hpp
+  /// Set while a durable function's call creates its child.
+  const v1::CallingWorker* called_by = nullptr;
 
   /// Of the rules that apply (core/machine/rules_level.hpp).
   [[nodiscard]] std::uint64_t level() const { return state.meta.rules_level; }
