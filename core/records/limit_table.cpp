@@ -182,6 +182,11 @@ const v1::Hold* limit_table::hold(std::string_view name) const {
   return known == nullptr || known->released_unix_ms() != 0 ? nullptr : known;
 }
 
+const v1::Hold* limit_table::hold_of_type(std::string_view type) const {
+  const v1::Hold* const restored = hold(restore_hold);
+  return restored != nullptr ? restored : hold(type_hold(type));
+}
+
 void limit_table::for_each_hold(const std::function<void(const v1::Hold&)>& visit) const {
   for (const auto& [name, hold] : holds_) {
     if (hold.released_unix_ms() == 0) visit(hold);

@@ -147,6 +147,8 @@ inline bool is_limit_row(std::string_view row) { return static_cast<unsigned cha
 inline std::string limit_part(std::string_view row) { return std::string{row.substr(0, row.find('\0'))}; }
 inline std::string_view key_part(std::string_view row) { return row.substr(row.find('\0') + 1); }
 
+/// The hold of a restore with --paused. It holds every task type, schedule and webhook. From rules level 21.
+inline constexpr std::string_view restore_hold = "restore";
 /// Names of holds.
 inline std::string type_hold(std::string_view type) { return "type:" + std::string{type}; }
 inline std::string label_hold(const v1::Label& label) { return "label:" + label.key() + "=" + label.value(); }
@@ -211,6 +213,8 @@ class limit_table {
   [[nodiscard]] const v1::Hold* hold(std::string_view name) const;
   /// The same with those that were released a while ago.
   [[nodiscard]] const v1::Hold* known_hold(std::string_view name) const;
+  /// The hold in effect that keeps all tasks of this type, or nullptr.
+  [[nodiscard]] const v1::Hold* hold_of_type(std::string_view type) const;
   [[nodiscard]] std::size_t hold_count() const { return holds_count_; }
   [[nodiscard]] bool has_label_holds() const { return label_holds_ > 0; }
   void for_each_hold(const std::function<void(const v1::Hold&)>& visit) const;
