@@ -150,6 +150,14 @@ class async_client {
 /// Called on the caller's thread while a backup is fetched: the bytes that have come, of all.
 using backup_progress = std::function<void(std::uint64_t done, std::uint64_t total)>;
 
+/// What client::backup_with_files() has written.
+struct backup_summary {
+  std::uint64_t bytes = 0;           // of the backup
+  std::uint64_t piece_bytes = 0;     // the part of them that is the content of files
+  std::uint64_t pieces = 0;          // that the backup contains
+  std::uint64_t pieces_missing = 0;  // that the file store has lost, so that the backup lacks them too
+};
+
 /// A connection to hive. Thread-safe: share one among all threads; calls that are in flight at the same time
 /// travel together. Connects by itself and again after a loss; a call waits for that within its timeout. In a cluster
 /// it finds the node that leads and follows it. With client_config::prefer "any" it stays at the first node that
@@ -406,6 +414,8 @@ class client {
   /// copy was lost again and again; invalid_argument: `file` is there and no regular file; already_exists: FILE.part is
   /// there. What is wrong with the file on this side has the field "file".
   result<std::uint64_t> backup(const std::filesystem::path& file, const backup_progress& on_progress = {});
+  /// Like backup(), but the backup also contains the stored files. failed_precondition: the node is older than 1.2.0.
+  result<backup_summary> backup_with_files(const std::filesystem::path& file, const backup_progress& on_progress = {});
 
   /// Waits until the link has said hello to the node that it is for and answers what the node said. unavailable after
   /// `timeout` with the reason of the last try; failed_precondition at once for another protocol version.

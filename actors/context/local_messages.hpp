@@ -15,6 +15,7 @@
 
 #include "actors/context/admission.hpp"
 #include "core/machine/machine.hpp"
+#include "hive/v1/cluster.pb.h"
 #include "hive/v1/replication.pb.h"
 #include "wire/messages/interfaces.hpp"
 
@@ -93,19 +94,25 @@ struct flush_effects {};
 
 /// Copies of the state, for backups and for followers that are too far behind: open_copy makes one and answers
 /// copy_info, read_copy answers copy_bytes.
-struct open_copy {};
+struct open_copy {
+  bool with_files = false;
+};
 struct copy_info {
   std::uint64_t id = 0;
   std::uint64_t bytes = 0;
+  std::uint64_t pieces = 0;  // that the copy names, if it was opened with files
+  std::uint64_t piece_bytes = 0;
 };
 struct read_copy {
   std::uint64_t id = 0;
   std::uint64_t offset = 0;
   std::size_t bytes_max = 0;
+  bool lists_pieces = false;  // `offset` is the index of a piece
 };
 struct copy_bytes {
   std::string data;
   bool is_last = false;  // nothing comes after `data`
+  std::vector<v1::BackupPiece> pieces = {};
 };
 struct drop_copy {
   std::uint64_t id = 0;

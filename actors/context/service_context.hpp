@@ -77,6 +77,8 @@ struct service_context {
   /// Why the file store does not work; empty: it does. Kept by file_service, like its limit (0: none).
   shared_text file_store_trouble;
   std::atomic<std::uint64_t> file_bytes_max{0};
+  /// The open backups that contain files. While there is one, nothing is removed from the file store.
+  std::atomic<std::uint32_t> backups_with_files{0};
   /// Who is at the other end of which connection.
   std::shared_ptr<gate::peer_table> processes = std::make_shared<gate::peer_table>();
   /// Tells when the threads that read from connections were held up. Null: they never are.
