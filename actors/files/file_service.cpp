@@ -8,10 +8,10 @@
 #include <caf/local_actor.hpp>
 
 #include "actors/files/file_operations.hpp"
-#include "actors/files/job_pool.hpp"
 #include "actors/front/basp_bridge.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "base/job_pool.hpp"
 #include "wire/messages/any_message.hpp"
 
 namespace hive {

@@ -13,7 +13,9 @@ namespace hive {
 /// Threads for jobs that block, started as they are needed. Thread-safe.
 class job_pool {
  public:
-  job_pool(std::size_t threads_max, std::size_t weight_max) : threads_max_(threads_max), weight_max_(weight_max) {}
+  /// By default the threads have a low priority, so that they take no core from those that dispatch tasks.
+  job_pool(std::size_t threads_max, std::size_t weight_max, int niceness = 10)
+      : threads_max_(threads_max), weight_max_(weight_max), niceness_(niceness) {}
   /// Runs the jobs that wait, and waits for all.
   ~job_pool();
   job_pool(const job_pool&) = delete;
@@ -31,6 +33,7 @@ class job_pool {
 
   const std::size_t threads_max_;
   const std::size_t weight_max_;
+  const int niceness_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<weighed_job> waiting_;

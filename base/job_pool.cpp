@@ -1,4 +1,4 @@
-#include "actors/files/job_pool.hpp"
+#include "base/job_pool.hpp"
 
 #include <sys/resource.h>
 #include <unistd.h>
@@ -30,9 +30,8 @@ bool job_pool::add(std::size_t weight, std::function<void()> job) {
 }
 
 void job_pool::work() {
-  // Hashing and copying must not take a core from the threads that dispatch tasks. On Linux this affects one thread.
-  constexpr int niceness = 10;
-  ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), ::getpriority(PRIO_PROCESS, 0) + niceness);
+  // On Linux this affects one thread.
+  ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), ::getpriority(PRIO_PROCESS, 0) + niceness_);
   std::unique_lock lock(mutex_);
   while (true) {
     changed_.wait(lock, [this] { return is_stopping_ || !waiting_.empty(); });
