@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/edition.hpp"
+#include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/definition_check.hpp"
@@ -24,6 +25,7 @@ constexpr std::size_t returned_document_bytes_max = 2 << 20;
 
 /// Validates a plan as the intake will.
 result<plan_commands> validate_request(const service_context& context, v1::CreatePlanRequest request) {
+  const expr::strict_quote_scope quotes{context.rules_level < core::level_21};
   const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   return prepare_plan(std::move(request), context.limits, nullptr);
 }

@@ -8,6 +8,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "base/edition.hpp"
+#include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/plan_validation/code_warnings.hpp"
 #include "core/plan_validation/plan_validator.hpp"
@@ -271,6 +272,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const service_context& node = *self->state.context;
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());
+                const expr::strict_quote_scope quotes{node.rules_level < core::level_21};
                 const edition_scope of_cluster{node.rules_level >= core::level_20 ? edition::second : edition::first};
                 const auto& rerun = self->state.origin.rerun;
                 auto prepared = rerun ? result<plan_commands>{std::move(*rerun)}

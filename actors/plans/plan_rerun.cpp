@@ -7,6 +7,7 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/prepare_then.hpp"
+#include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/rerun/reuse_choice.hpp"
@@ -29,6 +30,7 @@ result<plan_commands> prepare_new_version(const service_context& context, const 
     return carried.failure();
   *create.mutable_parent_spec() = earlier.draft.begin.parent_spec();
   create.mutable_parent_spec()->clear_labels();  // they would win over those of the document
+  const expr::strict_quote_scope quotes{context.rules_level < core::level_21};
   return prepare_plan(std::move(create), context.limits, &tables);
 }
 

@@ -15,6 +15,7 @@
 #include "actors/plans/plan_intake.hpp"
 #include "base/edition.hpp"
 #include "core/cron/firings.hpp"
+#include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/definition_queries.hpp"
 #include "core/queries/queries.hpp"
@@ -96,6 +97,7 @@ std::vector<std::string> warn_of_work(const v1::ScheduleSpec& spec, const v1::Cr
 result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const service_context& context,
                                         const core::table_reader& tables, std::int64_t now_unix_ms,
                                         v1::SetSchedule& command) {
+  const expr::strict_quote_scope quotes{context.rules_level < core::level_21};
   const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   v1::ScheduleSpec& spec = *request.mutable_spec();
   *command.mutable_asked()->mutable_retry() = spec.task().retry();

@@ -9,6 +9,7 @@
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/admission/placement_view.hpp"
+#include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/machine/event_writer.hpp"
 #include "core/machine/row_caches.hpp"
 #include "core/machine/rules.hpp"
@@ -166,6 +167,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   content_hash digest = meta.digest != 0 ? content_hash{meta.digest} : content_hash{};
   if (command.has_tick()) state_->events.flush(tables);  // retention reads the events
   noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, has_level_20);
+  const expr::strict_quote_scope quotes{meta.rules_level < level_21};
   const wording_scope wording{!has_level_20};
   context on{*state_, noted, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
   on.has_small_budget = command.has_small_budget();
