@@ -123,7 +123,7 @@ std::string path_fault(std::string_view path) {
   return {};
 }
 
-result<void> normalize_listing(v1::TreeListing& listing) {
+result<void> normalize_listing(v1::TreeListing& listing, std::size_t bytes_max) {
   if (listing.entries_size() > tree_paths_max)
     return bad_listing("a tree can have at most 10000 paths, got " + std::to_string(listing.entries_size()));
   listing.DiscardUnknownFields();
@@ -136,7 +136,8 @@ result<void> normalize_listing(v1::TreeListing& listing) {
     bytes += entry.bytes();
   }
   if (bytes > tree_bytes_max) return bad_listing("a tree can have at most 100 GiB");
-  if (listing.ByteSizeLong() > listing_bytes_max) return bad_listing("the paths and hashes of a tree exceed 4 MiB");
+  if (listing.ByteSizeLong() > bytes_max)
+    return bad_listing("the paths and hashes of a tree exceed " + std::to_string(bytes_max >> 20U) + " MiB");
   if (auto resolved = resolve_folders(listing); !resolved) return resolved;
   std::sort(listing.mutable_entries()->pointer_begin(), listing.mutable_entries()->pointer_end(),
             [](const v1::TreeEntry* left, const v1::TreeEntry* right) { return left->path() < right->path(); });

@@ -17,7 +17,10 @@ constexpr int wanted_pieces_max = 1'000;
 constexpr int tree_paths_max = 10'000;
 constexpr std::uint64_t tree_bytes_max = 100ULL << 30U;
 constexpr std::size_t tree_path_bytes_max = 1'024;
-constexpr std::size_t listing_bytes_max = 4UL << 20U;
+/// Of a serialized listing: room for the most paths, each of the greatest length, with all link targets and hashes.
+constexpr std::size_t listing_bytes_max = 24UL << 20U;
+/// The same below rules level 21.
+constexpr std::size_t level_20_listing_bytes_max = 4UL << 20U;
 
 /// The SHA-256 of `bytes` as 64 lower-case hexadecimal digits.
 std::string sha256_hex(std::string_view bytes);
@@ -28,7 +31,7 @@ std::string path_fault(std::string_view path);
 
 /// Sorts the entries and drops what says nothing. invalid_argument, with the field "entries", for a listing that
 /// exceeds a limit, contradicts itself, or has a path or link that could lead out of the tree.
-result<void> normalize_listing(v1::TreeListing& listing);
+result<void> normalize_listing(v1::TreeListing& listing, std::size_t bytes_max = listing_bytes_max);
 /// The reference to a listing in its normal form.
 v1::FileRef reference_to(const v1::TreeListing& listing);
 /// Whether the tree is one file, not a folder.

@@ -16,6 +16,7 @@
 
 #include "actors/front/gate_scribe.hpp"
 #include "base/adaptive_poll.hpp"
+#include "base/file_tree.hpp"
 #include "hive/v1/replication.pb.h"
 #include "wire/schema/access.hpp"
 
@@ -88,6 +89,10 @@ std::shared_ptr<const access_rules> make_access_rules(const node_actor& node, co
   for (const auto& one : schema::operations())
     rules->allow(fronts.at(one.service)->id(), one.request->full_name(), schema::allowed_roles(one.rules));
   if (peer_receiver) rules->allow(peer_receiver->id(), v1::PeerMessage::descriptor()->full_name(), gate::role::node);
+  // An entry of the log travels in one message, and may have a request's 64 MiB of commands besides smaller ones.
+  constexpr std::uint32_t peer_message_bytes_max = 72U << 20U;
+  rules->allow_large(v1::PeerMessage::descriptor()->full_name(), peer_message_bytes_max);
+  rules->allow_large(v1::AddTreeRequest::descriptor()->full_name(), listing_bytes_max);
   return rules;
 }
 

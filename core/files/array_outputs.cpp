@@ -59,7 +59,7 @@ void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status) {
     v1::TreeListing& all = listings[static_cast<std::size_t>(i)];
     v1::NamedFile& gathered = *files.Add();
     gathered.set_name(spec.outputs(i).name());
-    if (!has_too_many && normalize_listing(all)) *gathered.mutable_file() = put_tree(on, all);
+    if (!has_too_many && normalize_listing(all, listing_bytes_max_of(on))) *gathered.mutable_file() = put_tree(on, all);
   }
   put_result_files(on, id, status, files);
 }

@@ -213,7 +213,8 @@ v1::Outcome note_removed(context& on, const v1::ChangeFiles::Removed& removed) {
 
 v1::Outcome add_tree(context& on, const v1::ChangeFiles& command) {
   v1::TreeListing listing = command.add_tree();
-  if (const auto normal = normalize_listing(listing); !normal) return refuse(normal.failure());
+  if (const auto normal = normalize_listing(listing, listing_bytes_max_of(on)); !normal)
+    return refuse(normal.failure());
   if (const auto failure = check_pieces_stored(on, listing)) return refuse(*failure);
   v1::Outcome outcome;
   const v1::FileRef& file = *outcome.mutable_files()->mutable_file() = put_tree(on, listing);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/file_tree.hpp"
 #include "core/machine/machine_state.hpp"
 #include "core/records/file_rows.hpp"
 
@@ -15,6 +16,11 @@ void change_file_totals(context& on, const Change& change) {
   v1::FileLedger ledger = read_file_ledger(on.tables);
   change(*ledger.mutable_totals());
   put_message(on, table::meta, file_ledger_key, ledger);
+}
+
+/// The limit for normalize_listing() at the current rules level.
+inline std::size_t listing_bytes_max_of(const context& on) {
+  return on.has_level_21() ? listing_bytes_max : level_20_listing_bytes_max;
 }
 
 /// For a tree or a cache key.

@@ -7,6 +7,7 @@
 #include <array>
 #include <optional>
 
+#include "base/file_tree.hpp"
 #include "base/level_20_fields.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/arrays/item_retry.hpp"
@@ -70,6 +71,9 @@ bool asks_for_limits(const v1::TaskSpec& spec) {
 std::uint32_t always(const v1::Command&) { return rules_level_min; }
 std::uint32_t since_19(const v1::Command&) { return level_19; }
 std::uint32_t since_20(const v1::Command&) { return level_20; }
+std::uint32_t level_of_file_change(const v1::Command& command) {
+  return command.change_files().add_tree().ByteSizeLong() > level_20_listing_bytes_max ? level_21 : level_20;
+}
 
 bool needs_level_19(const v1::TaskSpec& spec) { return asks_for_limits(spec) || spec.has_fan_out(); }
 bool needs_level_19(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
@@ -203,7 +207,7 @@ constexpr std::array kinds{
     command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since_19},
     command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>, since_19},
     command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>, since_19},
-    command_kind{body::kChangeFiles, apply_part<&c::change_files, apply_change_files>, since_20},
+    command_kind{body::kChangeFiles, apply_part<&c::change_files, apply_change_files>, level_of_file_change},
     command_kind{body::kPurgeEvents, apply_part<&c::purge_events, apply_purge_events>, since_20},
     command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, since_19, is_new_work},
     command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>, since_19},

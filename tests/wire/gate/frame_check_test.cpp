@@ -99,6 +99,20 @@ TEST_CASE("a message that is too large is taken out, not the connection with it"
   CHECK(check.passing_bytes() == 0);
 }
 
+TEST_CASE("a type of message can have a higher size limit than the others") {
+  checked_node node;
+  node.rules.allow_large("hive.v1.PingRequest", 6'000);
+  frame_check check(node.settings(role::node));
+  bytes accepted;
+  REQUIRE(check.feed(handshake(node.peer), accepted) == frame_fault::none);
+  const bytes largest = request("hive.v1.PingRequest", std::string(6'000, 'x'));
+  const auto done = check_all(check, request("hive.v1.PingRequest", std::string(6'001, 'x')) +
+                                         request("hive.v1.ReportTasksRequest", std::string(5'000, 'x')) + largest);
+  CHECK(done.fault == frame_fault::none);
+  CHECK(done.accepted == largest);
+  CHECK(check.take_denied().size() == 2);
+}
+
 TEST_CASE("the first frame must be the client's handshake") {
   const checked_node node;
   for (const bytes& first : {heartbeat(), request("hive.v1.PingRequest", ""), monitor(node.peer, node.own),

@@ -28,11 +28,16 @@ class access_rules {
 
   /// `message_type` as CAF writes it on the wire, "hive.v1.PingRequest". Adds to what was allowed before.
   void allow(std::uint64_t actor_id, std::string_view message_type, role_set who);
+  /// Lets messages of this type be larger than the gate's general limit.
+  void allow_large(std::string_view message_type, std::uint32_t bytes_max);
 
+  /// The limit that allow_large() has set for this type, or 0.
+  [[nodiscard]] std::uint32_t large_bytes_max(std::string_view message_type) const;
   [[nodiscard]] verdict check(std::uint64_t actor_id, std::string_view message_type, role_set who) const;
 
  private:
   std::map<std::uint64_t, std::map<std::string, role_set, std::less<>>> rules_;
+  std::map<std::string, std::uint32_t, std::less<>> large_types_;
 };
 
 }  // namespace hive::gate

@@ -265,7 +265,9 @@ frame_fault frame_check::on_message(std::span<const std::uint8_t> prefix) {
                            : settings_.rules->check(header_.receiver_actor, head.type, settings_.roles);
   if (verdict == access_rules::verdict::unknown_receiver) return frame_fault::receiver;
   const bool is_allowed = verdict == access_rules::verdict::allowed;
-  if (is_allowed && header_.payload_bytes <= settings_.payload_bytes_max) return note_sender();
+  if (is_allowed && (header_.payload_bytes <= settings_.payload_bytes_max ||
+                     head.content <= settings_.rules->large_bytes_max(head.type)))
+    return note_sender();
   fate_ = fate::drop;
   const denial why = is_allowed                                     ? denial::too_large
                      : verdict == access_rules::verdict::wrong_role ? denial::wrong_role
