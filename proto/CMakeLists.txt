@@ -1,5 +1,5 @@
 # hive::proto: the generated hive.v1 types.
-set(names status common resource task journal files worker plan token event command api event_api node_api plan_api
+set(names status call common resource task journal files worker plan token event command api event_api node_api plan_api
           cluster replication array limit schedule definition bulk webhook operation services
           services/node services/task_manager services/worker_registry services/dispatcher services/plan_supervisor services/event_bus services/cluster_manager)
 set(generated_folder ${CMAKE_CURRENT_BINARY_DIR}/generated)

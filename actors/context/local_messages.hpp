@@ -37,6 +37,10 @@ struct ledger_request {
     std::uint32_t tasks = 0;
   };
   std::optional<prefetch_wish> prefetch;
+  /// The call that asks for the commands, if the client may repeat it. The ledger carries out one try only.
+  std::optional<v1::CallIdentity> call;
+  /// An idempotency key covers the commands, though they do not show it: only a refusal needs to be remembered.
+  bool has_idempotency_key = false;
   /// Held until the request is answered. Empty for the node's own work, which is always admitted.
   admission::ticket ticket;
   std::chrono::steady_clock::time_point arrived_at = std::chrono::steady_clock::now();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct pending_write {
   caf::response_promise promise;
   std::uint64_t bytes = 0;  // of its commands
   std::vector<v1::Outcome> outcomes = {};
+  std::optional<error> refusal = {};  // of the whole request, in place of the outcomes
 };
 
 /// What others go by, of the state behind an entry. The machine of a leader may be further by the time they are told.

@@ -3,6 +3,7 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "actors/tasks/change_one.hpp"
 #include "actors/tasks/journal_requests.hpp"
 #include "core/explain/hung_attempts.hpp"
 #include "core/listing/list_filter.hpp"
@@ -90,6 +91,20 @@ caf::result<Response> change_by_id(task_manager_state& state, const Request& req
     }
   }
   return batch.submit<Response>(state.self, *state.context, state.writer, request.ByteSizeLong(), is_ending_work);
+}
+
+caf::result<v1::CloseCallResponse> close_call(task_manager_state& state, const v1::CloseCallRequest& request) {
+  return change_one<v1::CloseCallResponse>(
+      state, request, true,
+      [&](v1::Command& command) {
+        v1::RememberCall& remember = *command.mutable_remember_call();
+        remember.set_id(request.call().id());
+        remember.mutable_record()->set_request_hash(request.call().request_hash());
+        *remember.mutable_record()->mutable_refusal() = request.refusal();
+      },
+      [](const v1::Outcome& outcome, v1::CloseCallResponse& response) {
+        response.set_had_effect(outcome.count() != 0);
+      });
 }
 
 }  // namespace
@@ -275,6 +290,7 @@ task_manager_actor::behavior_type task_manager(task_manager_actor::stateful_poin
       guarded(self, [&state](const v1::StopBulkChangeRequest& request) { return state.on_stop_bulk_change(request); }),
       state.reads.handler(state, core::get_bulk_change),
       state.searches.handler(state, core::list_bulk_changes),
+      guarded(self, [&state](const v1::CloseCallRequest& request) { return close_call(state, request); }),
   };
 }
 

@@ -41,6 +41,7 @@ void collect_timers(check_run& run) {
       case timer_kind::schedule_start:
       case timer_kind::queue_timeout:  // armed anew while its task is held
       case timer_kind::bulk_change:
+      case timer_kind::call_expiry:
         run.timers[{kind, read_u64(at, 9)}] = value;
         break;
       case timer_kind::retention:

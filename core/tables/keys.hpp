@@ -88,6 +88,7 @@ enum class timer_kind : std::uint8_t {
   sub_plan_sweep = 26,    // plan; value: a task: do that for the plan's running sub-plans from that task on
   signal_wait = 27,       // value: the prefix of rows in table::signal_wait: hand out signals; id: a hash of it
   files = 28,             // value: a file_timer (core/records/file_rows.hpp) and what it is about
+  call_expiry = 29,       // id 0: forget the oldest calls
 };
 
 /// A row of table::timer, in the order in which they are due.

@@ -76,9 +76,10 @@ enum class table : std::uint8_t {
   file_owner,           // owner | tree -> ""
   file_trash,           // generation -> piece; objects that are to be removed from the store
   cache,                // see core/records/file_rows.hpp
+  call,                 // see core/records/call_rows.hpp
 };
 
-constexpr std::size_t table_count = 61;
+constexpr std::size_t table_count = 62;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{"meta",           "task_spec",
@@ -111,7 +112,7 @@ constexpr std::array<std::string_view, table_count> table_names{"meta",         
                                                                 "file_piece_use", "file_tree",
                                                                 "file_listing",   "file_tree_use",
                                                                 "file_owner",     "file_trash",
-                                                                "cache"};
+                                                                "cache",          "call"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.

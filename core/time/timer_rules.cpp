@@ -192,6 +192,8 @@ void fire(context& on, const due_timer& timer) {
       return on_file_timer(on, timer.value);
     case timer_kind::schedule_start:
       return on_schedule_start(on, id);
+    case timer_kind::call_expiry:
+      break;
   }
   throw table_error(errc::data_loss, "a timer has an unknown kind");
 }

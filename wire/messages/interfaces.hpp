@@ -88,7 +88,9 @@ using task_manager_actor =
                      caf::replies_to<v1::StartBulkChangeRequest>::with<v1::StartBulkChangeResponse>,
                      caf::replies_to<v1::StopBulkChangeRequest>::with<v1::StopBulkChangeResponse>,
                      caf::replies_to<v1::GetBulkChangeRequest>::with<v1::GetBulkChangeResponse>,
-                     caf::replies_to<v1::ListBulkChangesRequest>::with<v1::ListBulkChangesResponse>>;
+                     caf::replies_to<v1::ListBulkChangesRequest>::with<v1::ListBulkChangesResponse>,
+                     // Makes a refusal final.
+                     caf::replies_to<v1::CloseCallRequest>::with<v1::CloseCallResponse>>;
 
 /// Workers. The sender of RegisterWorkerRequest with is_executor is the worker's session actor.
 using worker_registry_actor =
