@@ -18,7 +18,7 @@ void hold_up(context& on, const plan_record& plan, array_record& array, std::uin
 bool admit_array(context& on, task_id id, const v1::TaskStatus& status) {
   if (status.plan_id() == 0) return true;
   const auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "step " + hive::to_string(id) + " has no plan"};
+  if (!plan) throw broken_invariant{"step " + hive::to_string(id) + " has no plan"};
   const bool is_paused = plan->status.state() == v1::PLAN_STATE_PAUSED;
   // The sweep that ends a plan has not come to this step yet.
   if (!is_paused && may_still_run(*plan, status)) return true;

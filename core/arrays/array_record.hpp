@@ -14,7 +14,7 @@ struct array_record {
   std::uint32_t offered = 0;  // items that the ready index says may be taken
 };
 
-/// data_loss if there is none.
+/// Throws broken_invariant if there is none.
 array_record require_array(const context& on, std::uint64_t id);
 /// Writes the record, and brings the ready index into line: an array has one row there while workers may take items.
 void store_array(context& on, array_record& array);

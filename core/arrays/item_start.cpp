@@ -45,7 +45,7 @@ bool has_item_values(const v1::PlanStep& step) {
 result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::TaskStatus& status,
                        const item_of_array& item, v1::TaskSpec& spec) {
   auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "step " + to_string(id) + " has no plan"};
+  if (!plan) throw broken_invariant{"step " + to_string(id) + " has no plan"};
   step_values values{on, *plan, status, id};
   values.name_item(item.value, item.index);
   if (auto decided = values.decide_failure(step, status); !decided) return decided;
@@ -60,7 +60,7 @@ result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::Ta
 
 v1::TaskSpec require_shared_spec(const context& on, std::uint64_t array) {
   auto shared = views::read_shared_spec(on.tables, array);
-  if (!shared) throw table_error{errc::data_loss, "the array of " + to_string(task_id{array}) + " has no spec"};
+  if (!shared) throw broken_invariant{"the array of " + to_string(task_id{array}) + " has no spec"};
   return *std::move(shared);
 }
 

@@ -26,7 +26,7 @@ std::string waiter_row(std::string_view cache_key, task_id id) {
 v1::TaskSpec spec_to_look_up(const context& on, task_id id, const v1::TaskStatus& status) {
   auto spec = views::read_spec(on.tables, id.value);
   if (!spec && views::is_item(status)) spec = views::read_shared_spec(on.tables, status.array_id());
-  if (!spec) throw table_error{errc::data_loss, to_string(id) + " has no spec"};
+  if (!spec) throw broken_invariant{to_string(id) + " has no spec"};
   return *std::move(spec);
 }
 
@@ -78,7 +78,7 @@ void leave_key(context& on, task_id id, const std::string& cache_key) {
 void resume_waiter(context& on, task_id id) {
   v1::TaskStatus status = require_step(on, id);
   auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "step " + to_string(id) + " has no plan"};
+  if (!plan) throw broken_invariant{"step " + to_string(id) + " has no plan"};
   const v1::PlanStep step = require_plan_step(on, plan->id, status.step_index());
   if (views::is_item(status)) {
     if (consult_cache_for_item(on, id, status, step)) requeue_task(on, id, status, v1::REASON_WAITS_FOR_WORKER);

@@ -211,6 +211,8 @@ v1::CheckResponse check(const table_reader& tables) {
   } catch (const table_error& failure) {
     // A record that a look-up came across; the scans report their own.
     run.violate(failure.what());
+  } catch (const broken_invariant& failure) {
+    run.violate(failure.what());
   }
   return response;
 }

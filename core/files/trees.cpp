@@ -68,7 +68,7 @@ result<std::uint64_t> check_wanted(const context& on, const v1::WantPiecesReques
 void count_missing_piece(context& on, std::string_view piece, bool is_missing) {
   for (const std::string& hash : keys_after(on.tables, table::file_piece_use, piece)) {
     auto tree = read_tree(on.tables, hash);
-    if (!tree) throw table_error{errc::data_loss, "a piece is used by tree " + hash + ", which does not exist"};
+    if (!tree) throw broken_invariant{"a piece is used by tree " + hash + ", which does not exist"};
     tree->set_pieces_missing(is_missing ? tree->pieces_missing() + 1 : tree->pieces_missing() - 1);
     put_message(on, table::file_tree, hash, *tree);
     if (is_missing) drop_entries_with_tree(on, hash);
@@ -108,7 +108,7 @@ v1::FileRef put_tree(context& on, const v1::TreeListing& listing) {
   record.set_bytes(file.bytes());
   for (const auto& [hash, bytes] : pieces_of(listing)) {
     const auto piece = read_piece(on.tables, hash);
-    if (!piece) throw table_error{errc::data_loss, "piece " + hash + " has no record"};
+    if (!piece) throw broken_invariant{"piece " + hash + " has no record"};
     if (!piece->is_stored()) record.set_pieces_missing(record.pieces_missing() + 1);
     on.tables.insert(table::file_piece_use, joined(hash, file.tree()), {});
   }

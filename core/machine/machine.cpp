@@ -149,6 +149,9 @@ result<void> machine::load(const table_reader& tables) {
     load_admission(*state_, tables);
   } catch (const table_error& failure) {
     return error{failure.code(), failure.what(), {}};
+  } catch (const broken_invariant& failure) {
+    // No command can run without the caches, so there is none to skip.
+    return error{errc::data_loss, failure.what(), {}};
   }
   return {};
 }

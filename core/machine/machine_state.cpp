@@ -94,7 +94,7 @@ namespace {
 /// Smaller ones take less than a row of their own would.
 constexpr std::size_t apart_bytes_min = 512;
 
-[[noreturn]] void throw_no_spec(task_id id) { throw table_error(errc::data_loss, to_string(id) + " has no spec"); }
+[[noreturn]] void throw_no_spec(task_id id) { throw broken_invariant{to_string(id) + " has no spec"}; }
 
 /// The row of a spec, into the scratch buffer. True: a mark stands in the place of its payload.
 bool serialize_spec(context& on, const v1::TaskSpec& spec) {

@@ -116,7 +116,7 @@ std::optional<v1::TaskStatus> load_status(const context& on, task_id id);
 void store_status(context& on, task_id id, const v1::TaskStatus& status);
 /// The same for a task that has none yet.
 void insert_status(context& on, task_id id, const v1::TaskStatus& status);
-/// Of a task whose status exists: data_loss if there is none.
+/// Of a task whose status exists: broken_invariant if there is none.
 v1::TaskSpec require_spec(const context& on, task_id id);
 v1::TaskSpec require_spec_without_payload(const context& on, task_id id);
 /// For a task that has none yet. A large payload gets a row of its own.

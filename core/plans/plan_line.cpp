@@ -49,7 +49,7 @@ void for_each_waiting_plan(const machine_state& state, const table_reader& table
   tables.scan(table::plan_line, {}, [&](std::string_view row, std::string_view) {
     v1::TaskStatus parent;
     if (!read_message(tables, table::task_status, row.substr(4), parent))
-      throw table_error(errc::data_loss, "a plan that waits has no parent");
+      throw broken_invariant{"a plan that waits has no parent"};
     visit(state.signatures.at(parent.signature_id()), place_of(row));
     return true;
   });
@@ -72,7 +72,7 @@ bool begin_if_it_fits(context& on, const ready_place& place) {
   v1::TaskStatus parent = require_step(on, id);
   if (!admit_plan(on, parent, place)) return false;
   auto plan = load_plan(on, id);
-  if (!plan) throw table_error{errc::data_loss, to_string(id) + " waits for its limits and has no plan"};
+  if (!plan) throw broken_invariant{to_string(id) + " waits for its limits and has no plan"};
   begin(on, *plan, parent);
   return true;
 }

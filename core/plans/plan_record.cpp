@@ -16,7 +16,7 @@ std::optional<plan_record> load_plan(const context& on, plan_id id) {
   plan.work_counted = on.work_done;
   if (!read_message(on.tables, table::plan_status, plan_key(id), plan.status)) return std::nullopt;
   if (!read_message(on.tables, table::plan, plan_key(id), plan.spec)) {
-    throw table_error{errc::data_loss, "plan " + hive::to_string(id) + " has a status but no spec"};
+    throw broken_invariant{"plan " + hive::to_string(id) + " has a status but no spec"};
   }
   return plan;
 }
@@ -40,14 +40,14 @@ error no_such_plan(plan_id id) { return {errc::not_found, "no plan " + hive::to_
 
 v1::TaskStatus require_step(const context& on, task_id id) {
   auto status = load_status(on, id);
-  if (!status) throw table_error{errc::data_loss, "step " + hive::to_string(id) + " has no status"};
+  if (!status) throw broken_invariant{"step " + hive::to_string(id) + " has no status"};
   return *std::move(status);
 }
 
 v1::PlanStep require_plan_step(const context& on, plan_id plan, std::uint32_t index) {
   v1::PlanStep step;
   if (!read_message(on.tables, table::plan_step, step_key(plan, index), step)) {
-    throw table_error{errc::data_loss, "plan " + hive::to_string(plan) + " has no step " + std::to_string(index)};
+    throw broken_invariant{"plan " + hive::to_string(plan) + " has no step " + std::to_string(index)};
   }
   return step;
 }

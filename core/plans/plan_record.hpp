@@ -33,7 +33,7 @@ struct plan_record {
   std::uint64_t work_counted = 0;  // of context::work_done, as rows of releases and sweeps
 };
 
-/// nullopt if there is none; table_error data_loss if one of its rows is missing or damaged.
+/// nullopt if there is none; broken_invariant if one of its rows is missing.
 std::optional<plan_record> load_plan(const context& on, plan_id id);
 /// Writes the status row; the spec never changes once the plan is visible.
 void store_plan(context& on, const plan_record& plan);
@@ -64,7 +64,7 @@ inline key edge_key(plan_id plan, std::uint32_t from, std::uint32_t to) {
 inline task_id step_task(const plan_record& plan, std::uint32_t index) {
   return task_id{plan.spec.first_step_task_id() + index};
 }
-/// data_loss if it is not there.
+/// Throws broken_invariant if it is not there.
 v1::TaskStatus require_step(const context& on, task_id id);
 v1::PlanStep require_plan_step(const context& on, plan_id plan, std::uint32_t index);
 

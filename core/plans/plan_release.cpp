@@ -23,7 +23,7 @@ void release_one(context& on, plan_record& plan, const ended_step& from, std::ui
   // It may have been canceled by hand meanwhile, and even readmitted.
   if (status.state() != v1::TASK_STATE_BLOCKED || status.reason() != v1::REASON_DEPENDENCIES) return;
   if (status.unmet_needs() == 0) {
-    throw table_error{errc::data_loss, "step " + hive::to_string(id) + " was released more often than it has needs"};
+    throw broken_invariant{"step " + hive::to_string(id) + " was released more often than it has needs"};
   }
   status.set_unmet_needs(status.unmet_needs() - 1);
   note_need(on, plan, status, from);
@@ -138,7 +138,7 @@ void release_dependents(context& on, plan_record& plan, std::deque<ended_step> e
 
 void on_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
   auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "step " + hive::to_string(id) + " has no plan"};
+  if (!plan) throw broken_invariant{"step " + hive::to_string(id) + " has no plan"};
   const ended_step ended = ended_from(status);
   count_final_step(on, *plan, status, false);
   note_path(*plan, ended);
@@ -168,7 +168,7 @@ void on_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
 
 void on_plan_ended_by_item(context& on, const v1::TaskStatus& item) {
   auto plan = load_plan(on, plan_id{item.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "an item of " + to_string(plan_id{item.plan_id()}) + " has no plan"};
+  if (!plan) throw broken_invariant{"an item of " + to_string(plan_id{item.plan_id()}) + " has no plan"};
   strike_with_exit_rule(on, *plan, item);
   settle(on, *plan);
   store_plan(on, *plan);
@@ -179,7 +179,7 @@ bool admit_step(context& on, task_id id, v1::TaskStatus& status) {
   const auto known = views::read_plan_status(on.tables, status.plan_id());
   if (known && known->state() == v1::PLAN_STATE_RUNNING) return true;
   auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "step " + hive::to_string(id) + " has no plan"};
+  if (!plan) throw broken_invariant{"step " + hive::to_string(id) + " has no plan"};
   switch (plan->status.state()) {
     case v1::PLAN_STATE_PAUSED:
       if (status.state() == v1::TASK_STATE_SCHEDULED) return true;
@@ -197,7 +197,7 @@ bool admit_step(context& on, task_id id, v1::TaskStatus& status) {
 
 std::optional<error> check_step_may_start(const context& on, const v1::TaskStatus& status) {
   const auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "a step of " + to_string(plan_id{status.plan_id()}) + " has no plan"};
+  if (!plan) throw broken_invariant{"a step of " + to_string(plan_id{status.plan_id()}) + " has no plan"};
   const bool is_held_up = plan->status.state() == v1::PLAN_STATE_PAUSED;
   if (!is_held_up && !is_final(plan->status.state()) && may_still_run(*plan, status)) return std::nullopt;
   return error{errc::failed_precondition,

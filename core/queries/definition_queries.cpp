@@ -58,7 +58,7 @@ class step_grid {
   /// Fills a run that is not in the page yet. False if it no longer fits; the first one always does.
   bool fill(v1::DefinitionRun& run) {
     const auto spec = views::read_plan(tables_, run.plan_id());
-    if (!spec) throw table_error(errc::data_loss, "a run of the definition has lost its plan");
+    if (!spec) throw broken_invariant{"a run of the definition has lost its plan"};
     const std::vector<std::size_t>& columns = columns_of(run, spec->step_count());
     const std::size_t cells = names_.size() * static_cast<std::size_t>(page_.runs_size() + 1);
     if (!page_.runs().empty() && (cells > grid_cells_max || name_bytes_ > page_bytes_max)) return false;
@@ -94,7 +94,7 @@ class step_grid {
     const auto [known, is_new] = by_version_.try_emplace(run.version());
     for (std::uint32_t i = 0; is_new && i < step_count; ++i) {
       const auto step = views::read_step(tables_, run.plan_id(), i);
-      if (!step) throw table_error(errc::data_loss, "a step of the plan is missing");
+      if (!step) throw broken_invariant{"a step of the plan is missing"};
       const auto column = by_name_.emplace(step->name(), names_.size());
       if (column.second) {
         names_.push_back(step->name());

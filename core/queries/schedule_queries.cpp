@@ -42,7 +42,7 @@ result<v1::Schedule> get_schedule(const table_reader& tables, std::string_view n
   auto schedule = id ? read_record<v1::Schedule>(tables, table::schedule, std::string{*id}) : std::nullopt;
   if (!schedule) return error{errc::not_found, "there is no schedule " + in_quotes(name), "name"};
   auto work = read_record<v1::ScheduledWork>(tables, table::schedule_work, key{}.u64(schedule->id()));
-  if (!work) throw table_error(errc::data_loss, "schedule " + in_quotes(name) + " has lost its task or plan");
+  if (!work) throw broken_invariant{"schedule " + in_quotes(name) + " has lost its task or plan"};
   if (work->has_task()) schedule->mutable_spec()->mutable_task()->Swap(work->mutable_task());
   if (work->has_plan()) schedule->mutable_spec()->mutable_plan()->Swap(work->mutable_plan());
   if (work->has_definition()) schedule->mutable_spec()->mutable_definition()->Swap(work->mutable_definition());
@@ -62,7 +62,7 @@ result<v1::ListSchedulesResponse> list_schedules(const table_reader& tables, con
     has_more = response.schedules_size() == static_cast<int>(*limit) || bytes >= page_bytes_max;
     if (has_more) return false;
     auto schedule = read_record<v1::Schedule>(tables, table::schedule, std::string{id});
-    if (!schedule) throw table_error(errc::data_loss, "a schedule name points to no schedule");
+    if (!schedule) throw broken_invariant{"a schedule name points to no schedule"};
     complete(tables, *schedule);
     bytes += schedule->ByteSizeLong();
     *response.add_schedules() = *std::move(schedule);

@@ -41,7 +41,7 @@ void scan_definition_schedules(const table_reader& tables, std::string_view name
 
 v1::Schedule require_schedule(const table_reader& tables, std::uint64_t id) {
   auto schedule = views::read_record<v1::Schedule>(tables, table::schedule, key{}.u64(id));
-  if (!schedule) throw table_error(errc::data_loss, "a definition lists a schedule that does not exist");
+  if (!schedule) throw broken_invariant{"a definition lists a schedule that does not exist"};
   return *std::move(schedule);
 }
 

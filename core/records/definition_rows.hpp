@@ -37,7 +37,7 @@ result<v1::StoredDefinition> read_definition(const table_reader& tables, std::st
 void scan_definition_schedules(const table_reader& tables, std::string_view name,
                                const std::function<bool(std::uint64_t schedule, std::uint32_t version)>& visit);
 
-/// The schedule that table::definition_schedule names. Throws data_loss if it is missing.
+/// The schedule that table::definition_schedule names. Throws broken_invariant if it is missing.
 v1::Schedule require_schedule(const table_reader& tables, std::uint64_t id);
 
 }  // namespace hive::core

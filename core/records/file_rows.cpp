@@ -27,7 +27,7 @@ std::optional<v1::CacheEntry> read_cache_entry(const table_reader& tables, std::
 
 v1::TreeListing require_listing(const table_reader& tables, std::string_view hash) {
   auto listing = views::read_record<v1::TreeListing>(tables, table::file_listing, hash);
-  if (!listing) throw table_error{errc::data_loss, "tree " + std::string{hash} + " has no listing"};
+  if (!listing) throw broken_invariant{"tree " + std::string{hash} + " has no listing"};
   return *std::move(listing);
 }
 

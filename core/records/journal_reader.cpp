@@ -79,8 +79,7 @@ std::optional<v1::JournalEntry> read_entry(const table_reader& tables, journal_i
 v1::JournalEntry require_entry(const table_reader& tables, journal_id journal, const v1::JournalKey& entry) {
   auto found = read_entry(tables, journal, entry);
   if (!found) {
-    throw table_error(errc::data_loss,
-                      "the journal of " + to_string(task_id{journal.task}) + " has lost " + describe_key(entry));
+    throw broken_invariant{"the journal of " + to_string(task_id{journal.task}) + " has lost " + describe_key(entry)};
   }
   return *std::move(found);
 }

@@ -47,7 +47,7 @@ std::string counted_name(const v1::JournalKey& entry);
 std::string describe_key(const v1::JournalKey& entry);
 
 std::optional<v1::JournalEntry> read_entry(const table_reader& tables, journal_id journal, const v1::JournalKey& entry);
-/// Of an entry that an index names: throws table_error(data_loss) if it is missing.
+/// Of an entry that an index names: throws broken_invariant if it is missing.
 v1::JournalEntry require_entry(const table_reader& tables, journal_id journal, const v1::JournalKey& entry);
 
 /// Visits the rows of one part of the index whose keys, without the part's prefix, are at least `from`.

@@ -58,7 +58,7 @@ bool read_spec_into(const table_reader& tables, std::uint64_t id, v1::TaskSpec& 
     throw table_error(errc::data_loss, "table task_spec: a record cannot be parsed");
   if (!spec.payload().empty() || find_payload(*row) != payload_mark) return true;
   const auto payload = tables.get(table::task_payload, at);
-  if (!payload) throw table_error(errc::data_loss, to_string(task_id{id}) + " has lost its payload");
+  if (!payload) throw broken_invariant{to_string(task_id{id}) + " has lost its payload"};
   spec.mutable_payload()->assign(*payload);
   return true;
 }

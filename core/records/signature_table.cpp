@@ -284,7 +284,7 @@ namespace {
 
 /// Not inline: at() runs some 30 times for each task.
 [[noreturn, gnu::noinline]] void throw_no_signature(std::uint32_t id) {
-  throw table_error(errc::data_loss, "signature " + std::to_string(id) + " does not exist");
+  throw broken_invariant{"signature " + std::to_string(id) + " does not exist"};
 }
 
 }  // namespace

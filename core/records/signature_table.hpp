@@ -132,7 +132,7 @@ class signature_table {
   void forget_total(std::uint32_t id, const std::string& limit);
   /// A task of this signature is written (1) or erased (-1).
   void count_task(std::uint32_t id, std::int64_t delta, counter_table& counters);
-  /// table_error data_loss for an id that was never handed out.
+  /// broken_invariant for an id that was never handed out.
   [[nodiscard]] const entry& at(std::uint32_t id) const;
   /// A task of it may start as far as limits and queues go.
   [[nodiscard]] bool has_room(std::uint32_t id) const {

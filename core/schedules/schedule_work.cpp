@@ -93,7 +93,7 @@ std::pair<std::string, std::string> comparable(const context& on, schedule_conte
 v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) {
   v1::ScheduledWork work;
   if (!read_message(on.tables, table::schedule_work, key{}.u64(schedule.id()), work))
-    throw table_error(errc::data_loss, "schedule " + in_quotes(schedule.spec().name()) + " has lost its task or plan");
+    throw broken_invariant{"schedule " + in_quotes(schedule.spec().name()) + " has lost its task or plan"};
   return work;
 }
 

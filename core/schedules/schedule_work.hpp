@@ -16,7 +16,7 @@ schedule_content content_of(const context& on, const v1::SetSchedule& command);
 /// Whether the command asks for what the schedule already is.
 bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::SetSchedule& command);
 
-/// Reads the work for one firing, with the defaults that its queues have now. Throws data_loss if it is missing.
+/// Reads the work for one firing, with the defaults that its queues have now. Throws broken_invariant if it is missing.
 v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule);
 
 /// Gives the steps of a stored plan the defaults that their queues have now. `document` is the plan as it was written.

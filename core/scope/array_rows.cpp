@@ -65,7 +65,7 @@ v1::ItemCounts counts_of(const v1::Array& row) {
 
 v1::Array read_array(const table_reader& tables, std::uint64_t array) {
   auto row = views::read_record<v1::Array>(tables, table::array, array_key(array));
-  if (!row) throw table_error{errc::data_loss, "the array of " + to_string(task_id{array}) + " has no record"};
+  if (!row) throw broken_invariant{"the array of " + to_string(task_id{array}) + " has no record"};
   return *std::move(row);
 }
 
@@ -103,7 +103,7 @@ expr::value item_reader::at(std::uint32_t index) {
     const edition_scope unspelled{edition::first};  // a row marks each spelling itself
     const auto values = expr::read_stored_json(json, unbounded);
     if (!values || !values->is_list() || index < first_ || index - first_ >= values->as_list().size()) {
-      throw table_error{errc::data_loss, "the values of array " + std::to_string(array_) + " are damaged"};
+      throw broken_invariant{"array " + std::to_string(array_) + " has no value for item " + std::to_string(index)};
     }
     values_ = values->as_list();
   }

@@ -45,7 +45,7 @@ std::string describe_losses(const v1::Array& row);
 /// What clients see.
 v1::ItemCounts counts_of(const v1::Array& row);
 
-/// The record; data_loss if there is none.
+/// The record; broken_invariant if there is none.
 v1::Array read_array(const table_reader& tables, std::uint64_t array);
 /// Goes through the items of that kind in order, from `from` on, until `visit` answers false.
 void scan_items(const table_reader& tables, std::uint64_t array, item_kind kind, std::uint32_t from,

@@ -14,7 +14,7 @@ namespace hive::core {
 
 class item_records {
  public:
-  /// Throws data_loss if there is no such array.
+  /// Throws broken_invariant if there is no such array.
   item_records(const table_reader& tables, std::uint64_t array);
 
   [[nodiscard]] std::uint32_t count() const { return row_.count(); }

@@ -38,7 +38,7 @@ expr::value with_spellings(const expr::value& parameters, const v1::PlanSpec& pl
 
 v1::TaskStatus plan_scope::read_step_status(task_id id) const {
   auto status = views::read_status(tables_, id.value);
-  if (!status) throw table_error{errc::data_loss, "step " + hive::to_string(id) + " has no status"};
+  if (!status) throw broken_invariant{"step " + hive::to_string(id) + " has no status"};
   return *std::move(status);
 }
 

@@ -36,7 +36,7 @@ void leave_place(plan_record& plan, v1::TaskStatus& status) {
 bool take_item_place(context& on, array_record& array, const v1::TaskStatus& status) {
   if (!array.row.takes_places()) return true;
   auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "an array of " + to_string(plan_id{status.plan_id()}) + " has no plan"};
+  if (!plan) throw broken_invariant{"an array of " + to_string(plan_id{status.plan_id()}) + " has no plan"};
   if (plan->status.steps_under_way() < plan->spec.max_parallel()) {
     plan->status.set_steps_under_way(plan->status.steps_under_way() + 1);
     store_plan(on, *plan);
@@ -51,7 +51,7 @@ bool take_item_place(context& on, array_record& array, const v1::TaskStatus& sta
 void leave_item_place(context& on, const v1::Array& row, plan_id id) {
   if (!row.takes_places()) return;
   auto plan = load_plan(on, id);
-  if (!plan) throw table_error{errc::data_loss, "an array of " + to_string(id) + " has no plan"};
+  if (!plan) throw broken_invariant{"an array of " + to_string(id) + " has no plan"};
   plan->status.set_steps_under_way(plan->status.steps_under_way() - 1);
   fill_places(on, *plan);
   store_plan(on, *plan);

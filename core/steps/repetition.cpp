@@ -17,7 +17,7 @@ namespace {
 
 plan_record require_plan(const context& on, const v1::TaskStatus& status) {
   auto plan = load_plan(on, plan_id{status.plan_id()});
-  if (!plan) throw table_error{errc::data_loss, "a step of " + to_string(plan_id{status.plan_id()}) + " has no plan"};
+  if (!plan) throw broken_invariant{"a step of " + to_string(plan_id{status.plan_id()}) + " has no plan"};
   return *std::move(plan);
 }
 

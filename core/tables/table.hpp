@@ -139,8 +139,9 @@ class table_reader {
   [[nodiscard]] virtual std::uint64_t size(table where) const = 0;
 };
 
-/// The store cannot go on with this transaction: resource_exhausted (map or disk full), data_loss
-/// (damaged) or internal. Thrown through apply(); the owner aborts the transaction and reloads the machine.
+/// The store cannot go on with this transaction: resource_exhausted (map or disk full), data_loss (a failing disk, or a
+/// row whose bytes cannot be decoded), failed_precondition (an unknown rules level) or internal. Thrown through
+/// apply(); the owner aborts the transaction and reloads the machine. The node makes no progress while the cause lasts.
 class table_error : public std::runtime_error {
  public:
   table_error(errc code, const std::string& message) : std::runtime_error(message), code_(code) {}
@@ -148,6 +149,13 @@ class table_error : public std::runtime_error {
 
  private:
   errc code_;
+};
+
+/// A row is missing or contradicts another, although every row can be decoded: a bug in the rules. machine::apply()
+/// undoes the command and the node goes on; a query fails with `internal`. Input must never lead to this exception.
+class broken_invariant : public std::logic_error {
+ public:
+  using std::logic_error::logic_error;
 };
 
 /// A write transaction. Whoever opened it commits or aborts it; core never does.

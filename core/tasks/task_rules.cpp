@@ -228,7 +228,7 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
       }
       const task_id id{holder->id};
       const auto status = load_status(on, id);
-      if (!status) throw table_error(errc::data_loss, "an idempotency key points to no task");
+      if (!status) throw broken_invariant{"an idempotency key points to no task"};
       v1::Outcome outcome = accept(id, *status);
       outcome.set_is_replay(true);
       return outcome;
@@ -309,7 +309,7 @@ v1::Outcome cancel_task_for(context& on, task_id id, const ending& how, std::int
   if (status->is_plan_parent()) {
     cancel_plan_of_parent(on, id, how.reason, how.text);
     status = load_status(on, id);
-    if (!status) throw table_error(errc::data_loss, "a plan was canceled and lost its parent");
+    if (!status) throw broken_invariant{"a plan was canceled and lost its parent"};
   } else if (is_held(status->state())) {
     request_cancel(on, id, *status, how.reason, how.text, grace_ms);
   } else {

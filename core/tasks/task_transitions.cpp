@@ -84,7 +84,7 @@ void erase_index(context& on, task_id id, const v1::TaskStatus& status) {
     is_there = on.tables.erase(table::task_by_state, key{}.u8(static_cast<std::uint8_t>(status.state())).u64(id.value));
     if (status.reason() == v1::REASON_PLAN_LIMITS) erase_plan_line(on, id, status);
   }
-  if (!is_there) throw table_error(errc::data_loss, to_string(id) + " is missing in the index of its state");
+  if (!is_there) throw broken_invariant{to_string(id) + " is missing in the index of its state"};
 }
 
 namespace {

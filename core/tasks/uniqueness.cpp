@@ -92,7 +92,7 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
   const auto holder = find_unique_holder(on, unique.key());
   if (!holder) return {};
   auto status = load_status(on, *holder);
-  if (!status) throw table_error(errc::data_loss, "a unique key points to no task");
+  if (!status) throw broken_invariant{"a unique key points to no task"};
   if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
     return {std::nullopt, *holder};
   }

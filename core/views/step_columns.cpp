@@ -119,7 +119,7 @@ std::uint32_t add_graph(const table_reader& tables, std::uint64_t plan, std::uin
     ++next;
     return bytes < graph_bytes_max;
   });
-  if (next == offset && next < end) throw table_error(errc::data_loss, "a step of the plan is missing");
+  if (next == offset && next < end) throw broken_invariant{"a step of the plan is missing"};
   return next;
 }
 

@@ -77,7 +77,7 @@ std::optional<v1::Worker> find_worker(const context& on, const std::string& name
   const auto id = on.tables.get(table::worker_name, name);
   if (!id) return std::nullopt;
   auto record = load_worker(on, worker_id{read_u64(*id, 0)});
-  if (!record) throw table_error(errc::data_loss, "a worker's name points to no worker");
+  if (!record) throw broken_invariant{"a worker's name points to no worker"};
   return record;
 }
 
