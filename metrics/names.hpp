@@ -53,6 +53,8 @@ inline constexpr metric fsyncs{"hive_ledger_fsyncs_total", "Durable commits; eac
 inline constexpr metric batches_failed{"hive_ledger_batches_failed_total", "Commits that failed."};
 inline constexpr metric rules_broken{"hive_ledger_rules_broken_total",
                                      "Commands that failed because of a bug in hive."};
+inline constexpr metric timers_set_aside{"hive_ledger_timers_set_aside",
+                                         "Timers that no longer fire because of a bug in hive."};
 inline constexpr metric work_refused_for_room{"hive_storage_refusals_total",
                                               "Tasks, plans and events refused because the database or disk was full."};
 inline constexpr metric purged_for_room{"hive_storage_purged_total",

@@ -42,6 +42,7 @@ void collect_timers(check_run& run) {
       case timer_kind::queue_timeout:  // armed anew while its task is held
       case timer_kind::bulk_change:
       case timer_kind::call_expiry:
+      case timer_kind::array_gather:
         run.timers[{kind, read_u64(at, 9)}] = value;
         break;
       case timer_kind::retention:
@@ -59,6 +60,7 @@ void collect_timers(check_run& run) {
       case timer_kind::queue_sort:
       case timer_kind::files:
       case timer_kind::plan_line:
+      case timer_kind::recovery:
         break;
       default:
         run.violate(check_run::row_name(table::timer, at) + ": not a timer that this version knows");

@@ -204,7 +204,10 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
 
 const std::optional<std::string>& machine::failed_at() const { return state_->failed_at; }
 
-void machine::skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out) {
+task_id machine::failed_task() const { return state_->task_at_work; }
+
+void machine::skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out,
+                   task_id /*task*/) {
   context on{*state_, tables, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
   const meta_values before = state_->meta;
   note_failed_rule(on, command, timer);

@@ -99,8 +99,12 @@ class machine {
   v1::Outcome apply(const v1::Command& command, table_transaction& tables, effects& out);
   /// Set if the rule of the last apply() has thrown: the key of the timer at which it did, or an empty one.
   [[nodiscard]] const std::optional<std::string>& failed_at() const;
-  /// Does what apply() has left on a machine where the rule has thrown, without running it. `timer`: its failed_at().
-  void skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out);
+  /// With failed_at(): the task that the rule was working on, if any. Never set below level 21.
+  [[nodiscard]] task_id failed_task() const;
+  /// Does what apply() has left on a machine where the rule has thrown, without running it. `timer` and `task` are that
+  /// machine's failed_at() and failed_task().
+  void skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out,
+            task_id task = {});
 
   /// Rows that the last apply() has written or erased.
   [[nodiscard]] std::uint64_t rows_written() const;

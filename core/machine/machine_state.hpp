@@ -84,6 +84,7 @@ struct machine_state {
   std::string scratch;                        // for serializing, to keep its capacity
   undo_log undo;                              // of the command under way
   std::string timer_at_work;                  // its row, while a tick fires it
+  task_id task_at_work;                       // see core/recovery/task_at_work.hpp
   row_caches* rows = nullptr;                 // owned by the machine
 };
 

@@ -89,6 +89,8 @@ enum class timer_kind : std::uint8_t {
   signal_wait = 27,       // value: the prefix of rows in table::signal_wait: hand out signals; id: a hash of it
   files = 28,             // value: a file_timer (core/records/file_rows.hpp) and what it is about
   call_expiry = 29,       // id 0: forget the oldest calls
+  recovery = 40,          // task: fail it because a rule has thrown; value: see core/recovery/failed_rules.cpp
+  array_gather = 41,      // array: go on gathering the outputs of its items
 };
 
 /// A row of table::timer, in the order in which they are due.

@@ -194,6 +194,9 @@ void fire(context& on, const due_timer& timer) {
       return on_schedule_start(on, id);
     case timer_kind::call_expiry:
       break;
+    case timer_kind::recovery:
+    case timer_kind::array_gather:
+      break;  // no rule arms these yet
   }
   throw table_error(errc::data_loss, "a timer has an unknown kind");
 }
