@@ -1,6 +1,6 @@
 # hive::proto: the generated hive.v1 types.
 set(names status call common resource task journal files worker plan token event command api event_api node_api plan_api
-          cluster replication array limit schedule definition bulk webhook operation services
+          cluster replication array family limit schedule definition bulk webhook operation services
           services/node services/task_manager services/worker_registry services/dispatcher services/plan_supervisor services/event_bus services/cluster_manager)
 set(generated_folder ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(outputs)

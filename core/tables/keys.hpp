@@ -91,6 +91,8 @@ enum class timer_kind : std::uint8_t {
   call_expiry = 29,       // id 0: forget the oldest calls
   recovery = 40,          // task: fail it because a rule has thrown; value: see core/recovery/failed_rules.cpp
   array_gather = 41,      // array: go on gathering the outputs of its items
+  ancestor_check = 42,    // plan or task: release what was held for a canceled or paused ancestor, if that is over
+  family_turn = 43,       // outermost task: release throttled work of its family
 };
 
 /// A row of table::timer, in the order in which they are due.

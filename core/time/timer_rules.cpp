@@ -192,6 +192,9 @@ void fire(context& on, const due_timer& timer) {
       return on_file_timer(on, timer.value);
     case timer_kind::schedule_start:
       return on_schedule_start(on, id);
+    case timer_kind::ancestor_check:
+    case timer_kind::family_turn:
+      break;  // nothing arms them yet
     case timer_kind::call_expiry:
       break;
     case timer_kind::recovery:

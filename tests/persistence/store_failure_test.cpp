@@ -313,7 +313,7 @@ TEST_CASE("another format version is refused with both versions") {
   make_store(folder.path(), 1);
   {
     auto env = lmdb::env::create();
-    env.set_max_dbs(64);
+    env.set_max_dbs(core::table_count + 1);
     env.open(folder.path().c_str(), 0, 0600);
     auto transaction = lmdb::txn::begin(env);
     auto versions = lmdb::dbi::open(transaction, "hive");
@@ -382,7 +382,7 @@ TEST_CASE("a file that ends before pages that were freed unwritten is whole") {
   {
     // With a free list at hand, LMDB gives the pages of a large value back without writing them.
     auto env = lmdb::env::create();
-    env.set_max_dbs(64);
+    env.set_max_dbs(core::table_count + 1);
     env.open(folder.path().c_str(), 0, 0600);
     auto transaction = lmdb::txn::begin(env);
     auto results = lmdb::dbi::open(transaction, "task_result");

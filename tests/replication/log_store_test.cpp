@@ -157,7 +157,7 @@ TEST_CASE("a storage from before replication gets the log's tables when it is op
   }
   MDB_env* env = nullptr;
   REQUIRE(::mdb_env_create(&env) == 0);
-  REQUIRE(::mdb_env_set_maxdbs(env, 64) == 0);
+  REQUIRE(::mdb_env_set_maxdbs(env, hive::core::table_count + 1) == 0);
   REQUIRE(::mdb_env_open(env, (folder.path() / "s").c_str(), 0, 0600) == 0);
   MDB_txn* transaction = nullptr;
   REQUIRE(::mdb_txn_begin(env, nullptr, 0, &transaction) == 0);
