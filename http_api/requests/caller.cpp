@@ -51,7 +51,7 @@ void send(const std::shared_ptr<channel>& owner, channel::call one, bool has_ite
   one.done = [weak = std::weak_ptr(owner), sent = one, has_items, refused_pause,
               done = std::move(done)](result<caf::message> reply) {
     if (!reply) return done(in_time(reply.failure(), sent.deadline));
-    auto response = unpack_message(*reply);
+    auto response = unpack_message(*std::move(reply));
     if (!response) return done(error{errc::internal, "the node sent an unexpected response", {}});
     const auto item = has_items ? only_item(*response) : response.get();
     const auto open = item ? nullptr : weak.lock();

@@ -14,7 +14,7 @@ caf::message pack_message(const google::protobuf::Message& message);
 /// The same without a copy.
 caf::message pack_message(std::unique_ptr<google::protobuf::Message> message);
 
-/// nullptr if `content` is not exactly one message of a wire type.
-std::unique_ptr<google::protobuf::Message> unpack_message(const caf::message& content);
+/// nullptr if `content` is not exactly one message of a wire type. Copies it only if `content` is shared.
+std::unique_ptr<google::protobuf::Message> unpack_message(caf::message content);
 
 }  // namespace hive
