@@ -16,11 +16,6 @@
 namespace hive {
 namespace {
 
-struct prepared_rerun {
-  plan_origin origin;  // empty in a dry run
-  v1::RerunPlanResponse response;
-};
-
 /// The new plan from the request's document, under a parent task like the earlier one.
 result<plan_commands> prepare_new_version(const service_context& context, const core::table_reader& tables,
                                           const core::stored_plan& earlier, const v1::RerunPlanRequest& request) {
@@ -47,6 +42,8 @@ std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
   hash.add(request.SerializeAsString());
   return hash.value();
 }
+
+}  // namespace
 
 result<prepared_rerun> prepare_rerun(const service_context& context, const v1::RerunPlanRequest& request) {
   if (auto checked = core::check_rerun_request(request); !checked) return checked.failure();
@@ -79,8 +76,6 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
   prepared.origin.rerun_revision = earlier->revision;
   return prepared;
 }
-
-}  // namespace
 
 caf::result<v1::RerunPlanResponse> rerun_plan(plan_supervisor_state& state, v1::RerunPlanRequest& request) {
   const auto proceed = [&state](prepared_rerun&& prepared, const std::string& who,
