@@ -1,5 +1,6 @@
 #include "core/arrays/item_places.hpp"
 
+#include "core/cache/step_cache.hpp"
 #include "core/steps/places.hpp"
 
 namespace hive::core {
@@ -58,6 +59,7 @@ bool regain_item_place(context& on, array_record& array, task_id id, v1::TaskSta
   if (!lacks_place(on, array, id)) return true;
   const bool is_full = array.row.max_parallel() != 0 && places_taken(array.row) >= array.row.max_parallel();
   if (is_full || !take_item_place(on, array, status)) {
+    release_cache_key(on, id, status);  // the items that have the places may be waiting for this one
     set_item_aside(on, array, id, status, v1::REASON_PLAN_PARALLEL);
     return false;
   }

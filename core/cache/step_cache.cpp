@@ -138,6 +138,10 @@ bool consult_cache_for_item(context& on, task_id id, v1::TaskStatus& status, con
   return false;
 }
 
+void release_cache_key(context& on, task_id id, const v1::TaskStatus& status) {
+  if (on.has_level_21()) leave_key(on, id, status.cache().key());
+}
+
 void note_cached_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
   if (status.reason() == v1::REASON_CACHED) return;
   // A result that a client has set, or that an exit rule has accepted, says nothing about the work.

@@ -18,4 +18,7 @@ cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, cons
 /// The same for an item, which it completes after a hit. True: the item has to run. No plan may be held.
 bool consult_cache_for_item(context& on, task_id id, v1::TaskStatus& status, const v1::PlanStep& step);
 
+/// From rules level 21: the task goes on without its cache key, so that the next step that waits for the key runs too.
+void release_cache_key(context& on, task_id id, const v1::TaskStatus& status);
+
 }  // namespace hive::core
