@@ -8,6 +8,7 @@
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/worker_reservations.hpp"
+#include "core/scope/array_rows.hpp"
 
 namespace hive::core {
 namespace {
@@ -18,6 +19,8 @@ using ask = signature_table::ask;
 constexpr std::int64_t review_interval_ms = 1'000;
 /// The first so many waiters of each size are candidates for a reservation, and so many of these are examined.
 constexpr std::size_t candidates_max = 32;
+/// So many of the waiters that a reservation keeps out are examined at each review.
+constexpr std::size_t kept_out_max = 256;
 
 /// Whether the signature is listed among the waiters of this key. Steps that borrow from their plan are left out: they
 /// can always run on its units.
@@ -128,6 +131,48 @@ bool reserve_at(context& on, const ask& taken, const ready_place& place) {
   return false;
 }
 
+/// Whether a plan that encloses the task, or whose function has called it, holds units of the key in this row.
+bool is_below_holder(const context& on, task_id id, const std::string& row) {
+  const auto is_same_key = [&](const ask& one) { return one.key->row == row; };
+  for (auto status = load_status(on, id); status;) {
+    if (status->parent().is_detached()) return false;
+    std::uint64_t above = status->plan_id() != 0 ? status->plan_id() : status->parent().task_id();
+    if (above == 0 && views::is_item(*status)) above = read_array(on.tables, status->array_id()).task_id();
+    status = above != 0 ? load_status(on, task_id{above}) : std::nullopt;
+    if (!status || !status->is_plan_parent() || !status->has_limits() || !is_held(status->state())) continue;
+    const auto& asks = on.state.signatures.at(status->signature_id()).asks;
+    if (std::any_of(asks.begin(), asks.end(), is_same_key)) return true;
+  }
+  return false;
+}
+
+/// The first waiters that lack only the units that are reserved.
+std::vector<task_id> find_kept_out(const context& on, const limited_key& asked) {
+  std::vector<task_id> found;
+  for (const auto& [units, waiters] : asked.waiters) {
+    if (!asked.has_room(units, /*is_exempt=*/true)) break;
+    for (auto head = waiters.begin(); head != waiters.end() && found.size() < kept_out_max; ++head) {
+      if (asked.plans.contains(head->place)) {
+        found.push_back(task_id{head->place.task});
+        continue;
+      }
+      on.tables.scan(table::ready, key{}.u32(head->signature), [&](std::string_view at, std::string_view) {
+        if (read_u32(at, 0) != head->signature) return false;
+        found.push_back(task_id{read_u64(at, 8)});
+        return found.size() < kept_out_max;
+      });
+    }
+  }
+  return found;
+}
+
+/// Whether the reservation keeps out work that a plan with units of the key waits for. That plan would never end.
+bool blocks_holder(const context& on, const limited_key& asked, const v1::Reservation& reservation) {
+  if (!on.has_level_21() || asked.has_room(reservation.units(), /*is_exempt=*/true)) return false;
+  const std::vector<task_id> kept_out = find_kept_out(on, asked);
+  return std::any_of(kept_out.begin(), kept_out.end(), [&](task_id id) { return is_below_holder(on, id, asked.row); });
+}
+
 }  // namespace
 
 ready_place present_place(const context& on, const entry& signature, const ready_place& place, bool is_plan) {
@@ -206,10 +251,12 @@ void review_reservation(context& on, const std::string& row, v1::LimitKey& state
   const entry& signature = on.state.signatures.at(state.reservation().signature_id());
   const v1::TaskStatus status = load_status(on, id).value();
   if (!lacks_only_units(on, id, status, signature)) return state.clear_reservation();
-  if (!signature.find_room()) return state.set_review_unix_ms(due_after(on.now, review_interval_ms));
-  // The workers that could run the task have stayed busy.
+  const limited_key& asked = *on.state.signatures.limits().find(row);
+  if (!signature.find_room() && !blocks_holder(on, asked, state.reservation()))
+    return state.set_review_unix_ms(due_after(on.now, review_interval_ms));
+  // The workers that could run the task have stayed busy, or others have to go first.
   state.clear_reservation();
-  state.set_review_unix_ms(end_of_pause(on, *on.state.signatures.limits().find(row)));
+  state.set_review_unix_ms(end_of_pause(on, asked));
 }
 
 }  // namespace hive::core
