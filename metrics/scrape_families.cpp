@@ -203,6 +203,7 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   families.push_back(single(names::event_last, last));
   families.push_back(single(names::event_length, first == 0 || last < first ? 0 : last - first + 1));
 
+  families.push_back(single(names::timers_set_aside, seen.timers_set_aside));
   families.push_back(single(names::storage_map, seen.storage.map_bytes));
   families.push_back(single(names::storage_used, seen.storage.used_bytes));
   families.push_back(single(names::storage_file, seen.storage.file_bytes));

@@ -14,11 +14,13 @@ namespace hive {
 namespace {
 
 /// A bug of this program, which cost its caller an answer and nobody else anything.
-void note_broken_rule(const service_context& context, const v1::Command& command, const v1::Outcome& outcome) {
+void note_broken_rule(const service_context& context, const v1::Command& command, const v1::Outcome& outcome,
+                      task_id failing) {
   const auto* kind = v1::Command::descriptor()->FindFieldByNumber(static_cast<int>(command.body_case()));
-  config::logger("ledger")->error("a command was refused, please report it command={} time_unix_ms={} by=\"{}\": {}",
-                                  kind == nullptr ? "none" : kind->name(), command.time_unix_ms(), command.by(),
-                                  outcome.status().message());
+  config::logger("ledger")->error(
+      "a command was refused, please report it command={} task={} time_unix_ms={} by=\"{}\": {}",
+      kind == nullptr ? "none" : kind->name(), failing.is_set() ? to_string(failing) : "none", command.time_unix_ms(),
+      command.by(), outcome.status().message());
   if (context.probe != nullptr) context.probe->rule_broken();
   // For the report. Not in the log, which more people read than may see payloads.
   const auto path = std::filesystem::path(context.config.node.data_dir) / "refused-command.txt";
@@ -64,7 +66,10 @@ v1::Outcome entry_machine::execute(const v1::Command& command, core::table_trans
   ++entry.commands;
   if (command.has_note_gap()) entry.gap_ms += command.note_gap().gap_ms();
   v1::Outcome outcome = machine_.apply(command, tables, entry.effects);
-  if (outcome.status().code() == v1::ERROR_CODE_INTERNAL) note_broken_rule(*context_, command, outcome);
+  if (outcome.status().code() != v1::ERROR_CODE_INTERNAL) return outcome;
+  const auto& events = entry.effects.events;  // the newest one is rule.failed
+  const bool is_told = machine_.failed_at() && !events.empty();
+  note_broken_rule(*context_, command, outcome, {is_told ? events.back().rule().task_id() : 0});
   return outcome;
 }
 
@@ -83,7 +88,8 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload, core::t
   for (int place = 0; place < batch.commands_size(); ++place) {
     const v1::Command& command = batch.commands(place);
     if (failed != failed_rules.end() && failed->command() == static_cast<std::uint32_t>(place)) {
-      machine_.skip(command, (failed++)->timer(), tables, entry.effects);
+      machine_.skip(command, failed->timer(), tables, entry.effects, task_id{failed->task_id()});
+      ++failed;
       continue;
     }
     // A leader that did not execute first made offers beyond what an entry may lease.

@@ -168,6 +168,7 @@ v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_ses
     auto& failed = *made.verdict.add_failed_rules();
     failed.set_command(place);
     failed.set_timer(*timer);
+    failed.set_task_id(machine_.rules().failed_task().value);
   }
   if (commitment_ == commitment::by_majority) append_field(payload_, v1::CommandBatch::kCommandsFieldNumber, command);
   return outcome;

@@ -350,6 +350,11 @@ void worker_registry_state::declare_lost(worker_id worker) {
         const auto found = workers.find(worker);
         if (found == workers.end() || found->second.session != session) return;  // it came back meanwhile
         const auto& outcome = reply->outcomes.front();
+        // A rule has thrown on one of its tasks, which is about to fail. The next try requeues the others.
+        if (outcome.status().code() == v1::ERROR_CODE_INTERNAL) {
+          found->second.is_ending = false;
+          return;
+        }
         config::logger(name)->warn("worker lost worker={} session={} tasks_requeued={}", to_string(worker),
                                    session.value, outcome.count());
         forget(worker, "the worker sent no heartbeat within its grace period");

@@ -181,6 +181,7 @@ void collect_on_scrape(metrics::node_probe& probe, const service_context_ptr& co
     metrics::node_probe::snapshot snapshot;
     snapshot.status = describe_node(*context, started_at);
     snapshot.resources = core::read_resource_figures(*context->store->read());
+    snapshot.timers_set_aside = context->store->read()->size(core::table::failed_timer);
     const auto figures = context->store->figures();
     snapshot.storage = {figures.map_bytes,
                         figures.used_bytes,

@@ -6,6 +6,7 @@
 #include "core/admission/admission.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_places.hpp"
+#include "core/files/array_outputs.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/steps/places.hpp"
@@ -67,7 +68,7 @@ void count_ended(v1::Array& row, v1::TaskState state) {
 
 /// It was to end otherwise, but that has changed nothing: what was under way has ended, and nothing was left to start.
 bool has_run_all(const v1::Array& row) {
-  if (row.ending().reason() == v1::REASON_EXIT_RULE) return false;
+  if (row.ending().reason() == v1::REASON_EXIT_RULE || row.ending().reason() == v1::REASON_INTERNAL_ERROR) return false;
   return is_done(row) ||
          (row.ending().reason() == v1::REASON_PLAN_FAILED && waiting_items(row) == 0 && row.canceled() == 0);
 }
@@ -78,12 +79,30 @@ bool tells_losses(v1::Reason reason) {
          reason == v1::REASON_PLAN_DEADLINE || reason == v1::REASON_PLAN_ENDED_EARLY;
 }
 
-/// All that it started has ended, and it starts nothing more.
-void end_array(context& on, const v1::Array& row) {
+/// Whether the array has read the outputs of its items, or goes without them. If not, a timer continues and ends it.
+bool has_read_outputs(context& on, const v1::TaskStatus& status, const v1::Array& row) {
+  return row.ending().reason() == v1::REASON_INTERNAL_ERROR || read_item_outputs(on, status);
+}
+
+/// The counts of items that did not complete. The cause follows if it would otherwise be hard to find.
+stored_text describe_end(const context& on, const v1::TaskStatus& status, const v1::Array& row,
+                         const std::optional<error>& missing_output) {
+  const stored_text counts = hive_text(on, describe_losses(row));
+  if (missing_output) {
+    const stored_text cause = hive_text(on, *missing_output);
+    return row.completed() + row.skipped() == row.count() ? cause : counts.followed_by("; ", cause);
+  }
+  const auto index = on.has_level_21() ? find_item(on.tables, status.array_id(), item_kind::bad) : std::nullopt;
+  const auto item = index ? load_status(on, task_id{status.array_id() + *index}) : std::nullopt;
+  if (!item || (item->reason() != v1::REASON_SUB_PLAN_FAILED && item->reason() != v1::REASON_INTERNAL_ERROR))
+    return counts;
+  return counts.followed_by("; item " + std::to_string(*index) + ": ", reason_text_of(*item));
+}
+
+void finish_array(context& on, const v1::Array& row, v1::TaskStatus& status) {
   const task_id id{row.task_id()};
-  v1::TaskStatus status = require_step(on, id);
-  if (is_final(status.state())) return;
-  const stored_text text = hive_text(on, describe_losses(row));
+  const std::optional<error> missing_output = find_missing_output(on, status);
+  const stored_text text = describe_end(on, status, row, missing_output);
   const bool is_stopped = row.has_ending() && !has_run_all(row);
   const v1::Array::Ending& how = row.ending();
   // What somebody has canceled is no failure that could be allowed.
@@ -102,10 +121,19 @@ void end_array(context& on, const v1::Array& row) {
     return finish_task(on, id, status,
                        {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED,
                         hive_text(on, reworded("the approval timed out", "nobody answered in time"))});
-  const bool has_failed = has_lost_too_many(row);
+  const bool has_failed = has_lost_too_many(row) || missing_output.has_value();
   finish_task(on, id, status,
               {has_failed ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED,
                has_failed ? v1::REASON_ITEMS_FAILED : v1::REASON_UNSPECIFIED, text});
+}
+
+/// All that it started has ended, and it starts nothing more. Returns false if it ends later, after its gather.
+bool end_array(context& on, const v1::Array& row) {
+  v1::TaskStatus status = require_step(on, task_id{row.task_id()});
+  if (is_final(status.state())) return true;
+  if (!has_read_outputs(on, status, row)) return false;
+  finish_array(on, row, status);
+  return true;
 }
 
 }  // namespace
@@ -186,7 +214,10 @@ bool stop_array(context& on, const v1::TaskStatus& status, const array_stop& sto
     }
     store_array(on, array);
   }
-  return !has_items_left(row);
+  if (has_items_left(row)) return false;
+  // An array that is gathering has run its items, and ends as if it had not been stopped so late.
+  const bool is_gathering = on.has_level_21() && on.tables.get(table::array_item, gather_key(array.id));
+  return (!is_gathering || row.ending().reason() == v1::REASON_INTERNAL_ERROR) && has_read_outputs(on, status, row);
 }
 
 void cancel_array(context& on, task_id id, v1::TaskStatus& status, const array_stop& stop) {
@@ -234,8 +265,17 @@ void on_item_ended(context& on, task_id id, const v1::TaskStatus& status) {
   }
   store_array(on, array);
   if (had_place) leave_item_place(on, row, plan_id{status.plan_id()});  // which may let this array go on
-  if (!has_items_left(row) && (row.has_ending() || waiting_items(row) == 0)) return end_array(on, row);
+  if (!has_items_left(row) && (row.has_ending() || waiting_items(row) == 0)) {
+    forget_item_outputs(on, array.id);  // the item may have been retried during a gather
+    if (end_array(on, row)) return;
+  }
   if (ends_plan) on_plan_ended_by_item(on, status);
+}
+
+void on_gather_timer(context& on, std::uint64_t array) {
+  if (!on.tables.get(table::array_item, gather_key(array))) return;
+  const v1::Array row = read_array(on.tables, array);
+  if (!has_items_left(row)) end_array(on, row);
 }
 
 }  // namespace hive::core

@@ -69,6 +69,9 @@ void begin_item_round(context& on, task_id id, v1::TaskStatus& status);
 /// Timer array_sweep.
 void on_array_timer(context& on, std::uint64_t array);
 
+/// Timer array_gather.
+void on_gather_timer(context& on, std::uint64_t array);
+
 /// The value of an item, and which one it is.
 struct item_of_array {
   expr::value value;

@@ -13,6 +13,7 @@
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/recovery/task_at_work.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -193,6 +194,7 @@ void go_on(context& on, v1::BulkChange& change) {
     }
     const auto status = load_status(on, id);
     if (!status) continue;  // one of the others has taken it along
+    const working_on next{on, asked.action() == v1::BulkChange::ACTION_CANCEL ? id : task_id{}};
     const v1::Outcome outcome = change_or_try(on, asked, id, *status);
     // An item that the retry of its array is about to start.
     if (outcome.is_replay() && asked.action() == v1::BulkChange::ACTION_RETRY) continue;

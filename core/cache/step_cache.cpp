@@ -12,6 +12,7 @@
 #include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/recovery/task_at_work.hpp"
 
 namespace hive::core {
 namespace {
@@ -76,6 +77,7 @@ void leave_key(context& on, task_id id, const std::string& cache_key) {
 }
 
 void resume_waiter(context& on, task_id id) {
+  const working_on waiter{on, id};
   v1::TaskStatus status = require_step(on, id);
   auto plan = load_plan(on, plan_id{status.plan_id()});
   if (!plan) throw broken_invariant{"step " + to_string(id) + " has no plan"};

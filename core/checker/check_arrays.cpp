@@ -64,8 +64,11 @@ void check_task(const array_walk& on) {
   on.expect(is_running || startable_items(on.row) == 0, "has items that can start, but its task is not running");
   on.expect(is_running || on.row.set_aside() == 0, "has items set aside, but its task is not running");
   const bool has_more = waiting_items(on.row) != 0 && !on.row.has_ending();
-  on.expect(!is_running || on.row.under_way() != 0 || on.row.set_aside() != 0 || has_more,
+  const bool has_gather = on.run.has(table::array_item, gather_key(on.id));
+  const bool is_gathering = has_gather && on.run.has_timer_of(timer_kind::array_gather, on.id);
+  on.expect(!is_running || on.row.under_way() != 0 || on.row.set_aside() != 0 || has_more || is_gathering,
             "its items have ended, but its task is still running");
+  on.expect(is_running || !has_gather, "is gathering outputs, but its task is not running");
 }
 
 void check_array(check_run& run, std::uint64_t id, const v1::Array& row) {

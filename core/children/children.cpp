@@ -8,6 +8,7 @@
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/recovery/task_at_work.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/stopping.hpp"
@@ -135,6 +136,7 @@ void on_child_sweep_timer(context& on, task_id parent) {
   const stored_text why = hive_text(on, "its parent " + to_string(parent) + " has ended or was canceled");
   std::uint64_t next = first;
   for (const task_id child : children) {
+    const working_on canceled{on, child};
     cancel_task_for(on, child, {v1::TASK_STATE_CANCELED, v1::REASON_PARENT_CANCELED, why});
     next = child.value + 1;
     if (is_budget_spent(on)) break;

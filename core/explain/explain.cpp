@@ -2,6 +2,7 @@
 
 #include "base/time_text.hpp"
 #include "core/explain/explain_expressions.hpp"
+#include "core/explain/explain_failed_rules.hpp"
 #include "core/explain/explain_files.hpp"
 #include "core/explain/explain_journal.hpp"
 #include "core/explain/explain_resources.hpp"
@@ -280,6 +281,8 @@ void explain_array(const subject& on, const v1::ItemCounts& items, const livenes
                              std::to_string(items.under_way()) + " in progress.";
   on.sum_up("The array is running: " + counts);
   const v1::Array row = read_array(on.tables, on.status.array_id());
+  if (items.under_way() == 0 && on.tables.get(table::array_item, gather_key(on.status.array_id())))
+    on.sum_up("The items have ended, and the array is gathering their outputs.");
   if (items.under_way() == 0 && offered_items(row) != 0) {
     explain_workers(on, liveness);
     on.add(counts);
@@ -425,6 +428,7 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
   if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))
     explain_expressions(tables, id, *status, now_unix_ms, answer);
   explain_files(tables, id, *status, answer);
+  explain_failed_rules(tables, id, answer);
   return answer;
 }
 

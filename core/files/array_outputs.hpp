@@ -1,11 +1,30 @@
 #pragma once
 
+#include <optional>
+
+#include "base/result.hpp"
 #include "core/machine/machine_state.hpp"
 
+/// Internal to core: gathers the outputs of an array's items. `status` is that of the array's task. All functions may
+/// be called while a plan_record is held.
+///
+/// From level 21, an array whose items have ended keeps running until their results have been read, which may take
+/// several commands.
 namespace hive::core {
 
-/// Gives an array that has ended one folder for each declared output, with 0000/, 0001/ and so on for its items. An
-/// output that exceeds the limits of a tree gets no file. Does not store the status.
+/// Reads results until the row budget is spent, continuing where the last call stopped. Returns true if all have been
+/// read. Otherwise arms the timer array_gather. Always true below level 21.
+bool read_item_outputs(context& on, const v1::TaskStatus& status);
+
+/// After read_item_outputs(): the first output of an item that names no stored file. Level 20 stored such references.
+std::optional<error> find_missing_output(const context& on, const v1::TaskStatus& status);
+
+/// Discards what read_item_outputs() has read.
+void forget_item_outputs(context& on, std::uint64_t array);
+
+/// Gives an array that has ended one folder for each declared output, with 0000/, 0001/ and so on for its items. Reads
+/// the results that are still unread. An output that exceeds the limits of a tree, or that lacks an item's file, gets
+/// no file. Does not store the status.
 void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status);
 
 }  // namespace hive::core

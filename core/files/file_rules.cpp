@@ -6,6 +6,7 @@
 #include "base/file_tree.hpp"
 #include "core/cache/cache_entries.hpp"
 #include "core/files/array_outputs.hpp"
+#include "core/files/declared_files.hpp"
 #include "core/files/trees.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -13,17 +14,6 @@ namespace hive::core {
 namespace {
 
 constexpr int result_files_max = 1'032;  // 32 outputs, and 1,000 in the payload
-
-std::optional<error> check_whole(const context& on, const v1::FileRef& file, const std::string& field) {
-  const auto tree = read_tree(on.tables, file.tree());
-  // Not not_found or failed_precondition: to a worker, these say that the task is no longer its own.
-  if (!tree) return invalid_field(field, "there is no file " + in_quotes(file.tree()) + ": upload it first");
-  if (tree->pieces_missing() != 0)
-    return invalid_field(field, "a piece of file " + file.tree() + " is missing: upload the file again");
-  if (tree->bytes() != file.bytes())
-    return invalid_field(field, "file " + file.tree() + " has " + std::to_string(tree->bytes()) + " bytes");
-  return std::nullopt;
-}
 
 v1::Outcome set_store_mark(context& on, const std::string& mark) {
   if (!is_sha256_hex(mark)) return refuse(invalid("set_mark", "must be 64 lower-case hexadecimal digits"));
@@ -83,13 +73,13 @@ std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spe
   if (!on.has_level_20()) return std::nullopt;
   if (spec.has_cache()) return invalid(path + "cache", "only the steps of a plan can have a cache");
   for (int i = 0; i < spec.files_size(); ++i) {
-    if (auto failure = check_whole(on, spec.files(i), path + "files" + index_path(i))) return failure;
+    if (auto failure = check_whole_file(on, spec.files(i), path + "files" + index_path(i))) return failure;
   }
   for (int i = 0; i < spec.input_files_size(); ++i) {
     const std::string field = path + "input_files" + index_path(i);
     if (!spec.input_files(i).source().empty())
       return invalid(field + ".source", "only the steps of a plan can have a template");
-    if (auto failure = check_whole(on, spec.input_files(i).file(), field + ".file")) return failure;
+    if (auto failure = check_whole_file(on, spec.input_files(i).file(), field + ".file")) return failure;
   }
   return std::nullopt;
 }
@@ -103,7 +93,7 @@ std::optional<error> check_reported_files(const context& on, const v1::TaskRepor
     const std::string field = path + index_path(i);
     if (auto checked = check_text(files[i].name(), on.state.limits.name_bytes_max, field + ".name"); !checked)
       return checked.failure();
-    if (auto failure = check_whole(on, files[i].file(), field + ".file")) return failure;
+    if (auto failure = check_whole_file(on, files[i].file(), field + ".file")) return failure;
   }
   return std::nullopt;
 }

@@ -6,6 +6,7 @@
 #include "base/file_tree.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/files/declared_files.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/files/trees.hpp"
 #include "core/validation/file_fields.hpp"
@@ -20,12 +21,7 @@ result<v1::FileRef> find_file(const context& on, const expr::value& reference, c
     return invalid_field(field, "must be a file, such as steps.NAME.files.OUTPUT, got " +
                                     std::string{reference.type_name()} +
                                     " (-p NAME=@PATH uploads a parameter that has `type: object`)");
-  const auto tree = read_tree(on.tables, hash.as_string());
-  if (!tree) return error{errc::not_found, "there is no file " + in_quotes(hash.as_string()), field};
-  v1::FileRef file;
-  file.set_tree(hash.as_string());
-  file.set_bytes(tree->bytes());
-  return file;
+  return find_declared_file(on, hash.as_string(), field);
 }
 
 }  // namespace

@@ -1,32 +1,11 @@
-#include <map>
 #include <string>
 
 #include "core/admission/admission.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
+#include "core/recovery/failed_rules.hpp"
 
 namespace hive::core {
-namespace {
-
-/// New rules may do better. At most so many, since a command is bounded: the rest waits for the level after.
-void arm_failed_timers(context& on) {
-  constexpr std::size_t timers_max = 100'000;
-  std::map<std::string, std::string> timers;
-  on.tables.scan(table::failed_timer, {}, [&](std::string_view row, std::string_view value) {
-    timers.emplace(row, value);
-    return timers.size() < timers_max;
-  });
-  for (const auto& [row, value] : timers) {
-    on.tables.erase(table::failed_timer, row);
-    if (static_cast<timer_kind>(read_number(row, 8, 1)) == timer_kind::retention) {  // its row may be a shared one
-      arm_timer(on, static_cast<std::int64_t>(read_u64(row, 0)), timer_kind::retention, read_u64(row, 9));
-    } else {
-      on.tables.put(table::timer, row, value);
-    }
-  }
-}
-
-}  // namespace
 
 void check_level(std::uint64_t level) {
   if (level != rules_level_min && level < level_19) {

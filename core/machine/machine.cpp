@@ -13,8 +13,8 @@
 #include "core/machine/event_writer.hpp"
 #include "core/machine/row_caches.hpp"
 #include "core/machine/rules.hpp"
+#include "core/recovery/failed_rules.hpp"
 #include "core/tables/noted_transaction.hpp"
-#include "core/time/retention.hpp"
 
 namespace hive::core {
 namespace {
@@ -72,32 +72,6 @@ void load_workers(machine_state& state, const table_reader& tables) {
     if (holder != state.workers.end()) ++holder->second.held;
     return true;
   });
-}
-
-bool is_retention_timer(std::string_view timer) {
-  return !timer.empty() && static_cast<timer_kind>(read_number(timer, 8, 1)) == timer_kind::retention;
-}
-
-/// All that is left of a command whose rule has thrown. Why it did is left out: programs may say it in other words.
-void note_failed_rule(context& on, const v1::Command& command, std::string_view timer) {
-  const bool is_told = on.has_level_19();
-  if (on.has_level_20() && is_retention_timer(timer)) {
-    // The key names one task. The others of its row stay armed.
-    on.tables.put(table::failed_timer, timer, {});
-    disarm_retention(on, static_cast<std::int64_t>(read_u64(timer, 0)), task_id{read_u64(timer, 9)});
-  } else if (!timer.empty()) {
-    if (is_told)
-      on.tables.put(table::failed_timer, timer, std::string{on.tables.get(table::timer, timer).value_or("")});
-    // Or it would be the first one again, and none behind it had its turn.
-    on.tables.erase(table::timer, timer);
-  }
-  if (!is_told) return;
-  v1::Event event;
-  event.mutable_rule()->set_name("rule.failed");
-  if (const auto* kind = v1::Command::descriptor()->FindFieldByNumber(command.body_case()))
-    event.mutable_rule()->set_command(kind->name());
-  emit(on, std::move(event));
-  on.state.meta.applied_time = on.now;
 }
 
 }  // namespace
@@ -162,6 +136,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   state_->undo.clear();
   state_->undo.reset_rows();
   state_->timer_at_work.clear();
+  state_->task_at_work = {};
   state_->failed_at.reset();
   state_->changed_workers.clear();
   state_->counters.begin_changes();
@@ -194,11 +169,15 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
     state_->counters.take_back();
     state_->meta = meta;
     state_->failed_at = state_->timer_at_work;
-    skip(command, *state_->failed_at, tables, out);
-    // The other caches are read anew. Whatever fails now is the store's.
+    if (meta.rules_level < level_21) state_->task_at_work = {};
+    skip(command, *state_->failed_at, tables, out, state_->task_at_work);
+    // The other caches are read anew. If that fails, no command can run, so the node stops as it would at its start.
     flush(tables);
     if (auto loaded = load(tables); !loaded) throw table_error(loaded.failure().code, loaded.failure().message);
-    return refuse(errc::internal, "hive hit an internal error and changed nothing: " + why);
+    v1::Outcome outcome = refuse(errc::internal, "hive hit an internal error and changed nothing: " + why);
+    // A timer that was set aside counts as progress, so that the next tick follows at once.
+    if (!state_->failed_at->empty()) outcome.set_count(1);
+    return outcome;
   }
 }
 
@@ -207,10 +186,10 @@ const std::optional<std::string>& machine::failed_at() const { return state_->fa
 task_id machine::failed_task() const { return state_->task_at_work; }
 
 void machine::skip(const v1::Command& command, std::string_view timer, table_transaction& tables, effects& out,
-                   task_id /*task*/) {
+                   task_id task) {
   context on{*state_, tables, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
   const meta_values before = state_->meta;
-  note_failed_rule(on, command, timer);
+  note_failed_rule(on, command, timer, task);
   state_->store_events(before, out, tables, nullptr);
 }
 

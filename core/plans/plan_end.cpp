@@ -55,7 +55,8 @@ constexpr plan_ending failed_ending{v1::PLAN_STATE_FAILED, v1::TASK_STATE_FAILED
 
 /// Its steps have ended.
 plan_ending ending_of(const plan_record& plan) {
-  const bool is_decided = plan.status.early_end() != v1::PLAN_END_UNSPECIFIED;
+  const bool is_decided =
+      plan.status.early_end() != v1::PLAN_END_UNSPECIFIED || plan.status.reason() == v1::REASON_INTERNAL_ERROR;
   const v1::PlanState state =
       !is_decided && bad_steps(plan.status) == 0 ? v1::PLAN_STATE_COMPLETED : state_to_be(plan.status);
   switch (state) {

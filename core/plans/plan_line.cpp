@@ -9,6 +9,7 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/reservations.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/recovery/task_at_work.hpp"
 
 namespace hive::core {
 namespace {
@@ -48,9 +49,9 @@ template <class Visitor>
 void for_each_waiting_plan(const machine_state& state, const table_reader& tables, const Visitor& visit) {
   tables.scan(table::plan_line, {}, [&](std::string_view row, std::string_view) {
     v1::TaskStatus parent;
-    if (!read_message(tables, table::task_status, row.substr(4), parent))
-      throw broken_invariant{"a plan that waits has no parent"};
-    visit(state.signatures.at(parent.signature_id()), place_of(row));
+    // The checker reports a row without a parent. It must not keep the node from loading its caches.
+    if (read_message(tables, table::task_status, row.substr(4), parent))
+      visit(state.signatures.at(parent.signature_id()), place_of(row));
     return true;
   });
 }
@@ -69,6 +70,7 @@ void begin(context& on, plan_record& plan, v1::TaskStatus& parent) {
 /// True if it had room, and has begun.
 bool begin_if_it_fits(context& on, const ready_place& place) {
   const plan_id id{place.task};
+  const working_on waiting{on, id};
   v1::TaskStatus parent = require_step(on, id);
   if (!admit_plan(on, parent, place)) return false;
   auto plan = load_plan(on, id);

@@ -11,6 +11,7 @@ std::uint32_t bad_steps(const v1::PlanStatus& plan) {
 v1::PlanState state_to_be(const v1::PlanStatus& plan) {
   const v1::PlanState state = plan.state();
   if (views::is_final_state(state)) return state;
+  if (plan.reason() == v1::REASON_INTERNAL_ERROR) return v1::PLAN_STATE_FAILED;
   if (plan.early_end() == v1::PLAN_END_COMPLETED) return v1::PLAN_STATE_COMPLETED;
   if (plan.early_end() == v1::PLAN_END_FAILED) return v1::PLAN_STATE_FAILED;
   if (plan.is_finishing() && bad_steps(plan) == 0) return v1::PLAN_STATE_COMPLETED;

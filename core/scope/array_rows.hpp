@@ -23,12 +23,17 @@ enum class item_kind : std::uint8_t {
   set_aside = 2,      // not final, and waits until the array may start items again
   bad = 3,            // failed or canceled
   without_place = 4,  // besides under_way: it gave up its place in max_parallel when it was suspended
+  gather = 5,         // not an item: see gather_key()
 };
 
 inline key array_key(std::uint64_t array) { return key{}.u64(array); }
 inline key item_key(std::uint64_t array, item_kind kind, std::uint32_t index) {
   return key{}.u64(array).u8(static_cast<std::uint8_t>(kind)).u32(index);
 }
+
+/// The row of table::array_item with an ArrayGather, while the array gathers its outputs. Longer keys with this prefix
+/// have the listings that it has collected.
+inline key gather_key(std::uint64_t array) { return key{}.u64(array).u8(static_cast<std::uint8_t>(item_kind::gather)); }
 
 /// Items that have not started, or are to be started again.
 std::uint32_t waiting_items(const v1::Array& row);

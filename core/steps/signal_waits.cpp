@@ -9,6 +9,7 @@
 #include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/recovery/task_at_work.hpp"
 #include "core/scope/signal_wait_rows.hpp"
 
 namespace hive::core {
@@ -73,6 +74,7 @@ void on_signal_timer(context& on, std::string_view prefix) {
   const std::string name{prefix.substr(8, name_end - 8)};
   const bool is_for_one = prefix.size() > name_end + 1;
   while (const auto id = first_signal_waiter(on, prefix)) {
+    const working_on waiter{on, *id};
     v1::TaskStatus status = require_step(on, *id);
     if (!(is_for_one ? end_with_signal_of(on, *id, *id, status, name) : end_with_signal(on, *id, status, name))) return;
     if (is_budget_spent(on)) return look_for_signals(on, prefix);

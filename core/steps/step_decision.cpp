@@ -5,6 +5,7 @@
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
 #include "core/cache/step_cache.hpp"
+#include "core/files/declared_files.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/plans/plan_record.hpp"
@@ -226,6 +227,8 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
     return end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, why, text}, ended);
   }
   if (status.has_rules() && !evaluate_step(on, plan, step, status, ended)) return;
+  if (const auto inputs = check_step_inputs(on, step_task(plan, index), status); !inputs)
+    return fail_undone(on, plan, require_plan_step(on, plan.id, index), status, inputs.failure(), ended);
   begin_step(on, plan, index, status, ended);
 }
 

@@ -18,6 +18,8 @@ result<void> put_plan_outputs(context& on, const plan_record& plan, v1::TaskStat
 void add_sub_plan_outputs(const context& on, const v1::TaskStatus& step, v1::TaskSpec& spec);
 /// Gives `to` the result of `from`, with its files. Does not store the status.
 void copy_result(context& on, task_id from, task_id to, v1::TaskStatus& status);
+/// The same for a step and its sub-plan. Fails if an output names no stored file, which level 20 did not check.
+result<void> take_sub_plan_result(context& on, plan_id from, task_id to, v1::TaskStatus& status);
 
 /// Removes the limits that enclosing plans hold from those that a sub-plan or one of its steps asks for.
 void leave_out_outer_limits(const v1::PlanSpec& plan, google::protobuf::RepeatedPtrField<v1::LimitUse>& asked);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/expr/json.hpp"
+#include "core/files/declared_files.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plan_documents/document_rows.hpp"
@@ -51,6 +52,14 @@ std::optional<std::string> last_outputs(const context& on, const plan_record& pl
   return json;
 }
 
+/// Returns the result of `from`.
+v1::TaskResult copy_payload(context& on, task_id from, task_id to, v1::TaskStatus& status) {
+  v1::TaskResult source = load_result(on, from).value_or(v1::TaskResult{});
+  put_result(on, to, status, source.payload(), source.content_type());
+  hold_files_named_in(on, task_owner(task_id{status.plan_id()}), source.payload());
+  return source;
+}
+
 }  // namespace
 
 void put_default_result(context& on, const plan_record& plan, v1::TaskStatus& parent) {
@@ -76,8 +85,9 @@ result<void> put_plan_outputs(context& on, const plan_record& plan, v1::TaskStat
     file.mutable_file()->set_tree(value->member("$file").as_string());
     file.mutable_file()->set_bytes(static_cast<std::uint64_t>(value->member("bytes").as_int()));
   }
-  if (!files.empty()) put_result_files(on, plan.id, parent, files);
-  return {};
+  if (files.empty()) return {};
+  const result<void> stored = store_outputs(on, plan.id, parent, std::move(files));
+  return stored ? stored : error{errc::not_found, stored.failure().field + ": " + stored.failure().message, {}};
 }
 
 void add_sub_plan_outputs(const context& on, const v1::TaskStatus& step, v1::TaskSpec& spec) {
@@ -93,10 +103,13 @@ void add_sub_plan_outputs(const context& on, const v1::TaskStatus& step, v1::Tas
 }
 
 void copy_result(context& on, task_id from, task_id to, v1::TaskStatus& status) {
-  const v1::TaskResult source = load_result(on, from).value_or(v1::TaskResult{});
-  put_result(on, to, status, source.payload(), source.content_type());
-  hold_files_named_in(on, task_owner(task_id{status.plan_id()}), source.payload());
-  put_result_files(on, to, status, source.files());
+  put_result_files(on, to, status, copy_payload(on, from, to, status).files());
+}
+
+result<void> take_sub_plan_result(context& on, plan_id from, task_id to, v1::TaskStatus& status) {
+  result<void> stored = store_outputs(on, to, status, copy_payload(on, from, to, status).files());
+  if (!stored) put_result_files(on, to, status, {});  // releases those of an earlier attempt
+  return stored;
 }
 
 }  // namespace hive::core

@@ -8,6 +8,7 @@
 #include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/recovery/task_at_work.hpp"
 #include "core/steps/repetition.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
 
@@ -48,13 +49,15 @@ void end_stopped(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   const stored_text text = reason_text_of(status);
   if (reason == v1::REASON_RUN_TIMEOUT)
     return fail_attempt(on, id, status, {reason, text, may_retry_out_of_time(on, id, status), false});
-  finish_task(on, id, status, {is_timeout(reason) ? v1::TASK_STATE_FAILED : v1::TASK_STATE_CANCELED, reason, text});
+  const bool is_failure = is_timeout(reason) || reason == v1::REASON_INTERNAL_ERROR;
+  finish_task(on, id, status, {is_failure ? v1::TASK_STATE_FAILED : v1::TASK_STATE_CANCELED, reason, text});
 }
 
 void end_attempt_with(context& on, task_id id, v1::TaskStatus& status, const plan_record& plan) {
   const v1::Reason stop = leave_running(on, id, status);
   const bool is_completed = plan.status.state() == v1::PLAN_STATE_COMPLETED;
-  copy_result(on, plan.id, id, status);
+  if (const result<void> taken = take_sub_plan_result(on, plan.id, id, status); !taken)
+    return fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, hive_text(on, taken.failure()), false, false});
   // Work that was finished in time counts, but no further round may follow it.
   const bool is_done_in_time =
       is_completed && !require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_repeat();
@@ -124,6 +127,7 @@ void steer(context& on, const v1::TaskStatus& status, const plan_record& outer, 
 void reconcile(context& on, task_id id) {
   auto status = load_status(on, id);
   if (!status || status->reason() != v1::REASON_SUB_PLAN) return;
+  const working_on step{on, id};
   const plan_record outer = load_plan(on, plan_id{status->plan_id()}).value();
   auto plan = load_plan(on, plan_id{status->sub_plan().plan_id()});
   if (!plan || status->sub_plan().attempt() != status->attempt())
@@ -180,6 +184,13 @@ void drop_sub_plan(context& on, v1::TaskStatus& status) {
   if (status.sub_plan().plan_id() == 0) return;
   look_again(on, status.sub_plan().plan_id());
   status.mutable_sub_plan()->Clear();
+}
+
+void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
+  if (status.reason() != v1::REASON_SUB_PLAN) return;
+  const auto plan = views::read_plan_status(on.tables, status.sub_plan().plan_id());
+  if (plan && plan->state() == v1::PLAN_STATE_STAGED) drop_sub_plan(on, status);
+  leave_running(on, id, status);
 }
 
 void on_sub_plan_ended(context& on, task_id step) { reconcile(on, step); }

@@ -22,6 +22,9 @@ void stop_sub_plan(context& on, task_id id, v1::TaskStatus& status, v1::Reason r
 /// The step forgets its sub-plan, which is purged. Does not store the status.
 void drop_sub_plan(context& on, v1::TaskStatus& status);
 
+/// Call before ending a task without waiting for its sub-plan, if it runs one. Does not store the status.
+void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status);
+
 /// Timer child_end: the sub-plan of this step or item has ended.
 void on_sub_plan_ended(context& on, task_id step);
 

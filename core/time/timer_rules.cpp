@@ -15,6 +15,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/retention_rows.hpp"
+#include "core/recovery/failed_rules.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
 #include "core/steps/signal_waits.hpp"
@@ -198,8 +199,9 @@ void fire(context& on, const due_timer& timer) {
     case timer_kind::call_expiry:
       break;
     case timer_kind::recovery:
+      return on_recovery_timer(on, task_id{id}, timer.value);
     case timer_kind::array_gather:
-      break;  // no rule arms these yet
+      return on_gather_timer(on, id);
   }
   throw table_error(errc::data_loss, "a timer has an unknown kind");
 }

@@ -8,6 +8,7 @@
 #include "core/journal/journal.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/recovery/task_at_work.hpp"
 #include "core/workers/assignment_size.hpp"
 #include "core/workers/isolation.hpp"
 
@@ -124,6 +125,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
     auto task = ready.next();
     if (!task && resources.begin_prefetch()) task = ready.next();
     if (!task) break;
+    const working_on next{on, *task};
     auto status = load_status(on, *task);
     if (status && stop_at_holds(on, *task, *status)) {
       --holds_left;

@@ -6,6 +6,7 @@
 #include "core/admission/worker_reservations.hpp"
 #include "core/machine/rules.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/recovery/task_at_work.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/attempts_max.hpp"
@@ -125,6 +126,7 @@ void lose_task(context& on, task_id id, v1::TaskStatus& status, bool was_alone) 
 bool take_away(context& on, worker_id worker, task_id id, bool is_lost, bool was_alone = false) {
   auto status = load_status(on, id);
   if (!status || !is_held(status->state()) || status->worker_id() != worker.value) return false;
+  const working_on task{on, id};
   if (is_timed_out(*status)) {
     end_timed_out(on, id, *status, /*is_grace_over=*/false);
   } else if (is_lost) {

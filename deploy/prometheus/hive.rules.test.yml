@@ -91,6 +91,18 @@ tests:
               runbook: docs/operate/monitoring.md#hiverulebroken
   - interval: 1m
     input_series:
+      - {series: 'hive_ledger_timers_set_aside{instance="n1"}', values: '0 1 0 0 1x10'}
+    alert_rule_test:
+      - {eval_time: 7m, alertname: HiveTimerSetAside}
+      - eval_time: 10m
+        alertname: HiveTimerSetAside
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: "n1 has set timers aside because of a bug in hive"
+              runbook: docs/operate/monitoring.md#hivetimersetaside
+  - interval: 1m
+    input_series:
       - {series: 'hive_clock_ahead_of_log_seconds{instance="n1"}', values: '0x5 -30x10'}
     alert_rule_test:
       - {eval_time: 4m, alertname: HiveClockWrong}

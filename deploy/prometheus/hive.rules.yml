@@ -49,6 +49,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed a command because of a bug in hive"
           runbook: docs/operate/monitoring.md#hiverulebroken
+      - alert: HiveTimerSetAside
+        expr: hive_ledger_timers_set_aside > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has set timers aside because of a bug in hive"
+          runbook: docs/operate/monitoring.md#hivetimersetaside
       - alert: HiveClockWrong
         expr: abs(hive_clock_ahead_of_log_seconds) > 5
         for: 2m

@@ -91,6 +91,7 @@ TEST_CASE("every metric of names.hpp stands in the text") {
                            names::fsyncs,
                            names::batches_failed,
                            names::rules_broken,
+                           names::timers_set_aside,
                            names::workers_lost,
                            names::events_committed,
                            names::requests_refused,

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "core/tables/keys.hpp"
+#include "core/tables/table.hpp"
+
+/// Reads table::failed_timer, which has the timers that were set aside because their rule threw.
+namespace hive::core {
+
+inline timer_kind kind_of_timer(std::string_view row) { return static_cast<timer_kind>(read_number(row, 8, 1)); }
+
+/// The task, array or plan that cannot continue without this timer. Unset for a timer that only cleans up, or that
+/// serves tasks which have nothing else in common. Never throws broken_invariant.
+task_id owner_of_timer(const table_reader& tables, std::string_view row, std::string_view value);
+
+/// Whether tasks may wait for this timer although it has no owner.
+bool is_shared_timer(std::string_view row);
+
+/// The array of an item, or the plan of a step. Unset for other tasks. Never throws broken_invariant.
+task_id container_of(const table_reader& tables, task_id id);
+
+}  // namespace hive::core
