@@ -9,6 +9,7 @@
 #include "base/trace_context.hpp"
 #include "client/network/runtime.hpp"
 #include "config/logging.hpp"
+#include "http_api/workers/report_parts.hpp"
 
 namespace hive::gateway {
 namespace {
@@ -229,8 +230,6 @@ void remote_worker::on_push(caf::message& content) {
 void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done) {
   heard_ = steady_clock::now();
   if (stage_ != stage::registered) return done(no_leader, {});
-  request.set_worker_id(worker_id_);
-  request.set_session(session_);
   std::vector<std::pair<int, key>> ends;
   for (int i = 0; i < request.reports_size(); ++i) {
     const auto& one = request.reports(i);
@@ -252,7 +251,14 @@ void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max
     done(reply, taken);
     if (!fresh_.empty()) serve_claim();
   };
-  ask<v1::ReportTasksResponse>(&node_directory::dispatcher, std::move(request), std::move(on_reply));
+  // `ask` keeps this object alive until the next part is sent.
+  const auto send_part = [this](v1::ReportTasksRequest part, reports_callback on_part) {
+    if (stage_ != stage::registered) return on_part(no_leader);
+    part.set_worker_id(worker_id_);
+    part.set_session(session_);
+    ask<v1::ReportTasksResponse>(&node_directory::dispatcher, std::move(part), std::move(on_part));
+  };
+  send_reports_in_parts(std::move(request), send_part, std::move(on_reply));
 }
 
 void remote_worker::drain() {
