@@ -59,7 +59,9 @@ class AttemptFiles:
         files = self._store_outputs(has_completed="completed" in fields) + named
         if not files:
             return report
-        return b'%s%s"files":%s}}' % (report[:-2], b"," if body else b"", json.dumps(files).encode())
+        # The body is the report's first object. A note about the journal may follow it.
+        start = report.index(b"{", 1) + 1
+        return b'%s"files":%s%s%s' % (report[:start], json.dumps(files).encode(), b"," if body else b"", report[start:])
 
     def _store_outputs(self, *, has_completed: bool) -> list[dict[str, Any]]:
         stored = []
