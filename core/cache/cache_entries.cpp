@@ -9,6 +9,7 @@
 #include "core/files/trees.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/records/hold_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -30,19 +31,29 @@ void drop_entry(context& on, const v1::CacheEntry& entry) {
   on.tables.erase(table::cache, cache_row_key(cache_row::entry, entry.key()));
   if (const std::string row = name_row(entry); on.tables.get(table::cache, row) == entry.key())
     on.tables.erase(table::cache, row);
-  if (!entry.result().files().empty()) {
+  if (!entry.result().files().empty() || on.has_level_21()) {
     on.tables.erase(table::cache, age_row(entry));
     release_files(on, {cache_owner_bytes(entry.key())});
   }
   change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_entries(totals.cache_entries() - 1); });
 }
 
-/// Whether only the cache keeps the tree. Owners sort by their kind, with tasks and results before the cache.
+/// Whether only the cache keeps the tree. Owners sort by their kind: tasks and results before the cache, rows after.
 bool is_kept_by_cache_alone(const context& on, const std::string& hash) {
   const auto tree = read_tree(on.tables, hash);
   if (!tree || tree->held_until_unix_ms() > on.now) return false;
   const auto owners = keys_after(on.tables, table::file_tree_use, hash, 1);
-  return !owners.empty() && owners.front().front() == static_cast<char>(owner_kind::cache);
+  if (owners.empty() || owners.front().front() != static_cast<char>(owner_kind::cache)) return false;
+  return !are_holds_incomplete(on.tables) &&
+         !has_key_with(on.tables, table::file_tree_use, hash + static_cast<char>(owner_kind::row));
+}
+
+/// The trees that the stored entry holds.
+std::vector<std::string> trees_of(const context& on, const v1::CacheEntry& entry) {
+  if (on.has_level_21()) return keys_after(on.tables, table::file_owner, cache_owner_bytes(entry.key()));
+  std::vector<std::string> trees;
+  for (const v1::NamedFile& one : entry.result().files()) trees.push_back(one.file().tree());
+  return trees;
 }
 
 }  // namespace
@@ -68,7 +79,7 @@ void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status) {
   if (auto left = status.has_result() ? load_result(on, id) : std::nullopt) *entry.mutable_result() = *std::move(left);
   put_message(on, table::cache, cache_row_key(cache_row::entry, cache_key), entry);
   on.tables.put(table::cache, name_row(entry), cache_key);
-  if (!entry.result().files().empty()) on.tables.put(table::cache, age_row(entry), {});
+  if (!trees_of(on, entry).empty()) on.tables.put(table::cache, age_row(entry), {});
   for (const v1::NamedFile& one : entry.result().files())
     hold_tree(on, {cache_owner_bytes(cache_key)}, one.file().tree());
   arm_file_timer(on, entry.expires_unix_ms(), file_timer::cache_entry, cache_key);
@@ -127,11 +138,11 @@ bool evict_cache_until(context& on, std::uint64_t bytes_max) {
        keys_after(on.tables, table::cache, cache_row_key(cache_row::by_age), entries_an_eviction_max)) {
     const auto entry = read_cache_entry(on.tables, std::string_view{row}.substr(sizeof(std::uint64_t)));
     if (!entry) continue;
-    const auto& files = entry->result().files();
-    const auto frees = [&](const v1::NamedFile& one) { return is_kept_by_cache_alone(on, one.file().tree()); };
-    if (std::none_of(files.begin(), files.end(), frees)) continue;
+    const std::vector<std::string> trees = trees_of(on, *entry);
+    const auto frees = [&](const std::string& tree) { return is_kept_by_cache_alone(on, tree); };
+    if (std::none_of(trees.begin(), trees.end(), frees)) continue;
     drop_entry(on, *entry);
-    for (const v1::NamedFile& one : files) collect_tree(on, one.file().tree());
+    for (const std::string& tree : trees) collect_tree(on, tree);
     if (fits()) return true;
     if (is_budget_spent(on)) break;  // the uploader tries again
   }

@@ -1,9 +1,11 @@
+#include <algorithm>
 #include <set>
 #include <string>
 
 #include "base/file_tree.hpp"
 #include "core/checker/check_run.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/records/hold_rows.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -12,6 +14,7 @@ struct file_walk {
   check_run& run;
   std::set<std::string> timers = {};  // a file_timer and a hash
   v1::FileStoreStatus counted = {};
+  bool is_sweeping = run.has(table::meta, hold_sweep_key);
 
   [[nodiscard]] bool has_timer(file_timer kind, std::string_view hash) const {
     return timers.contains(static_cast<char>(kind) + std::string{hash});
@@ -28,6 +31,7 @@ struct file_walk {
 void collect_file_timers(file_walk& on) {
   on.for_each_row(table::timer, [&](std::string_view at, std::string_view value) {
     if (static_cast<timer_kind>(read_number(at, 8, 1)) != timer_kind::files) return;
+    if (value.size() == 1) on.timers.emplace(value);
     for (std::size_t from = 1; from < value.size(); from += hash_digits)
       on.timers.insert(joined(value.substr(0, 1), value.substr(from, hash_digits)));
   });
@@ -55,8 +59,9 @@ void check_trees(file_walk& on) {
     const v1::TreeListing listing = require_listing(run.tables, hash);
     const v1::FileRef file = reference_to(listing);
     run.expect(file.tree() == hash && file.bytes() == tree.bytes(), subject, "its listing has another hash or size");
-    run.expect(has_key_with(run.tables, table::file_tree_use, hash) || on.has_timer(file_timer::tree, hash), subject,
-               "has neither a use nor a timer");
+    run.expect(
+        has_key_with(run.tables, table::file_tree_use, hash) || on.has_timer(file_timer::tree, hash) || on.is_sweeping,
+        subject, "has neither a use nor a timer");
     std::uint32_t missing = 0;
     for (const auto& [name, bytes] : pieces_of(listing)) {
       const auto piece = read_piece(run.tables, name);
@@ -72,32 +77,67 @@ void check_trees(file_walk& on) {
   run.expect(run.tables.size(table::file_listing) == on.counted.trees(), "table file_listing", "has rows of no tree");
 }
 
+void check_level_20_use(const check_run& run, std::string_view tree, std::string_view owner,
+                        const std::string& subject) {
+  run.expect(run.has(table::file_tree, tree), subject, "the tree does not exist");
+  const std::uint64_t id = read_u64(owner, 1);
+  if (owner == task_owner_bytes(id) || owner == result_owner_bytes(id)) {
+    const auto status = read_status(run.tables, id);
+    const bool is_staged_plan = owner == task_owner_bytes(id) && !status && run.has(table::plan, key{}.u64(id));
+    run.expect(is_staged_plan || (status && (owner == task_owner_bytes(id) || status->has_result_files())), subject,
+               "its task does not exist, or would not release it");
+  } else if (owner == cache_owner_bytes(owner.substr(1))) {
+    run.expect(read_cache_entry(run.tables, owner.substr(1)).has_value(), subject, "its cache entry does not exist");
+  }
+}
+
+/// Each row holds the trees that it names, and there are no other holds.
+void check_holds_follow_rows(const file_walk& on) {
+  const check_run& run = on.run;
+  for (const table where : holding_tables) {
+    on.for_each_row(where, [&](std::string_view at, std::string_view row) {
+      for (const std::string& tree : files_named_by(where, at, row)) {
+        if (!run.has(table::file_owner, joined(owner_of_row(where, at), tree)))
+          run.violate(check_run::row_name(where, at) + ": does not hold file " + tree + ", which it names");
+      }
+    });
+  }
+  std::string owner;
+  tree_set named;
+  on.for_each_row(table::file_owner, [&](std::string_view at, std::string_view) {
+    const std::string_view next = at.substr(0, at.size() - std::min(at.size(), hash_digits));
+    if (next != owner) {
+      owner = next;
+      named = files_named_by_owner(run.tables, owner);
+    }
+    if (!named.contains(at.substr(owner.size())))
+      run.violate(check_run::row_name(table::file_owner, at) + ": its owner does not name this file");
+  });
+}
+
 void check_uses(const file_walk& on) {
   const check_run& run = on.run;
+  constexpr std::uint64_t level_21 = 21;
+  const bool has_level_21 = read_u64(run.tables.get(table::meta, "rules_level").value_or(""), 0) >= level_21;
+  if (has_level_21 && !are_holds_incomplete(run.tables)) check_holds_follow_rows(on);
+  run.expect(!on.is_sweeping || on.has_timer(file_timer::hold_sweep, {}), "meta file_hold_sweep", "has no timer");
   on.for_each_row(table::file_tree_use, [&](std::string_view at, std::string_view) {
     const std::string subject = check_run::row_name(table::file_tree_use, at);
     if (at.size() <= hash_digits) return run.violate(subject + ": names no owner");
     const std::string_view tree = at.substr(0, hash_digits);
     const std::string_view owner = at.substr(hash_digits);
-    run.expect(run.has(table::file_tree, tree), subject, "the tree does not exist");
     run.expect(run.has(table::file_owner, joined(owner, tree)), subject, "is missing in table file_owner");
-    const std::uint64_t id = read_u64(owner, 1);
-    if (owner == task_owner_bytes(id) || owner == result_owner_bytes(id)) {
-      const auto status = read_status(run.tables, id);
-      const bool is_staged_plan = owner == task_owner_bytes(id) && !status && run.has(table::plan, key{}.u64(id));
-      run.expect(is_staged_plan || (status && (owner == task_owner_bytes(id) || status->has_result_files())), subject,
-                 "its task does not exist, or would not release it");
-    } else if (owner == cache_owner_bytes(owner.substr(1))) {
-      run.expect(read_cache_entry(run.tables, owner.substr(1)).has_value(), subject, "its cache entry does not exist");
-    }
+    if (!has_level_21) check_level_20_use(run, tree, owner, subject);
   });
   run.expect(run.tables.size(table::file_owner) == run.tables.size(table::file_tree_use), "table file_owner",
              "has rows that table file_tree_use lacks");
+  if (has_level_21) return;
   run.for_each<v1::TaskResult>(table::task_result, [&](std::string_view at, const v1::TaskResult& left) {
     for (const v1::NamedFile& one : left.files()) {
       const std::string row = joined(result_owner_bytes(read_u64(at, 0)), one.file().tree());
-      run.expect(!one.has_file() || run.has(table::file_owner, row), to_string(task_id{read_u64(at, 0)}),
-                 "its result names a file that it does not hold");
+      // Level 20 stored the outputs of a sub-plan even if they named no stored file.
+      run.expect(!read_tree(run.tables, one.file().tree()) || run.has(table::file_owner, row),
+                 to_string(task_id{read_u64(at, 0)}), "its result names a file that it does not hold");
     }
   });
 }

@@ -7,6 +7,8 @@
 #include "core/cache/cache_entries.hpp"
 #include "core/files/array_outputs.hpp"
 #include "core/files/declared_files.hpp"
+#include "core/files/file_uses.hpp"
+#include "core/files/hold_sweep.hpp"
 #include "core/files/trees.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -65,6 +67,8 @@ void on_file_timer(context& on, std::string_view value) {
       return expire_cache_entry(on, hashes);
     case file_timer::cache_waiters:
       return wake_cache_waiters(on, hashes);
+    case file_timer::hold_sweep:
+      return continue_hold_sweep(on);
   }
   throw table_error{errc::data_loss, "a timer of files has an unknown kind"};
 }
@@ -93,6 +97,7 @@ std::optional<error> check_reported_files(const context& on, const v1::TaskRepor
     const std::string field = path + index_path(i);
     if (auto checked = check_text(files[i].name(), on.state.limits.name_bytes_max, field + ".name"); !checked)
       return checked.failure();
+    if (is_only_data(on, files[i])) continue;
     if (auto failure = check_whole_file(on, files[i].file(), field + ".file")) return failure;
   }
   return std::nullopt;

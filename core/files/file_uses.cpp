@@ -1,16 +1,24 @@
 #include "core/files/file_uses.hpp"
 
+#include <algorithm>
+
 #include "base/file_tree.hpp"
+#include "core/files/holding_transaction.hpp"
 #include "core/files/trees.hpp"
 
 namespace hive::core {
+namespace {
+
+bool holds_by_rule(const context& on) { return on.level() == level_20; }
+
+}  // namespace
 
 file_owner task_owner(task_id id) { return {task_owner_bytes(id.value)}; }
 
 file_owner named_owner(owner_kind kind, std::string_view name) { return {static_cast<char>(kind) + sha256_hex(name)}; }
 
 void hold_tree(context& on, const file_owner& owner, std::string_view tree) {
-  if (!on.has_level_20() || !is_sha256_hex(tree) || !on.tables.get(table::file_tree, tree)) return;
+  if (!holds_by_rule(on) || !is_sha256_hex(tree) || !on.tables.get(table::file_tree, tree)) return;
   const std::string row = joined(owner.bytes, tree);
   if (on.tables.get(table::file_owner, row)) return;
   on.tables.insert(table::file_owner, row, {});
@@ -42,7 +50,7 @@ void hold_plan_files(context& on, const file_owner& owner, const v1::CreatePlan&
 }
 
 void hold_files_named_in(context& on, const file_owner& owner, std::string_view json) {
-  if (!on.has_level_20()) return;
+  if (!holds_by_rule(on)) return;
   for (const std::string& tree : trees_named_in(json)) hold_tree(on, owner, tree);
 }
 
@@ -55,23 +63,29 @@ void hold_schedule_files(context& on, std::string_view name, const v1::SetSchedu
 }
 
 void release_files(context& on, const file_owner& owner) {
-  if (!on.has_level_20()) return;
-  for (const std::string& tree : keys_after(on.tables, table::file_owner, owner.bytes)) {
-    on.tables.erase(table::file_owner, joined(owner.bytes, tree));
-    on.tables.erase(table::file_tree_use, joined(tree, owner.bytes));
-    if (!has_key_with(on.tables, table::file_tree_use, tree)) arm_file_timer(on, on.now, file_timer::tree, tree);
-  }
+  if (holds_by_rule(on)) set_holds(on, owner.bytes, {});
 }
 
 void release_task_files(context& on, task_id id, const v1::TaskStatus& status) {
-  if (!on.has_level_20() || !on.tables.get(table::meta, file_ledger_key)) return;
+  if (!holds_by_rule(on) || !on.tables.get(table::meta, file_ledger_key)) return;
   release_files(on, task_owner(id));
   if (status.has_result_files()) release_files(on, {result_owner_bytes(id.value)});
+}
+
+bool is_only_data(const context& on, const v1::NamedFile& entry) {
+  const std::string& tree = entry.file().tree();
+  return on.has_level_21() && entry.name().empty() && is_sha256_hex(tree) && !on.tables.get(table::file_tree, tree);
 }
 
 void put_result_files(context& on, task_id id, v1::TaskStatus& status,
                       const google::protobuf::RepeatedPtrField<v1::NamedFile>& files) {
   if (!on.has_level_20() || (files.empty() && !status.has_result_files())) return;
+  const auto is_data = [&on](const v1::NamedFile& one) { return is_only_data(on, one); };
+  if (std::any_of(files.begin(), files.end(), is_data)) {
+    auto stored_files = files;
+    stored_files.erase(std::remove_if(stored_files.begin(), stored_files.end(), is_data), stored_files.end());
+    return put_result_files(on, id, status, stored_files);
+  }
   const file_owner owner{result_owner_bytes(id.value)};
   release_files(on, owner);
   status.set_has_result_files(!files.empty());

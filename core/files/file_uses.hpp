@@ -1,16 +1,14 @@
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "core/machine/machine_state.hpp"
+#include "core/records/file_rows.hpp"
 
-/// Who keeps which trees alive. Below rules level 20 these functions do nothing. Trees that do not exist are ignored.
+/// Who keeps which trees alive at rules level 20. At other levels, the functions that hold and release do nothing: from
+/// level 21, core/files/holding_transaction.hpp does their work. Trees that do not exist are ignored.
 namespace hive::core {
-
-/// Values are stored: never renumber.
-enum class owner_kind : std::uint8_t { task = 1, result = 2, cache = 3, schedule = 4, definition = 5 };
 
 /// The kind, and an id or a hash of the name.
 struct file_owner {
@@ -39,6 +37,9 @@ void release_files(context& on, const file_owner& owner);
 /// Releases what a task that is being purged holds.
 void release_task_files(context& on, task_id id, const v1::TaskStatus& status);
 
+/// Whether the entry of a result's files stands for a part of the value that only looks like a file. The SDKs list all
+/// such parts. From rules level 21 they are ordinary data.
+bool is_only_data(const context& on, const v1::NamedFile& entry);
 /// Call after put_result(). Adds `files` to the task's result and holds them, in place of the files of an earlier
 /// result. Does not store the status.
 void put_result_files(context& on, task_id id, v1::TaskStatus& status,

@@ -6,6 +6,7 @@
 
 #include "base/file_tree.hpp"
 #include "core/cache/cache_entries.hpp"
+#include "core/records/hold_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -91,6 +92,23 @@ std::optional<error> check_pieces_stored(const context& on, const v1::TreeListin
   return std::nullopt;
 }
 
+/// False if the tree exists already.
+bool write_tree(context& on, const v1::FileRef& file, const v1::TreeListing& listing) {
+  if (on.tables.get(table::file_tree, file.tree())) return false;
+  v1::TreeRecord record;
+  record.set_bytes(file.bytes());
+  for (const auto& [hash, bytes] : pieces_of(listing)) {
+    const auto piece = read_piece(on.tables, hash);
+    if (!piece) throw broken_invariant{"piece " + hash + " has no record"};
+    if (!piece->is_stored()) record.set_pieces_missing(record.pieces_missing() + 1);
+    on.tables.insert(table::file_piece_use, joined(hash, file.tree()), {});
+  }
+  put_message(on, table::file_tree, file.tree(), record);
+  put_message(on, table::file_listing, file.tree(), listing);
+  change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_trees(totals.trees() + 1); });
+  return true;
+}
+
 }  // namespace
 
 void arm_file_timer(context& on, std::int64_t due_unix_ms, file_timer kind, std::string_view hash) {
@@ -103,24 +121,15 @@ void arm_file_timer(context& on, std::int64_t due_unix_ms, file_timer kind, std:
 
 v1::FileRef put_tree(context& on, const v1::TreeListing& listing) {
   v1::FileRef file = reference_to(listing);
-  if (on.tables.get(table::file_tree, file.tree())) return file;
-  v1::TreeRecord record;
-  record.set_bytes(file.bytes());
-  for (const auto& [hash, bytes] : pieces_of(listing)) {
-    const auto piece = read_piece(on.tables, hash);
-    if (!piece) throw broken_invariant{"piece " + hash + " has no record"};
-    if (!piece->is_stored()) record.set_pieces_missing(record.pieces_missing() + 1);
-    on.tables.insert(table::file_piece_use, joined(hash, file.tree()), {});
-  }
-  put_message(on, table::file_tree, file.tree(), record);
-  put_message(on, table::file_listing, file.tree(), listing);
-  change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_trees(totals.trees() + 1); });
+  // The caller may fail before it stores a value that names the tree.
+  if (write_tree(on, file, listing) && on.has_level_21()) arm_file_timer(on, on.now, file_timer::tree, file.tree());
   return file;
 }
 
 void collect_tree(context& on, std::string_view tree) {
   const auto record = read_tree(on.tables, tree);
   if (!record || record->held_until_unix_ms() > on.now || has_key_with(on.tables, table::file_tree_use, tree)) return;
+  if (are_holds_incomplete(on.tables)) return;
   piece_edit edit{on};
   for (const auto& [hash, bytes] : pieces_of(require_listing(on.tables, tree))) {
     on.tables.erase(table::file_piece_use, joined(hash, tree));
@@ -217,7 +226,8 @@ v1::Outcome add_tree(context& on, const v1::ChangeFiles& command) {
     return refuse(normal.failure());
   if (const auto failure = check_pieces_stored(on, listing)) return refuse(*failure);
   v1::Outcome outcome;
-  const v1::FileRef& file = *outcome.mutable_files()->mutable_file() = put_tree(on, listing);
+  const v1::FileRef& file = *outcome.mutable_files()->mutable_file() = reference_to(listing);
+  write_tree(on, file, listing);
   v1::TreeRecord record = read_tree(on.tables, file.tree()).value_or(v1::TreeRecord{});
   record.set_held_until_unix_ms(std::max(record.held_until_unix_ms(), due_after(on.now, command.hold_ms())));
   put_message(on, table::file_tree, file.tree(), record);

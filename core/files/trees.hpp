@@ -26,8 +26,8 @@ inline std::size_t listing_bytes_max_of(const context& on) {
 /// For a tree or a cache key.
 void arm_file_timer(context& on, std::int64_t due_unix_ms, file_timer kind, std::string_view hash);
 
-/// Writes a tree whose pieces all have rows, unless it exists. `listing` is in its normal form. The caller gives the
-/// tree a use or a hold.
+/// Writes a tree whose pieces all have rows, unless it exists. `listing` is in its normal form. The caller stores a
+/// value that names the tree, or a later tick collects it; at rules level 20, the caller must give it a use.
 v1::FileRef put_tree(context& on, const v1::TreeListing& listing);
 /// Erases the tree unless it is used or held, and marks the pieces that it alone used for removal.
 void collect_tree(context& on, std::string_view tree);

@@ -5,6 +5,7 @@
 
 #include "core/children/children.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/machine/entry_budget.hpp"
 
 namespace hive::core {
 namespace {
@@ -16,6 +17,7 @@ constexpr std::uint64_t purge_bytes_max = 8ULL << 20;
 
 /// Erases some of the task's rows that sort before `end`. True if none is left.
 bool erase_journal_rows(context& on, task_id id, const key& end, std::size_t rows_max) {
+  const std::uint64_t rows_before = on.state.undo.rows();
   std::uint64_t bytes = 0;
   for (const table where : {table::journal, table::journal_index}) {
     std::vector<std::string> rows;
@@ -28,7 +30,11 @@ bool erase_journal_rows(context& on, task_id id, const key& end, std::size_t row
       bytes += value.size();
       return true;
     });
-    for (const std::string& row : rows) on.tables.erase(where, row);
+    for (const std::string& row : rows) {
+      // An entry takes the holds of its files with it.
+      if (on.state.undo.rows() - rows_before >= command_budget_rows) return false;
+      on.tables.erase(where, row);
+    }
     if (has_more) return false;
     rows_max -= rows.size();
   }

@@ -1,13 +1,17 @@
 // The reports of durable functions: records, suspensions and restarts.
 #include <algorithm>
+#include <set>
 #include <string>
+#include <string_view>
 
+#include "base/json_scanner.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/arrays/item_places.hpp"
 #include "core/journal/records.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
+#include "core/records/file_rows.hpp"
 #include "core/steps/places.hpp"
 #include "core/tasks/attempt_failure.hpp"
 #include "core/tasks/stopping.hpp"
@@ -71,11 +75,29 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   store_suspended(journal);
 }
 
+/// Takes the files of earlier payloads off TaskSpec.files. A payload that is not JSON may name them in any form, so it
+/// keeps them all.
+void drop_unnamed_files(v1::TaskSpec& spec) {
+  if (spec.files().empty() || (!spec.payload().empty() && !check_json(spec.payload()))) return;
+  const std::string_view payload = spec.payload();
+  constexpr std::string_view hex_digits = "0123456789abcdef";
+  std::set<std::string_view> hashes;  // also outside of {"$file": HASH}: a program may have its own form
+  for (std::size_t at = payload.find_first_of(hex_digits); at < payload.size();) {
+    const std::size_t end = std::min(payload.find_first_not_of(hex_digits, at), payload.size());
+    if (end - at == hash_digits) hashes.insert(payload.substr(at, hash_digits));
+    at = payload.find_first_of(hex_digits, end);
+  }
+  auto& files = *spec.mutable_files();
+  const auto is_unnamed = [&](const v1::FileRef& file) { return !hashes.contains(file.tree()); };
+  files.erase(std::remove_if(files.begin(), files.end(), is_unnamed), files.end());
+}
+
 void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
   context& on = journal.on;
   v1::TaskSpec spec = require_spec_without_payload(on, journal.id);
   spec.set_payload(restarted.payload());
   if (!restarted.content_type().empty()) spec.set_content_type(restarted.content_type());
+  if (on.has_level_21()) drop_unnamed_files(spec);
   if (on.tables.get(table::task_spec, key{}.u64(journal.id.value))) {
     replace_spec(on, journal.id, spec);
   } else {

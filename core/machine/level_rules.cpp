@@ -1,6 +1,7 @@
 #include <string>
 
 #include "core/admission/admission.hpp"
+#include "core/files/hold_sweep.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/recovery/failed_rules.hpp"
@@ -27,7 +28,9 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
                   "raise_rules.level");
   check_level(command.level());
   const bool had_level_20 = on.has_level_20();
+  const bool had_level_21 = on.has_level_21();
   on.state.meta.rules_level = command.level();
+  if (!had_level_21 && on.has_level_21()) start_hold_sweep(on);
   if (!had_level_20 && on.has_level_20()) raise_admission(on);
   for (auto& [id, worker] : on.state.workers) match_signatures(on.state, worker);  // what fits may follow other rules
   arm_failed_timers(on);

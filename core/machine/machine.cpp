@@ -10,6 +10,7 @@
 #include "core/admission/offer_order.hpp"
 #include "core/admission/placement_view.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
+#include "core/files/holding_transaction.hpp"
 #include "core/machine/event_writer.hpp"
 #include "core/machine/row_caches.hpp"
 #include "core/machine/rules.hpp"
@@ -147,7 +148,9 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, has_level_20);
   const expr::strict_quote_scope quotes{meta.rules_level < level_21};
   const wording_scope wording{!has_level_20};
-  context on{*state_, noted, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
+  const std::int64_t now = std::max(command.time_unix_ms(), state_->meta.applied_time);
+  holding_transaction holding{{*state_, noted, out, now, command.by()}};
+  context on{*state_, holding, out, now, command.by()};
   on.has_small_budget = command.has_small_budget();
   try {
     v1::Outcome outcome = apply_command(on, command);

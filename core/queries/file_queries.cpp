@@ -5,7 +5,6 @@
 
 #include "base/file_tree.hpp"
 #include "core/records/file_rows.hpp"
-#include "core/scope/array_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -14,27 +13,13 @@ namespace {
 constexpr int missing_files_max = 1'000;
 constexpr std::size_t cache_page_bytes_max = 16UL << 20U;  // of the rows that are read
 
-error no_such_tree(const std::string& tree) { return {errc::not_found, "there is no file " + in_quotes(tree), "tree"}; }
-
 bool has_piece(const v1::TreeEntry& entry, const std::string& hash) {
   return std::find(entry.pieces().begin(), entry.pieces().end(), hash) != entry.pieces().end();
 }
 
-/// Whether the result of one of the plan's steps holds the tree.
-bool is_result_of_plan(const table_reader& tables, std::uint64_t plan_id, const std::string& tree) {
-  const auto plan = views::read_plan(tables, plan_id);
-  if (!plan) return false;
-  const std::string end = joined(tree, result_owner_bytes(plan->first_step_task_id() + plan->step_count()));
-  bool is_found = false;
-  tables.scan(table::file_tree_use, joined(tree, result_owner_bytes(plan->first_step_task_id())),
-              [&](std::string_view at, std::string_view) {
-                is_found = at < end;
-                return false;
-              });
-  return is_found;
-}
-
 }  // namespace
+
+error no_such_tree(const std::string& tree) { return {errc::not_found, "there is no file " + in_quotes(tree), "tree"}; }
 
 result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree) {
   const auto record = read_tree(tables, tree);
@@ -71,25 +56,6 @@ error lost_piece(const table_reader& tables, const std::string& tree, const std:
               " is missing or damaged in the file store: " +
               (found->made_by().empty() ? "upload it again" : "rerun " + found->made_by() + ", which made it"),
           {}};
-}
-
-result<void> check_task_may_read(const table_reader& tables, std::uint64_t task, std::uint32_t attempt,
-                                 const std::string& tree) {
-  const auto status = views::read_status(tables, task);
-  const bool is_held = status && status->attempt() == attempt && status->worker_id() != 0 &&
-                       (status->state() == v1::TASK_STATE_LEASED || status->state() == v1::TASK_STATE_RUNNING);
-  if (!is_held) {
-    return error{errc::permission_denied,
-                 "no worker holds attempt " + std::to_string(attempt) + " of " + to_string(task_id{task}), "task_id"};
-  }
-  if (!read_tree(tables, tree)) return no_such_tree(tree);
-  const auto holds = [&](std::uint64_t id) {
-    return tables.get(table::file_owner, joined(task_owner_bytes(id), tree));
-  };
-  if (holds(task) || (views::is_item(*status) && holds(read_array(tables, status->array_id()).task_id()))) return {};
-  if (status->plan_id() != 0 && (holds(status->plan_id()) || is_result_of_plan(tables, status->plan_id(), tree)))
-    return {};
-  return error{errc::permission_denied, "file " + tree + " does not belong to " + to_string(task_id{task}), "tree"};
 }
 
 void add_files_with_piece(const table_reader& tables, const std::string& hash, v1::CheckFilesResponse& to) {

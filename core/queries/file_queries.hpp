@@ -12,6 +12,7 @@
 
 namespace hive::core {
 
+error no_such_tree(const std::string& tree);
 /// not_found if there is no such tree.
 result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree);
 /// The object that has a piece of a tree. not_found if the tree lacks the piece, data_loss if it is known to be gone.

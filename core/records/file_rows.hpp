@@ -19,10 +19,11 @@ inline constexpr std::string_view file_ledger_key = "files";  // in table::meta
 
 /// The first byte of the value of a timer of the kind `files`. One or more hashes follow.
 enum class file_timer : char {
-  pieces = 'p',        // their hold ends
-  tree = 't',          // its hold ends, or its last use has
-  cache_entry = 'e',   // it expires
-  cache_waiters = 'w'  // the step that ran with this key has ended
+  pieces = 'p',         // their hold ends
+  tree = 't',           // its hold ends, or its last use has
+  cache_entry = 'e',    // it expires
+  cache_waiters = 'w',  // the step that ran with this key has ended
+  hold_sweep = 's'      // without a hash: see core/files/hold_sweep.hpp
 };
 
 /// The first byte of a key of table::cache.
@@ -61,6 +62,10 @@ std::vector<std::string> keys_after(const table_reader& tables, table where, std
 inline bool has_key_with(const table_reader& tables, table where, std::string_view prefix) {
   return !keys_after(tables, where, prefix, 1).empty();
 }
+
+/// The first byte of an owner in table::file_owner. Values are stored: never renumber. From rules level 21 there are
+/// only `result`, `cache` and `row` (core/records/hold_rows.hpp).
+enum class owner_kind : std::uint8_t { task = 1, result = 2, cache = 3, schedule = 4, definition = 5, row = 6 };
 
 /// The bytes by which a task stands in table::file_owner: for its spec and journal, and for its result.
 inline std::string task_owner_bytes(std::uint64_t id) { return std::string{key{}.u8(1).u64(id).view()}; }

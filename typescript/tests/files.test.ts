@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { type Api, Client, type FileRef, PlanBuilder, task } from "hive-orchestration";
 import { expect, test } from "vitest";
 import { checkListing } from "../src/files/listing.js";
-import { sharedNode, temporaryFolder, work } from "./scene.js";
+import { ownNode, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { client, server } = await sharedNode();
 
@@ -48,6 +48,27 @@ test("a worker with only its own role reads the files of its task, and returns n
   const { loud } = await handle.result();
   expect(String(await client.files.read(loud))).toBe("ONE");
   expect((await handle.get()).result?.files).toMatchObject([{ file: { tree: loud.$file } }]);
+});
+
+test("a restart keeps the files in its input, and releases those of the erased journal", async () => {
+  const own = new Client({ url: (await ownNode({ args: ["--set", "files.hold_ms=2000"] })).url, token: "" });
+  const made: FileRef[] = [];
+  const rounds = task("rounds", async (input: { state?: FileRef }, ctx) => {
+    if (!input.state) {
+      const state = await ctx.files.put(Buffer.from("state"));
+      made.push(await ctx.step("scratch", () => ctx.files.put(Buffer.from("scratch"))));
+      return ctx.restart({ state });
+    }
+    const ending = await ctx.signal<string>("ending");
+    return ctx.files.put(Buffer.from(String(await ctx.files.read(input.state)) + ending));
+  });
+  await work([rounds], { client: own });
+  const handle = await own.submit(rounds, {});
+  await reaches(handle, "suspended");
+  const readScratch = () => own.files.read(made[0] as FileRef).then(String, (error) => error.code);
+  await expect.poll(readScratch, { timeout: 20_000 }).toBe("not_found");
+  await handle.signal("ending", "ful");
+  expect(String(await own.files.read(await handle.result()))).toBe("stateful");
 });
 
 test("steps pass declared files on through their folders", async () => {

@@ -16,6 +16,8 @@ using entry_texts = std::vector<std::string>;
 
 /// Plays the worker of durable functions. The checker runs after every command.
 struct journal_fixture : current_plan_fixture {
+  using current_plan_fixture::current_plan_fixture;
+
   static v1::JournalKey step_named(const std::string& name, std::uint32_t count = 1) {
     return make_journal_key(v1::JournalKey::KIND_STEP, name, count);
   }

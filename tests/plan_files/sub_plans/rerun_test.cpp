@@ -241,7 +241,7 @@ TEST_CASE_METHOD(nested_plans, "a rerun that is dropped before its start release
   reuse.mutable_reuse_steps()->set_plan_id(staged);
   reuse.mutable_reuse_steps()->set_source_revision(earlier->revision);
   applied(reuse);
-  REQUIRE(has_key_with(tables.inner, table::file_owner, task_owner_bytes(staged)));
+  REQUIRE(tables.size(table::file_owner) > owners);
   drop(staged);
   tick_all();
   CHECK(tables.size(table::file_owner) == owners);
