@@ -9,6 +9,7 @@
 
 #include "actors/entries/level_check.hpp"
 #include "actors/entries/slot_accounts.hpp"
+#include "actors/entries/tree_renewal.hpp"
 #include "core/machine/commands.hpp"
 #include "core/machine/entry_budget.hpp"
 #include "core/machine/limit_rules.hpp"
@@ -174,6 +175,12 @@ v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_ses
   return outcome;
 }
 
+void entry_maker::keep_files(draft& made, v1::Tick& tick) {
+  const std::int64_t now_unix_ms = std::max(made.now_unix_ms, machine_.rules().applied_unix_ms());
+  for (v1::Command& renewal : renew_due_trees(made.tables, tick, now_unix_ms, context_->config.files.hold_ms))
+    execute(made, renewal);
+}
+
 /// What is refused here stays out of the entry.
 void entry_maker::execute_requests(draft& made, const std::optional<error>& refusal) {
   const std::uint32_t level = machine_.rules().rules_level();
@@ -195,6 +202,7 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
         if (context_->probe != nullptr) context_->probe->work_refused_for_room();
         write.outcomes.push_back(refuse(*refusal));
       } else {
+        if (level == core::level_20 && command.has_tick()) keep_files(made, *command.mutable_tick());
         name_quota(write.outcomes.emplace_back(execute(made, command, request.session_actor != nullptr)));
       }
     }

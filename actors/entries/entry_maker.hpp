@@ -84,6 +84,8 @@ class entry_maker {
   [[nodiscard]] std::int64_t unnoted_gap_ms() const;
   [[nodiscard]] std::vector<credit_book::offer> plan_offers(std::uint64_t tasks_max) const;
   void execute_requests(draft& made, const std::optional<error>& refusal);
+  /// Keeps a tick of rules level 20 from deleting files.
+  void keep_files(draft& made, v1::Tick& tick);
   void execute_offers(draft& made);
   /// False if the entry has reached a limit.
   bool execute_directed_offers(draft& made);

@@ -58,7 +58,7 @@ struct entry_fixture : test::node_fixture {
     request->commands = std::move(commands);
     std::vector<pending_write> batch;
     batch.push_back({std::move(request), {}});
-    REQUIRE(maker->make(std::move(batch), std::nullopt, core::rules_level_max, tables));
+    REQUIRE(maker->make(std::move(batch), std::nullopt, known_rules, tables));
   }
   /// A cycle that makes an entry for a majority.
   void propose(std::vector<v1::Command> commands) {
@@ -151,6 +151,7 @@ struct entry_fixture : test::node_fixture {
   const commitment commits;
   const worker_id worker{make_id(1, 1)};  // the first one
   test::temporary_folder folder;
+  std::uint32_t known_rules = core::rules_level_max;
   std::uint64_t incarnation = 0;
   std::int64_t now_ms = 1'000'000;
   caf::actor session;
@@ -164,6 +165,31 @@ struct entry_fixture : test::node_fixture {
 };
 
 }  // namespace
+
+TEST_CASE_METHOD(entry_fixture, "a leader at rules level 20 lets no tick delete a file") {
+  known_rules = core::level_20;
+  context->config.files.hold_ms = 1'000;
+  // One entry has no room for all of these listings.
+  for (const char letter : {'a', 'b', 'c'}) {
+    v1::Command upload;
+    for (int i = 0; i < 500; ++i)
+      upload.mutable_change_files()->mutable_add_tree()->add_entries()->set_path(std::string(250, letter) +
+                                                                                 std::to_string(i));
+    write(upload);
+  }
+  const auto pass_hold = [&] {
+    now_ms += context->config.files.hold_ms;
+    v1::Command tick;
+    tick.mutable_tick()->set_limit(1'000);
+    while (leader.rules().next_due_unix_ms(store.tables()) <= now_ms) write(tick);
+  };
+  pass_hold();
+  pass_hold();
+  CHECK(store.tables().size(core::table::file_tree) == 3);
+  known_rules = core::level_21;
+  pass_hold();
+  CHECK(store.tables().size(core::table::file_tree) == 0);
+}
 
 TEST_CASE_METHOD(entry_fixture, "an entry sees those in flight before it, and the tables see none of them") {
   write(register_command("w", 1));
