@@ -1,15 +1,14 @@
 #include "actors/files/file_operations.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
-#include <spdlog/logger.h>
 #include <caf/scoped_actor.hpp>
 
 #include "actors/front/ledger_facade.hpp"
 #include "base/file_tree.hpp"
 #include "base/random.hpp"
-#include "config/logging.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
 
@@ -17,7 +16,9 @@ namespace hive {
 namespace {
 
 constexpr std::chrono::seconds commit_patience{10};
-constexpr std::size_t removals_a_batch = 500;
+/// Enough for the largest tree.
+constexpr int announced_pieces_max = 36'000;
+static_assert(announced_pieces_max >= tree_bytes_max / piece_bytes_max + tree_paths_max);
 // A page of a check has to end well within a client's timeout.
 constexpr std::size_t checks_a_page = 1'000;
 constexpr std::chrono::seconds check_page_time{2};
@@ -32,18 +33,23 @@ error not_announced(const std::string& hash) {
   return {errc::failed_precondition, "piece " + hash + " has not been announced, or its hold has ended", "hash"};
 }
 
-v1::ChangeFiles::Object object_of(std::string_view hash, const v1::PieceRecord& piece) {
-  v1::ChangeFiles::Object object;
-  object.set_hash(std::string{hash});
-  object.set_generation(piece.generation());
-  return object;
+error over_limit(const service_context& context, std::uint64_t bytes) {
+  return {errc::resource_exhausted,
+          "the upload needs " + std::to_string(bytes) + " bytes, and " +
+              std::to_string(core::read_file_ledger(*context.store->read()).totals().bytes()) + " of " +
+              std::to_string(context.file_bytes_max) + " are in use; purge tasks with files, or raise files.bytes_max",
+          {}};
 }
 
 }  // namespace
 
-file_operations::file_operations(caf::actor_system& system, service_context_ptr context, ledger_actor writer)
-    : system_(system), context_(std::move(context)), writer_(std::move(writer)) {
-  if (context_->pieces) store_.emplace(*context_);
+file_operations::file_operations(caf::actor_system& system, service_context_ptr context, ledger_actor writer,
+                                 replicator_actor member)
+    : system_(system), context_(std::move(context)), writer_(std::move(writer)), member_(std::move(member)) {
+  if (context_->pieces) {
+    store_.emplace(*context_);
+    keeper_.emplace(*context_, *store_, [this](v1::ChangeFiles change) { return commit(std::move(change)); });
+  }
   context_->file_bytes_max = context_->config.files.bytes_max;
 }
 
@@ -77,26 +83,54 @@ result<void> file_operations::prepare_change() {
   return done ? result<void>{} : done.failure();
 }
 
+result<void> file_operations::catch_up() {
+  result<void> done;
+  if (!member_) return done;
+  const caf::scoped_actor self{system_, /*hide=*/true};
+  self->request(member_, commit_patience, v1::ReadBarrierRequest{})
+      .receive([](const v1::ReadBarrierResponse&) {}, [&done](const caf::error& failure) { done = to_error(failure); });
+  return done;
+}
+
+result<bool> file_operations::hold_pieces(v1::WantPiecesRequest pieces, std::uint64_t later_bytes) {
+  const std::uint64_t limit = context_->file_bytes_max;
+  if (limit != 0 && later_bytes >= limit) return false;
+  v1::ChangeFiles change;
+  *change.mutable_want() = std::move(pieces);
+  change.set_hold_ms(context_->config.files.hold_ms);
+  change.set_bytes_max(limit == 0 ? 0 : limit - later_bytes);
+  const auto done = commit(std::move(change));
+  if (!done) return done.failure();
+  return !done->is_full();
+}
+
 result<v1::WantPiecesResponse> file_operations::serve(v1::WantPiecesRequest& request) {
   if (auto ready = prepare_change(); !ready) return ready.failure();
-  if (request.pieces_size() > wanted_pieces_max)
-    return error{errc::invalid_argument, "at most 1000 pieces can be announced at a time", "pieces"};
+  std::unique_lock alone(long_announcement_, std::defer_lock);
+  if (request.pieces_size() > wanted_pieces_max) alone.lock();
+  const auto new_bytes = core::check_wanted(*context_->store->read(), request, announced_pieces_max);
+  if (!new_bytes) return new_bytes.failure();
   if (auto reachable = store_->check_reachable(); !reachable) return reachable.failure();
-  v1::ChangeFiles change;
-  change.mutable_want()->Swap(&request);
-  change.set_hold_ms(context_->config.files.hold_ms);
-  change.set_bytes_max(context_->file_bytes_max);
-  auto done = commit(std::move(change));
-  if (!done) return done.failure();
-  if (done->is_full()) {
-    return store_->note_write_failure({errc::resource_exhausted,
-                                       "the file store has reached its limit of " +
-                                           std::to_string(context_->file_bytes_max) +
-                                           " bytes: purge tasks with files, or raise files.bytes_max",
-                                       {}});
+  if (auto room = store_->check_room(*new_bytes); !room) return room.failure();
+  // Each command leaves room for the later ones, so an upload that does not fit is refused before it holds anything.
+  std::uint64_t later_bytes = *new_bytes;
+  for (int first = 0; first < request.pieces_size(); first += wanted_pieces_max) {
+    const int end = std::min(first + wanted_pieces_max, request.pieces_size());
+    v1::WantPiecesRequest part;
+    part.mutable_pieces()->Add(request.pieces().begin() + first, request.pieces().begin() + end);
+    const auto part_bytes = core::check_wanted(*context_->store->read(), part, wanted_pieces_max);
+    if (!part_bytes) return part_bytes.failure();
+    later_bytes = end == request.pieces_size() ? 0 : later_bytes - std::min(later_bytes, *part_bytes);
+    const auto is_held = hold_pieces(std::move(part), later_bytes);
+    if (!is_held) return is_held.failure();
+    if (!*is_held) return store_->note_write_failure(over_limit(*context_, *new_bytes));
   }
   v1::WantPiecesResponse response;
-  response.mutable_missing()->Swap(done->mutable_missing());
+  const auto tables = context_->store->read();
+  for (const v1::WantedPiece& wanted : request.pieces()) {
+    const auto piece = core::read_piece(*tables, wanted.hash());
+    if (!piece || !keeper_->is_stored(wanted.hash(), *piece)) response.add_missing(wanted.hash());
+  }
   return response;
 }
 
@@ -104,15 +138,18 @@ result<v1::PutPieceResponse> file_operations::serve(const v1::PutPieceRequest& r
   if (auto ready = prepare_change(); !ready) return ready.failure();
   if (sha256_hex(request.data()) != request.hash())
     return error{errc::invalid_argument, "the data does not have this SHA-256", "hash"};
-  const auto piece = core::read_piece(*context_->store->read(), request.hash());
-  if (!piece || piece->bytes() != request.data().size()) return not_announced(request.hash());
-  if (piece->is_stored()) return v1::PutPieceResponse{};
-  v1::ChangeFiles change;
-  *change.mutable_stored() = object_of(request.hash(), *piece);
-  if (auto written = store_->put(change.stored(), request.data()); !written) return written.failure();
-  const auto done = commit(std::move(change));
-  if (!done) return done.failure();
-  if (!done->missing().empty()) return not_announced(request.hash());
+  auto piece = core::read_piece(*context_->store->read(), request.hash());
+  const auto is_announced = [&] { return piece && piece->bytes() == request.data().size(); };
+  if (!is_announced()) {
+    // A new leader may not have applied the announcement yet, and a deposed one never saw it.
+    if (auto current = catch_up(); !current) return current.failure();
+    piece = core::read_piece(*context_->store->read(), request.hash());
+  }
+  if (!is_announced()) return not_announced(request.hash());
+  if (keeper_->is_stored(request.hash(), *piece)) return v1::PutPieceResponse{};
+  const auto is_kept = keeper_->write(request.hash(), *piece, request.data());
+  if (!is_kept) return is_kept.failure();
+  if (!*is_kept) return not_announced(request.hash());
   return v1::PutPieceResponse{};
 }
 
@@ -140,24 +177,11 @@ result<v1::GetTreeResponse> file_operations::serve(const v1::GetTaskTreeRequest&
   return core::get_tree(*tables, request.tree());
 }
 
-result<std::string> file_operations::read_or_report(const v1::ChangeFiles::Object& object) {
-  auto bytes = store_->get(object);
-  if (bytes || bytes.failure().code != errc::data_loss) return bytes;
-  const auto now = core::read_piece(*context_->store->read(), object.hash());
-  if (!now || now->generation() != object.generation())
-    return error{errc::unavailable, "the piece was removed or replaced while it was read", {}};
-  v1::ChangeFiles change;
-  *change.mutable_damaged() = object;
-  if (const auto done = commit(std::move(change)); !done) return done.failure();
-  config::logger("files")->error("a piece of a file is lost hash={}: {}", object.hash(), bytes.failure().message);
-  return bytes;
-}
-
 result<v1::GetPieceResponse> file_operations::read_piece(const std::string& tree, const std::string& hash) {
-  const auto object = core::find_piece(*context_->store->read(), tree, hash);
-  if (!object) return object.failure();
+  const auto piece = core::find_piece(*context_->store->read(), tree, hash);
+  if (!piece) return piece.failure();
   if (!store_) return no_file_store();
-  auto bytes = read_or_report(*object);
+  auto bytes = keeper_->read(hash, *piece);
   if (!bytes && bytes.failure().code == errc::data_loss) return core::lost_piece(*context_->store->read(), tree, hash);
   if (!bytes) return bytes.failure();
   v1::GetPieceResponse response;
@@ -180,23 +204,15 @@ result<v1::CheckFilesResponse> file_operations::serve(const v1::CheckFilesReques
   if (!request.after().empty() && !is_sha256_hex(request.after()))
     return error{errc::invalid_argument, "must be next_after of the page before", "after"};
   if (auto ready = prepare_change(); !ready) return ready.failure();
-  std::vector<std::string> hashes;
-  context_->store->read()->scan(core::table::file_piece, request.after() + '\0',
-                                [&hashes](std::string_view hash, std::string_view) {
-                                  hashes.emplace_back(hash);
-                                  return hashes.size() < checks_a_page;
-                                });
   v1::CheckFilesResponse response;
   const auto deadline = std::chrono::steady_clock::now() + check_page_time;
+  const auto hashes = core::list_pieces(*context_->store->read(), request.after(), checks_a_page);
   for (const std::string& hash : hashes) {
-    const auto piece = core::read_piece(*context_->store->read(), hash);
-    bool is_missing = piece && !piece->is_stored();
-    if (piece && piece->is_stored()) {
-      const auto bytes = read_or_report(object_of(hash, *piece));
-      if (!bytes && bytes.failure().code != errc::data_loss) return bytes.failure();
-      is_missing = !bytes;
+    if (const auto piece = core::read_needed_piece(*context_->store->read(), hash)) {
+      const auto is_there = keeper_->check(hash, *piece, request.sizes_only());
+      if (!is_there) return is_there.failure();
+      if (!*is_there) core::add_files_with_piece(*context_->store->read(), hash, response);
     }
-    if (is_missing) core::add_files_with_piece(*context_->store->read(), hash, response);
     response.set_pieces(response.pieces() + 1);
     const bool is_full = static_cast<std::size_t>(response.missing_size()) >= checks_a_page / 2;
     if (is_full || response.pieces() == checks_a_page || std::chrono::steady_clock::now() > deadline) {
@@ -211,6 +227,26 @@ result<v1::AdoptFileStoreResponse> file_operations::serve(const v1::AdoptFileSto
   if (auto ready = prepare_change(); !ready) return ready.failure();
   if (auto adopted = store_->adopt(); !adopted) return adopted.failure();
   return v1::AdoptFileStoreResponse{};
+}
+
+result<v1::ReadBackupResponse> file_operations::serve(const v1::ReadBackupRequest& request) {
+  const std::string& hash = request.piece().hash();
+  if (!is_sha256_hex(hash))
+    return error{errc::invalid_argument, "must be 64 lower-case hexadecimal digits", "piece.hash"};
+  if (!store_) return no_file_store();
+  v1::ChangeFiles::Object object;
+  object.set_hash(hash);
+  object.set_generation(request.piece().generation());
+  auto found = store_->find(object);
+  if (!found && found.failure().code != errc::data_loss) return found.failure();
+  v1::ReadBackupResponse response;
+  if (found) {
+    response.set_data(std::move(found->bytes));
+  } else if (const auto now = core::read_piece(*context_->store->read(), hash);
+             !now || now->generation() != object.generation()) {
+    return error{errc::not_found, "piece " + hash + " was removed from the file store during the backup", "piece"};
+  }
+  return response;
 }
 
 result<v1::ListCacheResponse> file_operations::serve(const v1::ListCacheRequest& request) {
@@ -229,17 +265,14 @@ bool file_operations::tidy(bool is_look_due) {
   const v1::FileStoreStatus totals = core::read_file_ledger(*context_->store->read()).totals();
   const bool has_trouble = !context_->file_store_trouble.get().empty();
   if (!store_ || (totals.pieces() + totals.pieces_to_remove() == 0 && !has_trouble)) return false;
-  const bool must_remove = prepare_change().has_value() && totals.pieces_to_remove() != 0;
+  const bool is_leader = prepare_change().has_value();
+  const bool must_remove = is_leader && totals.pieces_to_remove() != 0;
   if (!must_remove && !is_look_due && !has_trouble) return false;
   const auto is_own = store_->check_mark();
-  if (!must_remove || !is_own || !*is_own) return false;
-  v1::ChangeFiles change;
-  for (const auto& object : core::list_trash(*context_->store->read(), removals_a_batch)) {
-    if (context_->is_stopping || !store_->remove(object)) break;
-    change.mutable_removed()->add_generations(object.generation());
-  }
-  const auto count = static_cast<std::size_t>(change.removed().generations_size());
-  return count != 0 && commit(std::move(change)) && count == removals_a_batch;
+  if (!is_leader || !is_own) return false;
+  if (is_look_due) keeper_->look_for_lost();
+  if (is_look_due && *is_own) context_->pieces->remove_leftovers();
+  return must_remove && *is_own && keeper_->remove_unused();
 }
 
 }  // namespace hive

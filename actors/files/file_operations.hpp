@@ -1,18 +1,21 @@
 #pragma once
 
+#include <mutex>
 #include <optional>
 
 #include <caf/fwd.hpp>
 
 #include "actors/context/local_messages.hpp"
 #include "actors/files/marked_store.hpp"
+#include "actors/files/piece_keeper.hpp"
 
 namespace hive {
 
 /// What the node does for each operation on files. Thread-safe. Every call blocks, for the store or for the ledger.
 class file_operations {
  public:
-  file_operations(caf::actor_system& system, service_context_ptr context, ledger_actor writer);
+  /// `member` is null on a standalone node.
+  file_operations(caf::actor_system& system, service_context_ptr context, ledger_actor writer, replicator_actor member);
 
   result<v1::WantPiecesResponse> serve(v1::WantPiecesRequest& request);
   result<v1::PutPieceResponse> serve(const v1::PutPieceRequest& request);
@@ -23,25 +26,33 @@ class file_operations {
   result<v1::GetPieceResponse> serve(const v1::GetTaskPieceRequest& request);
   result<v1::CheckFilesResponse> serve(const v1::CheckFilesRequest& request);
   result<v1::AdoptFileStoreResponse> serve(const v1::AdoptFileStoreRequest& request);
+  /// Reads request.piece() whatever the tables say, and records nothing. The data is empty if the piece is lost, and
+  /// not_found means that it is gone because the tables no longer name it.
+  result<v1::ReadBackupResponse> serve(const v1::ReadBackupRequest& request);
   result<v1::ListCacheResponse> serve(const v1::ListCacheRequest& request);
   result<v1::DropCacheResponse> serve(const v1::DropCacheRequest& request);
 
-  /// Looks at the store if `is_look_due` or if something waits, and, on the leader, removes a batch of unused pieces.
-  /// True: more can be removed at once.
+  /// Looks at the store if `is_look_due` or if something waits. The leader also removes a batch of unused pieces, and
+  /// looks for lost ones. True: more can be removed at once.
   bool tidy(bool is_look_due);
 
  private:
   result<v1::FilesOutcome> commit(v1::ChangeFiles change);
   /// Refuses unless this node has a store and leads. Gives the cluster its mark if it has none.
   result<void> prepare_change();
-  /// data_loss once the piece is recorded as damaged.
-  result<std::string> read_or_report(const v1::ChangeFiles::Object& object);
+  /// Waits until the tables have every change that any leader has acknowledged.
+  result<void> catch_up();
+  /// Holds the pieces in one command. False unless they fit into the store, with `later_bytes` more.
+  result<bool> hold_pieces(v1::WantPiecesRequest pieces, std::uint64_t later_bytes);
   result<v1::GetPieceResponse> read_piece(const std::string& tree, const std::string& hash);
 
   caf::actor_system& system_;
   const service_context_ptr context_;
   const ledger_actor writer_;
+  const replicator_actor member_;
   std::optional<marked_store> store_;
+  std::optional<piece_keeper> keeper_;  // with the store
+  std::mutex long_announcement_;        // held by one that takes several commands
 };
 
 }  // namespace hive

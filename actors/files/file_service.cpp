@@ -30,8 +30,8 @@ constexpr unsigned pauses_between_looks = 30;
 
 class file_service::engine {
  public:
-  engine(caf::actor_system& system, const service_context_ptr& context, ledger_actor writer)
-      : context_(context), operations_(system, context, std::move(writer)) {
+  engine(caf::actor_system& system, const service_context_ptr& context, ledger_actor writer, replicator_actor member)
+      : context_(context), operations_(system, context, std::move(writer), std::move(member)) {
     if (context->pieces) tidier_ = std::jthread{[this](const std::stop_token& stop) { keep_tidy(stop); }};
   }
   ~engine() {
@@ -44,7 +44,7 @@ class file_service::engine {
     // Reads of the tables have their own threads, so that a store which does not answer cannot hold them up.
     const bool is_taken =
         take_as<v1::PutPieceRequest, v1::GetPieceRequest, v1::GetTaskPieceRequest, v1::WantPiecesRequest,
-                v1::CheckFilesRequest, v1::AdoptFileStoreRequest>(store_jobs_, front, request) ||
+                v1::CheckFilesRequest, v1::AdoptFileStoreRequest, v1::ReadBackupRequest>(store_jobs_, front, request) ||
         take_as<v1::AddTreeRequest, v1::GetTreeRequest, v1::GetTaskTreeRequest, v1::ListCacheRequest,
                 v1::DropCacheRequest>(table_jobs_, front, request);
     if (!is_taken) throw std::logic_error{request.GetTypeName() + " is not about files"};
@@ -113,8 +113,9 @@ class file_service::engine {
   std::jthread tidier_;
 };
 
-file_service::file_service(caf::actor_system& system, const service_context_ptr& context, ledger_actor writer)
-    : engine_(std::make_shared<engine>(system, context, std::move(writer))) {}
+file_service::file_service(caf::actor_system& system, const service_context_ptr& context, ledger_actor writer,
+                           replicator_actor member)
+    : engine_(std::make_shared<engine>(system, context, std::move(writer), std::move(member))) {}
 
 file_service::~file_service() = default;
 

@@ -14,7 +14,9 @@ namespace hive {
 /// waits for the store or for a hash.
 class file_service {
  public:
-  file_service(caf::actor_system& system, const service_context_ptr& context, ledger_actor writer);
+  /// `member` is null on a standalone node.
+  file_service(caf::actor_system& system, const service_context_ptr& context, ledger_actor writer,
+               replicator_actor member);
   /// Waits for the work that has begun.
   ~file_service();
   file_service(const file_service&) = delete;

@@ -1,23 +1,26 @@
 #include "actors/files/marked_store.hpp"
 
+#include <charconv>
+#include <utility>
+
 #include <spdlog/logger.h>
 
 #include "base/file_tree.hpp"
-#include "base/hex_text.hpp"
+#include "base/store_names.hpp"
 #include "config/logging.hpp"
 #include "core/records/file_rows.hpp"
 
 namespace hive {
 namespace {
 
-constexpr const char* mark_name = "hive-mark";
 constexpr std::chrono::minutes write_failure_shown_for{1};
 constexpr const char* foreign_text =
     "the file store has the mark of another cluster, or of this one before a restore, so nothing is removed from it; "
     "if no other cluster uses it, run hivectl file adopt";
+constexpr const char* disk_advice = "free some disk space, or purge tasks with files";
 
 std::string object_name(const v1::ChangeFiles::Object& object) {
-  return object.hash().substr(0, 2) + "/" + object.hash() + "-" + to_hex(object.generation(), 16);
+  return store_object_name(object.hash(), object.generation());
 }
 
 }  // namespace
@@ -30,10 +33,18 @@ void marked_store::set_trouble(const std::string& text) {
   if (had_trouble && text.empty()) config::logger("files")->info("the file store works again");
 }
 
+std::string marked_store::lasting_trouble() const {
+  if (store_.room_bytes() < piece_bytes_max)
+    return std::string{"the file store is full: its disk has no room for uploads; "} + disk_advice;
+  return is_foreign_ ? foreign_text : "";
+}
+
 error marked_store::note_failure(const error& failure) {
+  const bool is_full = failure.code == errc::resource_exhausted;
+  const std::string text = (is_full ? "the file store is full: " : "the file store is unavailable: ") + failure.message;
   was_reachable_ = false;
-  set_trouble(failure.message);
-  return {failure.code == errc::resource_exhausted ? failure.code : errc::unavailable, failure.message, "files.store"};
+  set_trouble(text);
+  return {is_full ? errc::resource_exhausted : errc::unavailable, text, "files.store"};
 }
 
 error marked_store::note_write_failure(const error& failure) {
@@ -44,17 +55,19 @@ error marked_store::note_write_failure(const error& failure) {
 result<bool> marked_store::check_mark() {
   const v1::FileLedger ledger = core::read_file_ledger(*context_.store->read());
   if (ledger.mark().empty()) return error{errc::unavailable, "the cluster has no mark for its file store yet", {}};
-  auto found = store_.get(mark_name);
+  auto found = store_.get(store_mark_name);
   if (!found && found.failure().code == errc::not_found) {
-    const bool is_in_data_folder = context_.config.files.store.empty();
-    if (!is_in_data_folder && ledger.totals().pieces() + ledger.totals().pieces_to_remove() != 0) {
+    const std::string& setting = context_.config.files.store;
+    // Unused objects matter only in a store that may be unmounted: they would stay in it for ever.
+    if (ledger.totals().pieces() != 0 || (!setting.empty() && ledger.totals().pieces_to_remove() != 0)) {
       return note_failure({errc::unavailable,
-                           "the file store " + context_.config.files.store +
-                               " lacks this cluster's mark: check that it is mounted and that all members share it; if "
-                               "it is a new store, run hivectl file adopt",
+                           (setting.empty() ? context_.config.node.data_dir + "/files" : setting) +
+                               " lacks this cluster's mark: check that it is mounted and that all members share it, or "
+                               "copy the store there; if the store is lost, run hivectl file adopt",
                            {}});
     }
-    if (const auto written = store_.put(mark_name, ledger.mark()); !written) return note_failure(written.failure());
+    if (const auto written = store_.put(store_mark_name, ledger.mark()); !written)
+      return note_failure(written.failure());
     found = ledger.mark();
   }
   if (!found) return note_failure(found.failure());
@@ -62,7 +75,7 @@ result<bool> marked_store::check_mark() {
   is_foreign_ = *found != ledger.mark();
   const auto failed_at = write_failed_at_.load();
   if (failed_at == decltype(failed_at){} || std::chrono::steady_clock::now() - failed_at > write_failure_shown_for)
-    set_trouble(is_foreign_ ? foreign_text : "");
+    set_trouble(lasting_trouble());
   if (context_.config.files.bytes_max == 0) context_.file_bytes_max = store_.capacity_bytes() / 2;
   return !is_foreign_;
 }
@@ -74,18 +87,28 @@ result<void> marked_store::check_reachable() {
 }
 
 result<void> marked_store::adopt() {
-  const auto written = store_.put(mark_name, core::read_file_ledger(*context_.store->read()).mark());
+  const auto written = store_.put(store_mark_name, core::read_file_ledger(*context_.store->read()).mark());
   if (!written) return note_failure(written.failure());
   was_reachable_ = false;
+  write_failed_at_ = std::chrono::steady_clock::time_point{};
   return check_reachable();
+}
+
+result<void> marked_store::check_room(std::uint64_t bytes) {
+  const std::uint64_t room = store_.room_bytes();
+  if (bytes <= room) return {};
+  return note_write_failure({errc::resource_exhausted,
+                             "the upload needs " + std::to_string(bytes) + " bytes, and the disk has room for " +
+                                 std::to_string(room) + "; " + disk_advice,
+                             {}});
 }
 
 result<void> marked_store::put(const v1::ChangeFiles::Object& object, std::string_view bytes) {
   if (auto reachable = check_reachable(); !reachable) return reachable;
+  if (auto room = check_room(bytes.size()); !room) return room;
   if (const auto written = store_.put(object_name(object), bytes); !written)
     return note_write_failure(written.failure());
-  if (write_failed_at_.exchange({}) != std::chrono::steady_clock::time_point{})
-    set_trouble(is_foreign_ ? foreign_text : "");
+  if (write_failed_at_.exchange({}) != std::chrono::steady_clock::time_point{}) set_trouble(lasting_trouble());
   return {};
 }
 
@@ -99,6 +122,32 @@ result<std::string> marked_store::get(const v1::ChangeFiles::Object& object) {
     if (const auto marked = check_mark(); !marked) return marked.failure();
     if (is_second_look) return error{errc::data_loss, got ? "it has other bytes" : "it is gone", {}};
   }
+}
+
+result<marked_store::whole_object> marked_store::find(const v1::ChangeFiles::Object& object) {
+  auto own = get(object);
+  if (own) return whole_object{object, *std::move(own)};
+  if (own.failure().code != errc::data_loss) return own.failure();
+  const std::string prefix = store_object_prefix(object.hash());
+  const auto names = store_.list(prefix);
+  // Credentials may lack the right to list. Nothing is lost by giving up here, because the next read looks again.
+  if (!names) return error{errc::data_loss, own.failure().message + ", and " + names.failure().message, {}};
+  for (const std::string& name : *names) {
+    std::uint64_t generation = 0;
+    std::from_chars(name.data() + prefix.size(), name.data() + name.size(), generation, 16);
+    v1::ChangeFiles::Object other = object;
+    other.set_generation(generation);
+    if (generation == object.generation() || name != object_name(other)) continue;
+    auto bytes = get(other);
+    if (bytes) return whole_object{std::move(other), *std::move(bytes)};
+    if (bytes.failure().code != errc::data_loss) return bytes.failure();
+  }
+  return own.failure();
+}
+
+bool marked_store::has_size(const v1::ChangeFiles::Object& object, std::uint64_t bytes) {
+  const auto size = store_.size_of(object_name(object));
+  return size && *size == bytes;
 }
 
 result<void> marked_store::remove(const v1::ChangeFiles::Object& object) {

@@ -17,6 +17,12 @@ namespace hive {
 /// like one that has lost all its pieces. Keeps service_context::file_store_trouble. Thread-safe; every call may block.
 class marked_store {
  public:
+  /// An object whose bytes have the right hash.
+  struct whole_object {
+    v1::ChangeFiles::Object object;
+    std::string bytes;
+  };
+
   /// The context must have a piece store.
   explicit marked_store(service_context& context) : context_(context), store_(*context.pieces) {}
 
@@ -26,10 +32,19 @@ class marked_store {
   /// Like check_mark(), but trusts an earlier answer of a remote store until a call fails.
   result<void> check_reachable();
   result<void> adopt();
+  /// Whether the mark was another cluster's when it was last read.
+  [[nodiscard]] bool is_foreign() const { return is_foreign_; }
+  /// resource_exhausted if the store's disk cannot take this many more bytes.
+  result<void> check_room(std::uint64_t bytes);
 
   result<void> put(const v1::ChangeFiles::Object& object, std::string_view bytes);
   /// data_loss if the store works, but the object is gone or has other bytes.
   result<std::string> get(const v1::ChangeFiles::Object& object);
+  /// Like get(), but falls back on the piece's objects of other generations. These exist if release 1.1.0 renamed a
+  /// piece that it missed, or if the store is older or newer than the tables.
+  result<whole_object> find(const v1::ChangeFiles::Object& object);
+  /// False also if the store fails.
+  bool has_size(const v1::ChangeFiles::Object& object, std::uint64_t bytes);
   /// Call only after check_mark() has returned true.
   result<void> remove(const v1::ChangeFiles::Object& object);
 
@@ -39,6 +54,8 @@ class marked_store {
 
  private:
   error note_failure(const error& failure);
+  /// What is wrong with a store that can be reached; empty: nothing.
+  [[nodiscard]] std::string lasting_trouble() const;
   void set_trouble(const std::string& text);
 
   service_context& context_;

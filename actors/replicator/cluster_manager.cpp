@@ -147,7 +147,7 @@ cluster_manager_service::behavior_type cluster_manager(
   state.writer = std::move(writer);
   state.member = std::move(member);
   state.copies = std::move(copies);
-  state.files = std::make_unique<file_service>(self->system(), state.context, state.writer);
+  state.files = std::make_unique<file_service>(self->system(), state.context, state.writer, state.member);
   return {
       guarded(self, [&state](const v1::ClusterStatusRequest&) { return state.on_status(); }),
       guarded(self, [&state](const v1::ChangeClusterRequest& request) { return state.on_change(request); }),

@@ -1,9 +1,9 @@
 #include "core/files/file_rules.hpp"
 
-#include <charconv>
 #include <string>
 
 #include "base/file_tree.hpp"
+#include "base/store_names.hpp"
 #include "core/cache/cache_entries.hpp"
 #include "core/files/array_outputs.hpp"
 #include "core/files/declared_files.hpp"
@@ -22,11 +22,7 @@ v1::Outcome set_store_mark(context& on, const std::string& mark) {
   v1::FileLedger ledger = read_file_ledger(on.tables);
   if (!ledger.mark().empty()) return {};
   ledger.set_mark(mark);
-  // Counting from a random number keeps the objects of two clusters apart if they share a store by mistake.
-  constexpr std::size_t digits = 15;
-  std::uint64_t first = 0;
-  std::from_chars(mark.data(), mark.data() + digits, first, 16);
-  ledger.set_generations(first);
+  ledger.set_generations(first_store_generation(mark));
   put_message(on, table::meta, file_ledger_key, ledger);
   return {};
 }

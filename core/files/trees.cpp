@@ -6,6 +6,7 @@
 
 #include "base/file_tree.hpp"
 #include "core/cache/cache_entries.hpp"
+#include "core/queries/file_queries.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -43,28 +44,6 @@ class piece_edit {
   context& on_;
   v1::FileLedger ledger_;
 };
-
-/// The bytes of those pieces that have no row yet.
-result<std::uint64_t> check_wanted(const context& on, const v1::WantPiecesRequest& wanted) {
-  if (wanted.pieces().empty() || wanted.pieces_size() > wanted_pieces_max)
-    return out_of_range("pieces", wanted.pieces_size(), 1, wanted_pieces_max);
-  std::map<std::string_view, std::uint32_t> added;
-  std::uint64_t bytes = 0;
-  for (int i = 0; i < wanted.pieces_size(); ++i) {
-    const v1::WantedPiece& one = wanted.pieces(i);
-    const std::string field = "pieces" + index_path(i);
-    if (!is_sha256_hex(one.hash())) return invalid(field + ".hash", "must be 64 lower-case hexadecimal digits");
-    if (one.bytes() == 0 || one.bytes() > piece_bytes_max)
-      return out_of_range(field + ".bytes", one.bytes(), 1, piece_bytes_max);
-    const auto known = read_piece(on.tables, one.hash());
-    if (!known && added.emplace(one.hash(), one.bytes()).second) bytes += one.bytes();
-    // The size of a piece that nobody has uploaded is only a claim, which a later one replaces.
-    const bool is_proven = known && (known->is_stored() || has_key_with(on.tables, table::file_piece_use, one.hash()));
-    if (is_proven && known->bytes() != one.bytes())
-      return invalid(field + ".bytes", "the piece with this hash has " + std::to_string(known->bytes()) + " bytes");
-  }
-  return bytes;
-}
 
 void count_missing_piece(context& on, std::string_view piece, bool is_missing) {
   for (const std::string& hash : keys_after(on.tables, table::file_piece_use, piece)) {
@@ -148,7 +127,7 @@ void collect_pieces(context& on, std::string_view hashes) {
 }
 
 v1::Outcome want_pieces(context& on, const v1::ChangeFiles& command) {
-  const result<std::uint64_t> added = check_wanted(on, command.want());
+  const result<std::uint64_t> added = check_wanted(on.tables, command.want(), wanted_pieces_max);
   if (!added) return refuse(added.failure());
   v1::Outcome outcome;
   const std::uint64_t bytes_max = command.bytes_max();
@@ -200,8 +179,11 @@ v1::Outcome note_damaged(context& on, const v1::ChangeFiles::Object& object) {
   auto piece = read_piece(on.tables, object.hash());
   if (!piece || piece->generation() != object.generation() || !piece->is_stored()) return {};
   piece_edit edit{on};
-  edit.trash(object.hash(), piece->generation());
-  piece->set_generation(edit.take_generation());
+  // From level 21 the object keeps its name and is not removed, because it may come back.
+  if (!on.has_level_21()) {
+    edit.trash(object.hash(), piece->generation());
+    piece->set_generation(edit.take_generation());
+  }
   piece->set_is_stored(false);
   put_message(on, table::file_piece, object.hash(), *piece);
   edit.totals().set_pieces_damaged(edit.totals().pieces_damaged() + 1);

@@ -1,6 +1,7 @@
 #include "core/queries/file_queries.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/file_tree.hpp"
@@ -32,17 +33,56 @@ result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::stri
   return response;
 }
 
-result<v1::ChangeFiles::Object> find_piece(const table_reader& tables, const std::string& tree,
-                                           const std::string& hash) {
+result<v1::PieceRecord> find_piece(const table_reader& tables, const std::string& tree, const std::string& hash) {
   if (!read_tree(tables, tree)) return no_such_tree(tree);
   const auto piece = read_piece(tables, hash);
   if (!piece || !tables.get(table::file_piece_use, joined(hash, tree)))
     return error{errc::not_found, "the file has no piece " + in_quotes(hash), "hash"};
-  if (!piece->is_stored()) return lost_piece(tables, tree, hash);
-  v1::ChangeFiles::Object object;
-  object.set_hash(hash);
-  object.set_generation(piece->generation());
-  return object;
+  return *piece;
+}
+
+std::optional<v1::PieceRecord> read_needed_piece(const table_reader& tables, const std::string& hash) {
+  auto piece = read_piece(tables, hash);
+  if (piece && !piece->is_stored() && !has_key_with(tables, table::file_piece_use, hash)) return std::nullopt;
+  return piece;
+}
+
+std::vector<std::string> list_pieces(const table_reader& tables, const std::string& after, std::size_t count_max) {
+  std::vector<std::string> hashes;
+  tables.scan(table::file_piece, after + '\0', [&](std::string_view hash, std::string_view) {
+    hashes.emplace_back(hash);
+    return hashes.size() < count_max;
+  });
+  return hashes;
+}
+
+result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPiecesRequest& wanted, int count_max) {
+  if (wanted.pieces().empty() || wanted.pieces_size() > count_max)
+    return out_of_range("pieces", wanted.pieces_size(), 1, count_max);
+  std::map<std::string_view, std::uint32_t> added;
+  std::uint64_t bytes = 0;
+  for (int i = 0; i < wanted.pieces_size(); ++i) {
+    const v1::WantedPiece& one = wanted.pieces(i);
+    const std::string field = "pieces" + index_path(i);
+    if (!is_sha256_hex(one.hash())) return invalid(field + ".hash", "must be 64 lower-case hexadecimal digits");
+    if (one.bytes() == 0 || one.bytes() > piece_bytes_max)
+      return out_of_range(field + ".bytes", one.bytes(), 1, piece_bytes_max);
+    const auto known = read_piece(tables, one.hash());
+    if (!known && added.emplace(one.hash(), one.bytes()).second) bytes += one.bytes();
+    // The size of a piece that nobody has uploaded is only a claim, which a later one replaces.
+    if (known && known->bytes() != one.bytes() && read_needed_piece(tables, one.hash()))
+      return invalid(field + ".bytes", "the piece with this hash has " + std::to_string(known->bytes()) + " bytes");
+  }
+  return bytes;
+}
+
+std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash) {
+  std::vector<std::string> keys;
+  for (const std::string& tree : keys_after(tables, table::file_piece_use, hash)) {
+    const auto more = keys_after(tables, table::file_tree_use, joined(tree, cache_owner_bytes({})));
+    keys.insert(keys.end(), more.begin(), more.end());
+  }
+  return keys;
 }
 
 error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash) {
@@ -53,7 +93,7 @@ error lost_piece(const table_reader& tables, const std::string& tree, const std:
   const bool has_path = entry != found->entries().end() && !entry->path().empty();
   return {errc::data_loss,
           "a piece of " + (has_path ? in_quotes(entry->path()) + " in " : std::string{"file "}) + tree +
-              " is missing or damaged in the file store: " +
+              " is missing or damaged in the file store: put it back from a copy of the store, or " +
               (found->made_by().empty() ? "upload it again" : "rerun " + found->made_by() + ", which made it"),
           {}};
 }

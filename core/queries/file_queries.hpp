@@ -15,9 +15,16 @@ namespace hive::core {
 error no_such_tree(const std::string& tree);
 /// not_found if there is no such tree.
 result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree);
-/// The object that has a piece of a tree. not_found if the tree lacks the piece, data_loss if it is known to be gone.
-result<v1::ChangeFiles::Object> find_piece(const table_reader& tables, const std::string& tree,
-                                           const std::string& hash);
+/// A piece of a tree. not_found if the tree lacks the piece.
+result<v1::PieceRecord> find_piece(const table_reader& tables, const std::string& tree, const std::string& hash);
+/// A piece that is stored or that a tree uses; nothing for one that has only been announced.
+std::optional<v1::PieceRecord> read_needed_piece(const table_reader& tables, const std::string& hash);
+/// The hashes of the first pieces behind `after`, in order.
+std::vector<std::string> list_pieces(const table_reader& tables, const std::string& after, std::size_t count_max);
+/// Validates an announcement of up to `count_max` pieces. Returns the bytes of those that have no row yet.
+result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPiecesRequest& wanted, int count_max);
+/// The keys of the cache entries whose files have this piece.
+std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash);
 /// data_loss that names the file with this piece, and the step that made it.
 error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash);
 /// permission_denied unless the attempt is under way and the task, its array, its plan or a step of that holds the

@@ -269,6 +269,7 @@ def test_a_restored_copy_lacks_the_bytes_and_removes_nothing_until_it_adopts_the
     rig.ctl("restore", "copy", "--data-dir", bare.folder / "data")
     shutil.copytree(bare.folder / "data", copy.folder / "data")
     with bare, Rig([bare], tmp_path) as rig:
+        assert "1 file is missing" in rig.ctl("file", "adopt")
         ended = rig.try_ctl("file", "check")
         assert ended.returncode == DATA_LOSS
         assert "make (" in ended.stdout

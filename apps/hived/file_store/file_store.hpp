@@ -12,11 +12,14 @@ namespace hive::apps {
 /// folder nor the bucket, so a node starts while its store is away. invalid_argument names the setting.
 result<std::shared_ptr<piece_store>> open_file_store(const config::node_config& settings);
 
-/// `is_shared`: other users may be the other members, so the umask decides who can read the files.
-std::shared_ptr<piece_store> make_folder_store(std::filesystem::path folder, bool is_shared);
+/// `is_shared`: other users may be the other members, so the umask decides who can read the files. If the folder is on
+/// the disk of `data_dir`, the store leaves room there for the database.
+std::shared_ptr<piece_store> make_folder_store(const std::filesystem::path& folder, bool is_shared,
+                                               std::filesystem::path data_dir);
 
 struct s3_address {
-  std::string url;  // of the bucket and the prefix, without a slash at the end
+  std::string bucket_url;  // without a slash at the end
+  std::string prefix;      // of all keys: empty, or with a slash at the end
   std::string region;
   std::string access_key;
   std::string secret_key;

@@ -36,8 +36,9 @@ result<std::shared_ptr<piece_store>> open_bucket(const config::node_config& sett
     return bad_setting("files.s3_keys_file", "must name a readable file with one line, ACCESS_KEY:SECRET_KEY");
   auto trusted = outgoing::read_trusted_certificates(files.s3_ca_file, "files.s3_ca_file");
   if (!trusted) return trusted.failure();
-  return make_s3_store({without_last_slashes(files.s3_endpoint) + "/" + path, files.s3_region, line.substr(0, colon),
-                        line.substr(colon + 1), *std::move(trusted)});
+  const std::string bucket = path.substr(0, path.find('/'));
+  return make_s3_store({without_last_slashes(files.s3_endpoint) + "/" + bucket, (path + "/").substr(bucket.size() + 1),
+                        files.s3_region, line.substr(0, colon), line.substr(colon + 1), *std::move(trusted)});
 }
 
 }  // namespace
@@ -47,9 +48,10 @@ result<std::shared_ptr<piece_store>> open_file_store(const config::node_config& 
   if (store.starts_with(s3_scheme)) return open_bucket(settings);
   if (store.find("://") != std::string::npos)
     return bad_setting("files.store", "must be a folder or s3://BUCKET/PREFIX");
-  if (!store.empty()) return make_folder_store(store, /*is_shared=*/true);
+  const std::filesystem::path data_dir = settings.node.data_dir;
+  if (!store.empty()) return make_folder_store(store, /*is_shared=*/true, data_dir);
   if (settings.cluster.is_on()) return std::shared_ptr<piece_store>{};
-  return make_folder_store(std::filesystem::path{settings.node.data_dir} / "files", /*is_shared=*/false);
+  return make_folder_store(data_dir / "files", /*is_shared=*/false, data_dir);
 }
 
 }  // namespace hive::apps

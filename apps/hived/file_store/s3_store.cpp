@@ -26,6 +26,7 @@ using curl_headers = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>
 struct s3_answer {
   long status = 0;
   std::string body;
+  curl_off_t content_length = -1;
 };
 
 /// Keeps one byte more than a piece has, which is enough for the hash to differ.
@@ -49,27 +50,60 @@ std::string error_code_in(std::string_view body) {
   return " " + as_utf8(std::string{body.substr(0, body.find('<'))});
 }
 
-/// Uses path-style URLs without a query, which libcurl 7.88 would sign wrongly.
+/// The keys in a ListObjectsV2 document. Those of a store have no character that XML escapes.
+std::vector<std::string> keys_in(std::string_view body) {
+  constexpr std::string_view opening = "<Key>";
+  std::vector<std::string> keys;
+  for (std::size_t at = body.find(opening); at != std::string_view::npos; at = body.find(opening)) {
+    body.remove_prefix(at + opening.size());
+    keys.emplace_back(body.substr(0, body.find('<')));
+  }
+  return keys;
+}
+
+/// Uses path-style URLs. libcurl 7.88 signs a query as it stands, so a query must be in canonical form already: sorted
+/// by name, and with slashes escaped.
 class s3_store final : public piece_store {
  public:
   explicit s3_store(s3_address address) : address_(std::move(address)) { curl_global_init(CURL_GLOBAL_DEFAULT); }
 
   result<void> put(const std::string& name, std::string_view bytes) override {
-    const auto answer = call("PUT", name, bytes);
+    const auto answer = call("PUT", url_of(name), bytes);
     if (!answer) return answer.failure();
     return answer->status / 100 == 2 ? result<void>{} : refusal("PUT", *answer);
   }
 
   result<std::string> get(const std::string& name) override {
-    auto answer = call("GET", name, {});
+    auto answer = call("GET", url_of(name), {});
     if (!answer) return answer.failure();
     if (answer->status == http_not_found) return error{errc::not_found, "there is no object " + name, {}};
     if (answer->status / 100 != 2) return refusal("GET", *answer);
     return std::move(answer->body);
   }
 
+  result<std::uint64_t> size_of(const std::string& name) override {
+    const auto answer = call("HEAD", url_of(name), {});
+    if (!answer) return answer.failure();
+    if (answer->status == http_not_found) return error{errc::not_found, "there is no object " + name, {}};
+    if (answer->status / 100 != 2 || answer->content_length < 0) return refusal("HEAD", *answer);
+    return static_cast<std::uint64_t>(answer->content_length);
+  }
+
+  result<std::vector<std::string>> list(const std::string& prefix) override {
+    std::string url = address_.bucket_url + "?list-type=2&max-keys=" + std::to_string(names_listed_max) + "&prefix=";
+    for (const char letter : address_.prefix + prefix) url += letter == '/' ? "%2F" : std::string(1, letter);
+    const auto answer = call("GET", url, {});
+    if (!answer) return answer.failure();
+    if (answer->status / 100 != 2) return refusal("GET", *answer);
+    std::vector<std::string> names;
+    for (const std::string& key : keys_in(answer->body)) {
+      if (key.starts_with(address_.prefix + prefix)) names.push_back(key.substr(address_.prefix.size()));
+    }
+    return names;
+  }
+
   result<void> remove(const std::string& name) override {
-    const auto answer = call("DELETE", name, {});
+    const auto answer = call("DELETE", url_of(name), {});
     if (!answer) return answer.failure();
     return answer->status / 100 == 2 || answer->status == http_not_found ? result<void>{} : refusal("DELETE", *answer);
   }
@@ -78,9 +112,13 @@ class s3_store final : public piece_store {
   void abort_calls() override { is_aborted_ = true; }
 
  private:
+  [[nodiscard]] std::string url_of(const std::string& name) const {
+    return address_.bucket_url + "/" + address_.prefix + name;
+  }
+
   [[nodiscard]] error refusal(const std::string& method, const s3_answer& answer) const {
     return {answer.status == http_insufficient_storage ? errc::resource_exhausted : errc::unavailable,
-            address_.url + " answered a " + method + " with status " + std::to_string(answer.status) +
+            address_.bucket_url + " answered a " + method + " with status " + std::to_string(answer.status) +
                 error_code_in(answer.body),
             {}};
   }
@@ -118,7 +156,7 @@ class s3_store final : public piece_store {
     }
   }
 
-  result<s3_answer> call(const std::string& method, const std::string& name, std::string_view bytes) {
+  result<s3_answer> call(const std::string& method, const std::string& url, std::string_view bytes) {
     curl_handle handle = take_handle();
     if (!handle) return error{errc::unavailable, "libcurl cannot be started", {}};
     const auto set = [&handle](CURLoption option, auto value) { curl_easy_setopt(handle.get(), option, value); };
@@ -132,19 +170,21 @@ class s3_store final : public piece_store {
       set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(bytes.size()));
       set(CURLOPT_POSTFIELDS, bytes.data());
     }
+    if (method == "HEAD") set(CURLOPT_NOBODY, 1L);
     set(CURLOPT_CUSTOMREQUEST, method.c_str());
-    set(CURLOPT_URL, (address_.url + "/" + name).c_str());
+    set(CURLOPT_URL, url.c_str());
     set(CURLOPT_HTTPHEADER, headers.get());
     set(CURLOPT_WRITEFUNCTION, keep_body);
     set(CURLOPT_WRITEDATA, static_cast<void*>(&answer.body));
     set(CURLOPT_ERRORBUFFER, why.data());
     const CURLcode code = curl_easy_perform(handle.get());
     curl_easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &answer.status);
+    curl_easy_getinfo(handle.get(), CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &answer.content_length);
     curl_easy_reset(handle.get());
     if (code != CURLE_OK) {
       return error{
           errc::unavailable,
-          "cannot reach " + address_.url + ": " + (why.front() != '\0' ? why.data() : curl_easy_strerror(code)),
+          "cannot reach " + address_.bucket_url + ": " + (why.front() != '\0' ? why.data() : curl_easy_strerror(code)),
           {}};
     }
     const std::lock_guard lock(mutex_);
