@@ -164,7 +164,8 @@ result<operation_request> make_request(const schema::operation& what, const api_
                                        const request_limits& limits, schema::read_options options) {
   operation_request made{new_message(*what.request), false, nullptr};
   set_defaults(*made.message);
-  const bool is_listing = what.request == v1::AddTreeRequest::descriptor();
+  const bool is_listing =
+      what.request == v1::AddTreeRequest::descriptor() || what.request == v1::WantPiecesRequest::descriptor();
   options.bytes_max = is_listing ? listing_bytes_max : limits.message_bytes_max;
   const auto* const item = message_item(what);
   if (takes_list(what) && begins_list(call.request.body)) {
@@ -178,6 +179,10 @@ result<operation_request> make_request(const schema::operation& what, const api_
   }
   Message& target = item == nullptr ? *made.message : add_part(*made.message, *item);
   const auto* const raw = what.request->FindFieldByName(what.rules.raw_request());
+  if (raw != nullptr && call.request.body.size() > piece_bytes_max) {
+    return error{errc::invalid_argument,
+                 "is too large: a piece holds at most " + std::to_string(piece_bytes_max) + " bytes", raw->name()};
+  }
   const std::string_view body = raw == nullptr ? body_of(call.request) : "{}";
   if (auto read = schema::read_json(body, target, options); !read) return read.failure();
   if (auto added = add_condition(call.request, target); !added) return added.failure();
