@@ -1,5 +1,6 @@
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <deque>
 #include <set>
@@ -14,9 +15,6 @@ namespace hive {
 namespace {
 
 namespace fs = std::filesystem;
-
-/// Pieces are hashed, announced and then read again, so a batch should still be in the page cache.
-constexpr std::uint64_t batch_bytes_max = 64ULL << 20U;
 
 error unfit(const fs::path& path, const std::string& why) {
   return {errc::invalid_argument, as_utf8(path.string()) + ": " + why, "path"};
@@ -67,7 +65,7 @@ result<v1::TreeListing> list_local(const fs::path& root) {
   return listing;
 }
 
-/// A file or folder on this machine, and as many of its hashes as have been worked out.
+/// A file or folder on this machine, with its pieces.
 class local_tree {
  public:
   struct piece {
@@ -96,11 +94,14 @@ class local_tree {
     return data;
   }
 
-  result<void> hash_until(std::size_t end) {
-    for (; hashed_ < end; ++hashed_) {
-      const auto data = read(pieces_[hashed_]);
+  /// Writes the hashes into the listing.
+  result<void> hash_pieces(const transfer_options& options = {}) {
+    for (const piece& one : pieces_) {
+      if (options.stop.stop_requested()) return transfer::stopped();
+      const auto data = read(one);
       if (!data) return data.failure();
-      pieces_[hashed_].file->set_pieces(pieces_[hashed_].index, sha256_hex(*data));
+      one.file->set_pieces(one.index, sha256_hex(*data));
+      if (options.on_progress) options.on_progress(0, bytes_);
     }
     return {};
   }
@@ -109,7 +110,6 @@ class local_tree {
   const fs::path root_;
   std::vector<piece> pieces_;
   std::uint64_t bytes_ = 0;
-  std::size_t hashed_ = 0;
 };
 
 /// One try to get all pieces into the store. The node says which it has, so the next try skips those.
@@ -118,14 +118,12 @@ class upload_pass {
   upload_pass(transfer& through, local_tree& tree) : through_(through), tree_(tree) {}
 
   result<void> run() {
-    const auto pieces = tree_.pieces();
-    for (std::size_t first = 0, end = 0; first < pieces.size(); first = end) {
-      for (std::uint64_t bytes = 0; end < pieces.size() && end - first < wanted_pieces_max && bytes < batch_bytes_max;)
-        bytes += pieces[end++].bytes();
-      if (through_.is_stopped()) return transfer::stopped();
-      if (auto hashed = tree_.hash_until(end); !hashed) return hashed;
-      if (auto sent = send_batch(pieces.subspan(first, end - first)); !sent) return sent;
-    }
+    std::set<std::string> missing;
+    auto announced = announce(tree_.pieces().size(), missing);
+    // A node of release 1.1.0 takes fewer pieces at a time.
+    if (!announced && announced.failure().field == "pieces") announced = announce(wanted_pieces_max, missing);
+    if (!announced) return announced;
+    if (auto sent = send_pieces(std::move(missing)); !sent) return sent;
     return make_room(window_bytes_max + 1);
   }
 
@@ -135,17 +133,27 @@ class upload_pass {
     std::size_t bytes;
   };
 
-  result<void> send_batch(std::span<const local_tree::piece> batch) {
-    v1::WantPiecesRequest want;
-    for (const auto& piece : batch) {
-      v1::WantedPiece& wanted = *want.add_pieces();
-      wanted.set_hash(piece.hash());
-      wanted.set_bytes(piece.bytes());
+  /// All pieces are announced before the first is sent, so an upload that the store refuses takes no space.
+  result<void> announce(std::size_t batch_pieces, std::set<std::string>& missing) {
+    for (auto rest = tree_.pieces(); !rest.empty();) {
+      const auto batch = rest.first(std::min(batch_pieces, rest.size()));
+      rest = rest.subspan(batch.size());
+      v1::WantPiecesRequest want;
+      for (const auto& piece : batch) {
+        v1::WantedPiece& wanted = *want.add_pieces();
+        wanted.set_hash(piece.hash());
+        wanted.set_bytes(piece.bytes());
+      }
+      const auto answer = through_.await(through_.send<v1::WantPiecesResponse>(std::move(want)));
+      if (!answer) return answer.failure();
+      missing.insert(answer->missing().begin(), answer->missing().end());
     }
-    const auto answer = through_.await(through_.send<v1::WantPiecesResponse>(std::move(want)));
-    if (!answer) return answer.failure();
-    std::set<std::string> missing{answer->missing().begin(), answer->missing().end()};
-    for (const auto& piece : batch) {
+    return {};
+  }
+
+  result<void> send_pieces(std::set<std::string> missing) {
+    for (const auto& piece : tree_.pieces()) {
+      if (through_.is_stopped()) return transfer::stopped();
       if (missing.erase(piece.hash()) == 0) {
         through_.note_progress(done_ += piece.bytes(), tree_.bytes());
         continue;
@@ -186,7 +194,7 @@ result<v1::FileRef> file_client::reference_of(const std::filesystem::path& path)
   auto listing = list_local(path);
   if (!listing) return listing.failure();
   local_tree tree{path, *listing};
-  if (auto hashed = tree.hash_until(tree.pieces().size()); !hashed) return hashed.failure();
+  if (auto hashed = tree.hash_pieces(); !hashed) return hashed.failure();
   return reference_to(*listing);
 }
 
@@ -194,6 +202,7 @@ result<v1::FileRef> file_client::put(const std::filesystem::path& path, const tr
   auto listing = list_local(path);
   if (!listing) return listing.failure();
   local_tree tree{path, *listing};
+  if (auto hashed = tree.hash_pieces(options); !hashed) return hashed.failure();
   transfer through{*channel_, options};
   const auto done = through.keep_trying([&]() -> result<void> {
     if (auto sent = upload_pass{through, tree}.run(); !sent) return sent;

@@ -17,6 +17,11 @@ import { ownNode, reaches, sharedNode, temporaryFolder, work } from "./scene.js"
 
 const { client, server } = await sharedNode();
 
+async function smallStore(): Promise<Client> {
+  const { url } = await ownNode({ env: { HIVE_FILES_BYTES_MAX: `${1 << 20}` } });
+  return new Client({ url, token: "" });
+}
+
 test("a folder keeps its content, empty folders, links and executable bits", async () => {
   const [source, target] = [temporaryFolder(), temporaryFolder()];
   const large = randomBytes((4 << 20) + 1);
@@ -35,6 +40,26 @@ test("a folder keeps its content, empty folders, links and executable bits", asy
   expect((await client.files.read(folder, "a/größe 🐝")).equals(large)).toBe(true);
   expect(await client.files.put(large)).toEqual(await client.files.put(join(source, "a/größe 🐝")));
   await expect(client.files.get(folder, target)).rejects.toMatchObject({ code: "already_exists" });
+});
+
+test("an upload that does not fit into the store takes no space", async () => {
+  const source = temporaryFolder();
+  for (let number = 0; number < 1100; number++) writeFileSync(join(source, `${number}`), `${number}`.padEnd(1000));
+  const { files } = await smallStore();
+  await expect(files.put(source)).rejects.toMatchObject({ code: "resource_exhausted" });
+  expect((await files.put(Buffer.alloc(1 << 20))).bytes).toBe(1 << 20);
+});
+
+test("a task waits while the store is full, and says so", async () => {
+  const small = await smallStore();
+  const large = task("large", (_, ctx) => ctx.files.put(Buffer.alloc(2 << 20)));
+  await work([large], { client: small });
+  const handle = await small.submit("large");
+  await expect
+    .poll(async () => (await handle.get()).status.progress_message)
+    .toMatch(/^waiting for the file store: the file store is full/);
+  await handle.cancel();
+  await reaches(handle, "canceled");
 });
 
 test("a worker with only its own role reads the files of its task, and returns new ones", async () => {

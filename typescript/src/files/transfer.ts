@@ -3,20 +3,23 @@ import { lstat, mkdir, open, rename, rm, symlink, writeFile } from "node:fs/prom
 import { dirname, join } from "node:path";
 import { HiveError, hasCode, invalid } from "../errors.js";
 import type * as Api from "../generated/api.js";
-import type { Connection } from "../http/connection.js";
+import { type Connection, pause } from "../http/connection.js";
 import { type FileRef, isFileRef } from "../values.js";
 import { checkListing, isSingleFile, listLocal } from "./listing.js";
 
 const PIECE_BYTES = 4 << 20;
-const BATCH_PIECES = 1000;
-const BATCH_BYTES = 32 << 20;
+/** A node of release 1.1.0 takes this many pieces in one announcement. */
+const OLDER_NODE_PIECES_MAX = 1000;
 const PARALLEL = 3;
+const STORE_PAUSE_MS = 1000;
 
 /** The attempt with whose rights a worker reads files. */
 export interface FileTask {
   readonly taskId: string;
   readonly attempt: number;
   signal(): AbortSignal;
+  /** Shows a message as the task's progress. */
+  report(message: string): void;
 }
 
 function hashOf(data: Uint8Array): string {
@@ -35,22 +38,24 @@ async function inParallel<Item>(items: Item[], move: (item: Item) => Promise<unk
   if (failures.length > 0) throw failures[0];
 }
 
-async function* piecesOf(source: string | Uint8Array, size: number): AsyncGenerator<Uint8Array> {
-  if (typeof source !== "string") {
-    for (let offset = 0; offset < size; offset += PIECE_BYTES) yield source.subarray(offset, offset + PIECE_BYTES);
-    return;
-  }
+/** A part of a local file, or of bytes. */
+interface Piece {
+  readonly source: string | Uint8Array;
+  readonly offset: number;
+  readonly bytes: number;
+}
+
+async function readPiece({ source, offset, bytes }: Piece): Promise<Uint8Array> {
+  if (typeof source !== "string") return source.subarray(offset, offset + bytes);
   const file = await open(source);
   try {
-    for (let offset = 0; offset < size; offset += PIECE_BYTES) {
-      const piece = Buffer.allocUnsafe(Math.min(PIECE_BYTES, size - offset));
-      for (let filled = 0; filled < piece.length; ) {
-        const { bytesRead } = await file.read(piece, filled, piece.length - filled, offset + filled);
-        if (bytesRead === 0) throw invalid("path", `${source} has shrunk during the upload`);
-        filled += bytesRead;
-      }
-      yield piece;
+    const data = Buffer.allocUnsafe(bytes);
+    for (let filled = 0; filled < bytes; ) {
+      const { bytesRead } = await file.read(data, filled, bytes - filled, offset + filled);
+      if (bytesRead === 0) throw invalid("path", `${source} has shrunk during the upload`);
+      filled += bytesRead;
     }
+    return data;
   } finally {
     await file.close();
   }
@@ -70,22 +75,23 @@ export class Files {
   async put(source: string | Uint8Array): Promise<FileRef> {
     const isPath = typeof source === "string";
     const entries: Api.TreeEntry[] = isPath ? await listLocal(source) : [{ kind: "file", bytes: source.length }];
-    const batch = new Map<string, Uint8Array>();
-    let batchBytes = 0;
+    const pieces = new Map<string, Piece>();
     for (const entry of entries.filter(({ kind }) => kind === "file")) {
       entry.pieces = [];
-      for await (const piece of piecesOf(isPath ? join(source, entry.path ?? "") : source, entry.bytes ?? 0)) {
-        const hash = hashOf(piece);
+      const size = entry.bytes ?? 0;
+      for (let offset = 0; offset < size; offset += PIECE_BYTES) {
+        this.#task?.signal().throwIfAborted();
+        const bytes = Math.min(PIECE_BYTES, size - offset);
+        const piece = { source: isPath ? join(source, entry.path ?? "") : source, offset, bytes };
+        const hash = hashOf(await readPiece(piece));
         entry.pieces.push(hash);
-        batch.set(hash, piece);
-        batchBytes += piece.length;
-        if (batch.size < BATCH_PIECES && batchBytes < BATCH_BYTES) continue;
-        await this.#store(batch);
-        batch.clear();
-        batchBytes = 0;
+        pieces.set(hash, piece);
       }
     }
-    if (batch.size > 0) await this.#store(batch);
+    const missing = await this.#announce(Array.from(pieces, ([hash, { bytes }]) => ({ hash, bytes })));
+    await inParallel(missing, async (hash) =>
+      this.#change("PUT", `/pieces/${hash}`, await readPiece(pieces.get(hash) as Piece)),
+    );
     const { file } = await this.#change<Api.AddTreeResponse>("POST", "/files", { entries });
     return { $file: file?.tree as string, bytes: file?.bytes ?? 0 };
   }
@@ -138,19 +144,44 @@ export class Files {
   }
 
   async #piece(file: FileRef, hash: string): Promise<Buffer> {
-    const data = await this.#read(`/files/${file.$file}/pieces/${hash}`);
+    const data = await this.#waitForStore(() => this.#read(`/files/${file.$file}/pieces/${hash}`));
     if (hashOf(data) !== hash) throw new HiveError("data_loss", `a piece of ${file.$file} was damaged on its way`);
     return data;
   }
 
-  async #store(batch: Map<string, Uint8Array>): Promise<void> {
-    const pieces = Array.from(batch, ([hash, data]) => ({ hash, bytes: data.length }));
-    const { missing } = await this.#change<Api.WantPiecesResponse>("POST", "/pieces", { pieces });
-    await inParallel(missing, (hash) => this.#change("PUT", `/pieces/${hash}`, batch.get(hash)));
+  /** The hashes that the store lacks. All pieces go in one request, so a refused upload takes no space. */
+  async #announce(pieces: Api.WantedPiece[]): Promise<string[]> {
+    if (pieces.length === 0) return [];
+    try {
+      return (await this.#change<Api.WantPiecesResponse>("POST", "/pieces", { pieces })).missing;
+    } catch (error) {
+      if (pieces.length <= OLDER_NODE_PIECES_MAX || !hasCode(error, "invalid_argument")) throw error;
+    }
+    const missing = [];
+    for (let at = 0; at < pieces.length; at += OLDER_NODE_PIECES_MAX)
+      missing.push(...(await this.#announce(pieces.slice(at, at + OLDER_NODE_PIECES_MAX))));
+    return missing;
   }
 
   #change<Body>(method: string, path: string, body: unknown): Promise<Body> {
-    return this.#connection.json(method, path, { body, isRepeatable: true, signal: this.#task?.signal() });
+    const options = { body, isRepeatable: true, signal: this.#task?.signal() };
+    return this.#waitForStore(() => this.#connection.json<Body>(method, path, options));
+  }
+
+  /** For a task, repeats the call while the store is full or unavailable, until the task is stopped. */
+  async #waitForStore<Result>(call: () => Promise<Result>): Promise<Result> {
+    for (let hasWaited = false; ; hasWaited = true) {
+      try {
+        const result = await call();
+        if (hasWaited) this.#task?.report("");
+        return result;
+      } catch (error) {
+        const mayPass = hasCode(error, "unavailable", "resource_exhausted") && error.field === "files.store";
+        if (!this.#task || !mayPass) throw error;
+        if (!hasWaited) this.#task.report(`waiting for the file store: ${error.message}`); // explain knows these words
+        await pause(STORE_PAUSE_MS, this.#task.signal());
+      }
+    }
   }
 
   async #read(path: string): Promise<Buffer> {

@@ -88,7 +88,10 @@ export class Attempt implements Link {
 
   get files(): Files {
     const { task_id: taskId, attempt } = this.assignment;
-    return new Files(this.services.connection, { taskId, attempt, signal: () => this.abortSignal });
+    const report = (message: string) => {
+      if (this.phase === "running") this.reporter.progress(0, message);
+    };
+    return new Files(this.services.connection, { taskId, attempt, signal: () => this.abortSignal, report });
   }
 
   get folder(): Folder {

@@ -8,7 +8,7 @@ import itertools
 import os
 import time
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,6 +20,7 @@ from ..errors import (
     DeadlineExceededError,
     FailedPreconditionError,
     HiveError,
+    InvalidArgumentError,
     NotLeaderError,
     PermissionDeniedError,
     ResourceExhaustedError,
@@ -36,8 +37,7 @@ Progress = Callable[[int, int], None]
 """Gets the bytes that are done, and the total."""
 
 _THREADS = 3
-_BATCH_PIECES = 1000
-_BATCH_BYTES = 64 << 20
+_OLDER_NODE_PIECES_MAX = 1000
 _REQUEST_SECONDS = 30.0
 _PAUSE_SECONDS_MAX = 2.0
 _UPLOADS_MAX = 3
@@ -123,20 +123,32 @@ class Transfer:
 
     def _upload(self, root: Path, entries: list[Entry]) -> Reference:
         files = [(entry, _pieces_of(root / entry["path"], entry["bytes"])) for entry in entries if "pieces" in entry]
-        done, total = 0, sum(entry["bytes"] for entry, _ in files)
-        for batch in _batches(piece for _, pieces in files for piece in pieces):
-            for piece in batch:
-                piece.name = hashlib.sha256(piece.read()).hexdigest()
-            wanted = {"pieces": [{"hash": piece.name, "bytes": piece.size} for piece in batch]}
-            by_name = {piece.name: piece for piece in batch}
-            names = self._send(change("POST", "/pieces", wanted)).json().get("missing", ())
-            missing = [by_name[name] for name in dict.fromkeys(names)]
-            done += sum(piece.size for piece in batch)
-            self._run(self._store, missing, done - sum(piece.size for piece in missing), total)
+        by_name: dict[str, _Piece] = {}
+        for piece in itertools.chain.from_iterable(pieces for _, pieces in files):
+            if self._task is not None:
+                self._task.raise_if_canceled()
+            piece.name = hashlib.sha256(piece.read()).hexdigest()
+            by_name[piece.name] = piece
+        missing = [by_name[name] for name in self._announce(list(by_name.values()))]
+        total = sum(entry["bytes"] for entry, _ in files)
+        self._run(self._store, missing, total - sum(piece.size for piece in missing), total)
         for entry, pieces in files:
             entry["pieces"] = [piece.name for piece in pieces]
         added = self._send(change("POST", "/files", {"entries": entries})).json()["file"]
         return {"$file": added["tree"], "bytes": added.get("bytes", 0)}
+
+    def _announce(self, pieces: list[_Piece]) -> list[str]:
+        """The names that the store lacks. All pieces go in one request, so a refused upload takes no space."""
+        if not pieces:
+            return []
+        wanted = {"pieces": [{"hash": piece.name, "bytes": piece.size} for piece in pieces]}
+        try:
+            return list(self._send(change("POST", "/pieces", wanted)).json().get("missing", ()))
+        except InvalidArgumentError:
+            if len(pieces) <= _OLDER_NODE_PIECES_MAX:
+                raise
+        starts = range(0, len(pieces), _OLDER_NODE_PIECES_MAX)  # as many as a node of release 1.1.0 takes
+        return [name for at in starts for name in self._announce(pieces[at : at + _OLDER_NODE_PIECES_MAX])]
 
     def _store(self, piece: _Piece) -> None:
         self._send(Request("PUT", f"{API}/pieces/{piece.name}", piece.read()))
@@ -208,16 +220,3 @@ class Transfer:
 def _pieces_of(path: Path, size: int, names: Iterable[str] = itertools.repeat("")) -> list[_Piece]:
     offsets = range(0, size, PIECE_BYTES)
     return [_Piece(path, offset, min(PIECE_BYTES, size - offset), name) for offset, name in zip(offsets, names)]
-
-
-def _batches(pieces: Iterable[_Piece]) -> Iterator[list[_Piece]]:
-    batch: list[_Piece] = []
-    size = 0
-    for piece in pieces:
-        batch.append(piece)
-        size += piece.size
-        if len(batch) == _BATCH_PIECES or size >= _BATCH_BYTES:
-            yield batch
-            batch, size = [], 0
-    if batch:
-        yield batch
