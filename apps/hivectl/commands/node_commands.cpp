@@ -46,6 +46,15 @@ std::string webhooks_text(const v1::StatusResponse& status) {
   return given_up == 0 ? text : text + ", " + plural(given_up, "event") + " given up";
 }
 
+/// "12 MiB of 100 MiB"; empty if no file was ever stored.
+std::string files_text(const v1::StatusResponse& status) {
+  if (!status.has_files()) return {};
+  const v1::FileStoreStatus& files = status.files();
+  if (files.bytes_max() == 0) return byte_count(files.bytes());
+  return byte_count(files.bytes()) + " of " + byte_count(files.bytes_max()) +
+         (files.bytes() >= files.bytes_max() ? "  FULL" : "");
+}
+
 int show_status(session& context) {
   const auto connection = context.any_connection();
   if (!connection) return context.failed_status;
@@ -75,6 +84,8 @@ int show_status(session& context) {
        {"webhooks", webhooks_text(*status)},
        {"storage", byte_count(status->storage_used_bytes()) + " of " + byte_count(status->storage_map_bytes()) +
                        (status->is_storage_full() ? "  FULL: new work is refused" : "") + "  in " + status->data_dir()},
+       {"files", files_text(*status)},
+       {"warning", status->files().trouble()},
        {"clock", skew_text(status->clock_ahead_of_log_ms(), "the log's time, which drives timers")}});
   table rows{
       {"TYPE", "SCHEDULED", "BLOCKED", "QUEUED", "LEASED", "RUNNING", "COMPLETED", "FAILED", "CANCELED", "SKIPPED"},

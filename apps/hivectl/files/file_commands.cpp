@@ -1,6 +1,9 @@
 #include "apps/hivectl/files/file_commands.hpp"
 
+#include <unistd.h>
+
 #include <iostream>
+#include <set>
 
 #include "apps/hivectl/files/file_arguments.hpp"
 #include "base/file_tree.hpp"
@@ -107,16 +110,28 @@ result<int> list_files(const session& context, client& connection, const std::st
   return is_task_id ? task.failure() : tree.failure();
 }
 
-result<int> check_files(const session& context, client& connection) {
+/// Checks every page, with a count of the pieces on a terminal.
+result<v1::CheckFilesResponse> check_store(client& connection, bool sizes_only) {
+  const bool is_terminal = ::isatty(STDERR_FILENO) == 1;
   v1::CheckFilesResponse all;
   v1::CheckFilesRequest request;
+  request.set_sizes_only(sizes_only);
   for (bool has_more = true; has_more; has_more = !request.after().empty()) {
+    if (is_terminal) std::cerr << "pieces checked: " << all.pieces() << std::flush;
     const auto page = file_client{connection}.check(request);
+    if (is_terminal) std::cerr << "\r\x1b[K" << std::flush;
     if (!page) return page.failure();
     all.set_pieces(all.pieces() + page->pieces());
     all.mutable_missing()->MergeFrom(page->missing());
     request.set_after(page->next_after());
   }
+  return all;
+}
+
+result<int> check_files(const session& context, client& connection) {
+  const auto checked = check_store(connection, /*sizes_only=*/false);
+  if (!checked) return checked.failure();
+  const v1::CheckFilesResponse& all = *checked;
   if (context.out.is_table()) {
     table rows{{"FILE", "PATH", "MADE BY"}, {}};
     for (const v1::MissingFile& one : all.missing()) {
@@ -137,10 +152,20 @@ result<int> check_files(const session& context, client& connection) {
 result<int> adopt_store(const session& context, client& connection) {
   const auto adopted = file_client{connection}.adopt_store();
   if (!adopted) return adopted.failure();
+  if (context.out.is_table()) context.out.print_line("the file store now belongs to this cluster");
+  const auto checked = check_store(connection, /*sizes_only=*/true);
+  if (!checked) {
+    return error{checked.failure().code,
+                 "the store was adopted, but its missing files could not be counted: " + checked.failure().message,
+                 {}};
+  }
+  std::set<std::pair<std::string, std::string>> missing;
+  for (const v1::MissingFile& one : checked->missing()) missing.emplace(one.tree(), one.path());
   if (context.out.is_table()) {
-    context.out.print_line("the file store now belongs to this cluster");
+    context.out.print_line(std::to_string(missing.size()) + (missing.size() == 1 ? " file is" : " files are") +
+                           " missing" + (missing.empty() ? "" : "; for a list, run hivectl file check"));
   } else {
-    context.out.print(*adopted);
+    context.out.print_value({{"pieces", checked->pieces()}, {"files_missing", missing.size()}});
   }
   return 0;
 }
@@ -173,7 +198,8 @@ void add_file_commands(CLI::App& app, session& context) {
 
   auto* adopt = files->add_subcommand("adopt", "Mark the file store as this cluster's own, such as after a restore.");
   adopt->footer(
-      "The cluster then removes the pieces that it no longer uses. No other cluster may still use the store.");
+      "The cluster then removes the pieces that it no longer uses. No other cluster may still use the store. The store "
+      "may be empty: the command counts the files that are missing.");
   on_connected(*adopt, context, [&context](client& node) { return adopt_store(context, node); });
 
   add_cache_commands(app, context);

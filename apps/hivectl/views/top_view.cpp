@@ -100,6 +100,7 @@ std::vector<std::string> describe_all(const top_facts& facts) {
                   " active, " + std::to_string(status.workers_draining()) + " draining, " +
                   std::to_string(status.workers_lost()) + " lost");
   if (status.is_storage_full()) lines.emplace_back("STORAGE  full: new work is refused");
+  if (!status.files().trouble().empty()) lines.push_back("FILES    " + status.files().trouble());
   return lines;
 }
 
