@@ -164,9 +164,9 @@ result<operation_request> make_request(const schema::operation& what, const api_
                                        const request_limits& limits, schema::read_options options) {
   operation_request made{new_message(*what.request), false, nullptr};
   set_defaults(*made.message);
-  const bool is_listing =
-      what.request == v1::AddTreeRequest::descriptor() || what.request == v1::WantPiecesRequest::descriptor();
+  const bool is_listing = what.request == v1::AddTreeRequest::descriptor();
   options.bytes_max = is_listing ? listing_bytes_max : limits.message_bytes_max;
+  if (what.request == v1::WantPiecesRequest::descriptor()) options.bytes_max = piece_bytes_max;  // for 36,000 hashes
   const auto* const item = message_item(what);
   if (takes_list(what) && begins_list(call.request.body)) {
     made.is_list = true;
