@@ -56,6 +56,20 @@ std::vector<std::string> trees_of(const context& on, const v1::CacheEntry& entry
   return trees;
 }
 
+/// False if dropping the entries of all these rows of cache_row::by_age would free less. True is not a promise, because
+/// trees can share pieces.
+bool may_free(const context& on, const std::vector<std::string>& rows, std::uint64_t bytes) {
+  std::uint64_t found = 0;
+  for (const std::string& row : rows) {
+    const std::string owner = cache_owner_bytes(std::string_view{row}.substr(sizeof(std::uint64_t)));
+    for (const std::string& tree : keys_after(on.tables, table::file_owner, owner)) {
+      if (is_kept_by_cache_alone(on, tree)) found += read_tree(on.tables, tree)->bytes();
+      if (found >= bytes) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 std::string cached_step_name(task_id id, const v1::TaskStatus& status, const v1::PlanStep& step) {
@@ -132,10 +146,13 @@ void expire_cache_entry(context& on, std::string_view cache_key) {
 }
 
 bool evict_cache_until(context& on, std::uint64_t bytes_max) {
-  const auto fits = [&] { return read_file_ledger(on.tables).totals().bytes() <= bytes_max; };
-  if (fits()) return true;
-  for (const std::string& row :
-       keys_after(on.tables, table::cache, cache_row_key(cache_row::by_age), entries_an_eviction_max)) {
+  const auto used = [&] { return read_file_ledger(on.tables).totals().bytes(); };
+  if (used() <= bytes_max) return true;
+  const auto rows = keys_after(on.tables, table::cache, cache_row_key(cache_row::by_age), entries_an_eviction_max);
+  // An upload that will be refused anyway must not cost the cache.
+  if (on.has_level_21() && rows.size() < entries_an_eviction_max && !may_free(on, rows, used() - bytes_max))
+    return false;
+  for (const std::string& row : rows) {
     const auto entry = read_cache_entry(on.tables, std::string_view{row}.substr(sizeof(std::uint64_t)));
     if (!entry) continue;
     const std::vector<std::string> trees = trees_of(on, *entry);
@@ -143,7 +160,7 @@ bool evict_cache_until(context& on, std::uint64_t bytes_max) {
     if (std::none_of(trees.begin(), trees.end(), frees)) continue;
     drop_entry(on, *entry);
     for (const std::string& tree : trees) collect_tree(on, tree);
-    if (fits()) return true;
+    if (used() <= bytes_max) return true;
     if (is_budget_spent(on)) break;  // the uploader tries again
   }
   return false;

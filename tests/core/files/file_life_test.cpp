@@ -190,6 +190,17 @@ TEST_CASE_METHOD(file_fixture, "a full store drops the oldest cache entries befo
   CHECK(totals().cache_entries() == 1);
 }
 
+TEST_CASE_METHOD(file_fixture, "an upload that would not fit into a store without cache entries drops none") {
+  bytes_max = 10;
+  run_and_purge("old");
+  pass(file_hold_ms);
+  upload("in use");
+  CHECK(want("large").is_full());
+  CHECK(totals().cache_entries() == 1);
+  CHECK_FALSE(want("fits").is_full());
+  CHECK(totals().cache_entries() == 0);
+}
+
 TEST_CASE_METHOD(file_fixture, "a cache entry keeps its files until its time is over") {
   run_and_purge("a");
   pass(7 * file_hold_ms - 1);
