@@ -3,6 +3,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/child_calls.hpp"
+#include "core/machine/rules_level.hpp"
 
 namespace hive {
 namespace {
@@ -38,7 +39,9 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::on_report(v1::ReportTasks
       auto& command = batch.add_command(i);
       command.set_reporting_worker_id(request.worker_id());
       command.mutable_report()->Swap(&report);
-      if (command.report().record().has_call()) prepare_child(*context, command);
+      if (!command.report().record().has_call()) continue;
+      if (context->rules_level >= core::level_21) command.set_by(askers(self, *context, request).of());
+      prepare_child(*context, command);
     }
   }
   if (current) {

@@ -83,6 +83,7 @@ result<task_id> start_child(context& on, const child_order& order) {
   context as_creator = on;
   as_creator.by = creator;
   as_creator.made_for = nullptr;
+  if (order.link.has_called_by()) as_creator.called_by = &order.link.called_by();
   const v1::Outcome created = create_child(as_creator, order);
   on.work_done = as_creator.work_done;
   if (!is_ok(created.status())) return to_error(created.status());

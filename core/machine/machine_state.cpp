@@ -205,6 +205,7 @@ event_seq seal_newest_event(context& on) {
   event.set_seq(seq.value);
   event.set_time_unix_ms(on.now);
   if (!on.by.empty()) event.set_by(std::string{on.by});
+  if (on.called_by != nullptr) *event.mutable_called_by() = *on.called_by;
   if (on.has_level_20()) {
     on.state.undo.count_row();  // the event_writer stores it when the command has succeeded
   } else {

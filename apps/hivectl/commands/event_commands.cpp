@@ -1,6 +1,7 @@
 #include <iostream>
 
 #include "apps/hivectl/arguments/id_arguments.hpp"
+#include "apps/hivectl/journal/journal_summary.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
 #include "apps/hivectl/session.hpp"
@@ -118,7 +119,9 @@ void print_event(const session& context, const v1::Event& event) {
     std::cout << "---\n" << to_yaml(schema::to_json(event));
   } else {
     std::cout << event.seq() << "  " << short_time(event.time_unix_ms()) << "  " << one_line(describe(event))
-              << (event.by().empty() ? "" : "  by " + one_line(event.by())) << "\n";
+              << (event.by().empty() ? "" : "  by " + one_line(event.by()))
+              << (event.has_called_by() ? ", called by " + one_line(calling_worker_text(event.called_by())) : "")
+              << "\n";
   }
   std::cout << std::flush;
 }

@@ -16,6 +16,12 @@ std::string parent_text(const v1::TaskStatus& status) {
   return link.is_detached() ? text + ", detached" : text;
 }
 
+std::string calling_worker_text(const v1::CallingWorker& caller) {
+  if (caller.worker_id() == 0) return {};
+  const std::string text = "worker " + caller.worker_name() + " (" + to_string(worker_id{caller.worker_id()}) + ")";
+  return caller.identity().empty() ? text : text + " as " + caller.identity();
+}
+
 std::string journal_text(const v1::Task& task) {
   if (!task.status().has_journal()) return {};
   const v1::JournalStatus& summary = task.status().journal();

@@ -9,6 +9,8 @@ namespace hive::hivectl {
 
 /// "task-0008000000001, call ship#2".
 std::string parent_text(const v1::TaskStatus& status);
+/// "worker build-1 (worker-0000000000001) as token ci".
+std::string calling_worker_text(const v1::CallingWorker& caller);
 /// "entries: 5, open: 1, wakings: 2  (hivectl task journal task-0008000000001)".
 std::string journal_text(const v1::Task& task);
 

@@ -143,6 +143,7 @@ void print_task(const session& context, const v1::Task& task) {
       {"annotations", pairs_text(status.annotations())},
       {"created", short_time(status.created_unix_ms())},
       {"by", status.created_by()},
+      {"called by", calling_worker_text(status.parent().called_by())},
       {"updated", status.updated_unix_ms() > std::max(status.created_unix_ms(), status.finished_unix_ms())
                       ? short_time(status.updated_unix_ms())
                       : ""},
