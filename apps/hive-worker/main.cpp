@@ -15,6 +15,7 @@
 #include "apps/executor/process_runner.hpp"
 #include "apps/executor/resources/confinement.hpp"
 #include "apps/executor/resources/detection.hpp"
+#include "apps/executor/resources/lingering_processes.hpp"
 #include "apps/executor/resources/memory_groups.hpp"
 #include "apps/executor/secrets.hpp"
 #include "apps/executor/workplace.hpp"
@@ -65,6 +66,7 @@ struct run_settings {
   std::string secrets_folder;
   file_client files;
   executor::memory_groups* memory_groups;  // null: memory requests are not enforced
+  executor::lingering_processes* lingering;
 };
 
 /// Results of the steps that this one needs.
@@ -195,10 +197,12 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
     outcome->stdout_text = hidden.redact(outcome->stdout_text);
     outcome->stderr_text = hidden.redact(outcome->stderr_text);
   }
-  if (outcome->left_pid != 0)
+  if (outcome->left_pid != 0) {
+    settings.lingering->add(outcome->left_pid, task.resources());
     config::logger("worker")->warn(
         "a process of a task could not be ended task={} process={}: it belongs to another user, or it is stuck",
         identity.task_id, outcome->left_pid);
+  }
   if (outcome->ending == executor::process_ending::canceled && !task.is_time_over()) return task_canceled{};
   std::string report = executor::to_json(*outcome);
   if (executor::is_success(*outcome)) return task_output{std::move(report), executor::process_result_type};
@@ -211,6 +215,8 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
 task_outcome execute(task_context& task, executor::workplace& place, const run_settings& settings) {
   auto payload = executor::parse_process_payload(task.payload(), task.spec().content_type());
   if (!payload) return start_failure(payload.failure());
+  if (auto conflict = settings.lingering->find_conflict(task.resources()))
+    return task_returned{*std::move(conflict), /*must_rest=*/true};
   if (task.spec().input_files().empty() && task.spec().outputs().empty())
     return run_payload(task, place, settings, &*payload);
   apps::task_files files{task, settings.files, place.folder(), payload->cwd};
@@ -348,11 +354,12 @@ int run(const worker_arguments& arguments) {
 
   const std::string who =
       options->name + " with " + std::to_string(options->slots) + (options->slots == 1 ? " slot" : " slots");
+  executor::lingering_processes lingering;
   worker process_worker{std::move(*options)};
   const std::string& folder = (*place)->folder();
   const run_settings how{milliseconds{*kill_grace_ms}, arguments.secrets_folder,
                          file_client{**connection}.with_cache(folder + "/pieces", piece_cache_bytes(folder)),
-                         groups->get()};
+                         groups->get(), &lingering};
   process_worker.on("process", [&](task_context& task) { return execute(task, **place, how); });
   const std::jthread announcer{[&](const std::stop_token& stop) { announce_connection(**connection, who, stop); }};
   if (const auto ended = process_worker.run(); !ended) return fail(ended.failure());

@@ -118,7 +118,11 @@ void worker_session::report_end(const running_task_ptr& task, task_outcome outco
       // It is not held any more: all that it says is that its slot is free.
       body = make_report(*task);
       body.mutable_canceled();
-      settled_.notify_all();  // a task may wait for its resources
+      settled_.notify_all();
+    }
+    if (std::exchange(task->has_resources, false)) {
+      used_resources_.release(task->own_grant());
+      resources_freed_.notify_all();
     }
     queue_report(lock, std::move(body), task, true);
     // This thread takes the next task at once.

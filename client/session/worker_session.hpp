@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/resources.hpp"
 #include "client/calls/channel.hpp"
 #include "client/network/link.hpp"
 #include "client/session/task_line.hpp"
@@ -61,6 +62,8 @@ struct running_task {
 
   /// 0: the task takes a slot.
   [[nodiscard]] std::uint64_t lane() const { return assignment.grant().lane(); }
+  /// Its grant without the lane, for which a resource_book would count several attempts as one.
+  [[nodiscard]] v1::ResourceGrant own_grant() const;
   /// When the node ends it; it began to count before it sent the assignment.
   [[nodiscard]] std::optional<steady_time> deadline() const;
   /// False if it had been asked before.
@@ -206,6 +209,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   std::condition_variable work_;     // handler threads
   std::condition_variable changed_;  // wait(): the status
   std::condition_variable settled_;  // report_log(), stop(): reports and ends; nobody waits in the ordinary course
+  std::condition_variable resources_freed_;  // await_resources()
   worker_status status_ = worker_status::idle;
   error refusal_{errc::none, {}, {}};
   link_session_ptr link_session_;  // set while registered
@@ -231,6 +235,8 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   steady_time busy_at_ = started_at_;  // when it last held a task or registered
   bool is_retiring_ = false;
   std::vector<running_task_ptr> stopping_;  // dropped, and their handlers still run
+  // What running handlers use, whether the node still counts them or not.
+  resource_book used_resources_{make_spec().resources()};
   task_line waiting_{options_.slots};
   std::vector<v1::TaskAssignment> early_;  // of a session whose registration is not answered yet
   std::deque<queued_report_ptr> reports_;

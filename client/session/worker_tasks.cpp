@@ -6,7 +6,6 @@
 
 #include <spdlog/logger.h>
 
-#include "base/resources.hpp"
 #include "client/durable/replayer.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
@@ -39,6 +38,12 @@ std::optional<steady_time> running_task::deadline() const {
   // Bounded, so that the sum is.
   constexpr std::int64_t limit_ms_max = 1'000LL * 365 * 24 * 3600 * 1'000;
   return assigned_at + milliseconds{std::min(assignment.run_limit_ms(), limit_ms_max)};
+}
+
+v1::ResourceGrant running_task::own_grant() const {
+  v1::ResourceGrant grant = assignment.grant();
+  grant.clear_lane();
+  return grant;
 }
 
 bool running_task::ask(stop_cause why) {
@@ -202,9 +207,10 @@ void worker_session::ask_to_stop(const running_task_ptr& task, stop_cause why) {
     task->stop.request_stop();
     const auto self = weak.lock();
     if (!self) return;
-    // A handler may wait for room to log.
+    // A handler may wait for room to log, and a task for its resources.
     { const lock_type lock(self->mutex_); }
     self->settled_.notify_all();
+    self->resources_freed_.notify_all();
   });
 }
 
@@ -280,27 +286,21 @@ bool worker_session::confirm_start(const running_task_ptr& task) {
   return task->cause == stop_cause::none && !is_stopping_;
 }
 
-/// The node frees the resources of an attempt that it has given up, although its handler may still run here. False if
-/// such an attempt stays in the way.
+/// The node frees the resources of an attempt that it has given up, although its handler may still run here. This
+/// worker may not even have heard of that yet, so every running handler counts. False if such an attempt stays in the
+/// way.
 bool worker_session::await_resources(const running_task_ptr& task) {
   if (task->assignment.grant().shares().empty()) return true;
-  const auto has_room = [&] {
-    const auto has_grant = [](const running_task_ptr& one) { return one->assignment.has_grant(); };
-    if (task->cause != stop_cause::none || std::ranges::none_of(stopping_, has_grant)) return true;
-    resource_book book{make_spec().resources()};
-    const auto count = [&book](const running_task& one) {
-      v1::ResourceGrant grant = one.assignment.grant();
-      grant.clear_lane();  // the book would count a lane once
-      book.take(grant);
-    };
-    for (const auto& one : stopping_) count(*one);
-    for (const auto& [key, one] : held_) {
-      if (one == task || (one->has_resources && !one->is_ended)) count(*one);
-    }
-    return !book.find_overbooked();
+  const v1::ResourceGrant grant = task->own_grant();
+  const auto take_or_stop = [&] {
+    if (task->cause != stop_cause::none) return true;
+    used_resources_.take(grant);
+    task->has_resources = !used_resources_.find_overbooked();
+    if (!task->has_resources) used_resources_.release(grant);
+    return task->has_resources;
   };
   lock_type lock(mutex_);
-  task->has_resources = settled_.wait_for(lock, resources_patience, has_room) && task->cause == stop_cause::none;
+  resources_freed_.wait_for(lock, resources_patience, take_or_stop);
   return task->has_resources;
 }
 

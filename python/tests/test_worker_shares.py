@@ -7,14 +7,18 @@ import json
 import os
 import re
 import signal
+import subprocess
 import sys
 import threading
 
 import pytest
 from programs import ended_task, hivectl, running, shell
+from raw_http import ask
 from waiting_for import SECONDS, eventually, is_alive
 
 from hive_orchestration import Context, InvalidArgumentError, Worker
+from hive_orchestration.resources import Share
+from hive_orchestration.resources.lingering import Lingering
 from hive_orchestration.testing import Server
 
 CORE = max(os.sched_getaffinity(0))
@@ -141,6 +145,40 @@ def test_a_gpu_is_free_only_when_its_canceled_process_has_ended(node, worker_com
         look = f"cut -d' ' -f3 /proc/$(cat {tmp_path}/pid)/stat 2>/dev/null | tr -d 'Z\\n'"
         node.client.cancel_task(first)
         assert output_of(node, look, resources={"gpus": 1}) == ""
+
+
+@pytest.mark.parametrize("ending", ["cancel", "timeout", "forced state"])
+def test_a_gpu_is_not_used_while_a_process_runs_that_the_node_has_given_up(worker_command, tmp_path, ending):
+    stubborn = f"exec 9> {tmp_path}/gpu; flock 9; trap '' TERM; touch {tmp_path}/held; sleep 60"
+    grace = "1s" if worker_command == ("hive-worker",) else "1"
+    command = (*worker_command, "--resource", "gpus=[0]", "--kill-grace", grace)
+    with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as node, running(node, *command):
+        options = {"run_timeout": 1} if ending == "timeout" else {}
+        first = node.client.create_task("process", shell(stubborn), resources={"gpus": 1}, max_attempts=1, **options)
+        eventually(lambda: (tmp_path / "held").exists() or node.client.get_task(first).state == "failed", "it runs")
+        second = node.client.create_task(
+            "process", shell(f"flock -n {tmp_path}/gpu true"), resources={"gpus": 1}, max_attempts=1
+        )
+        if ending == "cancel":
+            node.client.cancel_task(first)
+        elif ending == "forced state":
+            assert ask(node, "PATCH", f"/tasks/{first}", {"state": "failed", "force": True}).status == 200
+        assert ended_task(node, second)["state"] == "completed"
+
+
+def test_a_subprocess_that_outlives_its_python_task_keeps_the_gpu(monkeypatch):
+    monkeypatch.setattr("hive_orchestration.resources.lingering.RELEASE_SECONDS", 0)
+    lingering, gpu = Lingering(), {"gpus": Share(1, ("0",))}
+    with subprocess.Popen(["sh", "-c", "sleep 60 & echo $!"], stdout=subprocess.PIPE, start_new_session=True) as leader:
+        left = int(leader.stdout.readline())
+        leader.wait()
+    try:
+        lingering.await_group(leader.pid, gpu)
+        assert lingering.find_conflict(gpu).startswith(f"process {left} of an earlier task")
+        assert lingering.find_conflict({"gpus": Share(1, ("1",))}) == ""
+    finally:
+        os.kill(left, signal.SIGKILL)
+    eventually(lambda: not lingering.find_conflict(gpu), "the GPU is free")
 
 
 def test_a_python_task_with_a_gpu_has_a_process_of_its_own(node, tmp_path):

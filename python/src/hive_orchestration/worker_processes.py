@@ -5,8 +5,6 @@ from __future__ import annotations
 import functools
 import logging
 import marshal
-import os
-import select
 import signal
 import socket
 import threading
@@ -23,6 +21,7 @@ from .forks import renew_in_children
 from .resources import shares_of
 from .resources.cgroups import MemoryGroup, MemoryGroups
 from .resources.confinement import with_peak_memory
+from .resources.lingering import Lingering
 from .tasks import TaskFunction
 from .worker_child import BROKEN, END, JOURNAL, LOG, PROGRESS, Child
 from .worker_forker import Forker, kill_group
@@ -34,7 +33,6 @@ _log = logging.getLogger("hive_orchestration.worker")
 
 _STOP_HOOKS_SECONDS = 10.0
 _BROKEN_PAUSE_SECONDS = 1.0
-_RELEASE_SECONDS = 60.0  # a killed process can take long to free a GPU or much memory
 
 
 class _StartError(Exception):
@@ -100,13 +98,14 @@ class _Process:
             if not self._is_ended:
                 kill_group(self._pid)
 
-    def end(self, seconds: float, *, holds_resources: bool = False) -> Optional[int]:
-        """Give the child this long to exit, then kill it. Returns its exit code if that is known."""
+    def end(self, seconds: float, await_group: Optional[Callable[[int], None]] = None) -> Optional[int]:
+        """Give the child this long to exit, then kill it. Returns its exit code if that is known. ``await_group`` gets
+        the id of the killed process group, while that id cannot be reused."""
         with suppress(OSError):
             self.tasks.poll(max(seconds, 0.0))
-        if holds_resources:
+        if await_group is not None:
             self.kill()
-            _wait_for_exit(self._pid)
+            await_group(self._pid)
         if self._notifying.locked():
             self.kill()  # or a notice that the child never reads would keep the lock
         with self._notifying, self._lock:
@@ -144,6 +143,7 @@ class Processes:
         self._lock = threading.Lock()  # guards _busy and _killed
         self._busy: Dict[Run, _Process] = {}
         self._killed: Set[Run] = set()
+        self._lingering = Lingering()
         try:
             self._idle.extend(_Process(self._forker) for _ in range(options.processes))
             for process in self._idle:
@@ -169,6 +169,8 @@ class Processes:
         if grant is None:
             return self._call_reused(run, message, may_resend=may_resend)
         shares = shares_of(assignment)
+        if conflict := self._lingering.find_conflict(shares):
+            return run.report("returned", {"why": conflict, "is_workers_cause": True})
         group = self._groups.create(int(shares["memory"].amount)) if self._groups and "memory" in shares else None
         # A process cannot change its GPUs once it has used one, and keeps their memory until it exits.
         if group is None and "gpus" not in shares:
@@ -190,7 +192,7 @@ class Processes:
             report = self._follow(run, process)
         except (OSError, EOFError) as failure:
             was_killed = self._release(run)
-            code = process.end(0.0, holds_resources=bool(run.resources))
+            code = self._end(process, run, 0.0) if run.resources else process.end(0.0)
             if isinstance(failure, ConnectionResetError) and may_resend:  # the child died before it read the task
                 return self._call(run, may_resend=False)
             return run.stopped() if was_killed else run.crashed(_describe_exit(code))
@@ -217,7 +219,7 @@ class Processes:
         except (OSError, EOFError):
             pass
         was_killed = self._release(run)
-        code = process.end(_STOP_HOOKS_SECONDS if report else 0.0, holds_resources=True)
+        code = self._end(process, run, _STOP_HOOKS_SECONDS if report else 0.0)
         if report:
             peak_bytes = group.peak_bytes() if group else 0
             return with_peak_memory(report, peak_bytes) if peak_bytes else report
@@ -226,6 +228,10 @@ class Processes:
         if broken is not None:
             return self._give_back(run, broken)
         return run.crashed((group.describe_kill() if group else "") or _describe_exit(code))
+
+    def _end(self, process: _Process, run: Run, seconds: float) -> Optional[int]:
+        """As ``process.end``, but also waits for the child's subprocesses, which may still use the task's shares."""
+        return process.end(seconds, lambda leader: self._lingering.await_group(leader, run.resources))
 
     def stop(self, run: Run) -> None:
         """Pass on the request to stop."""
@@ -337,18 +343,6 @@ def _warn_of_threads() -> None:
             " holds now; start them in an on_start hook threads=%s",
             ",".join(names),
         )
-
-
-def _wait_for_exit(pid: int) -> None:
-    """Only Linux can wait for a process that is not a child."""
-    with suppress(AttributeError, OSError):
-        handle = os.pidfd_open(pid)
-        try:
-            poller = select.poll()
-            poller.register(handle, select.POLLIN)
-            poller.poll(_RELEASE_SECONDS * 1000)
-        finally:
-            os.close(handle)
 
 
 def _connected_pair() -> Tuple[Connection, Connection]:

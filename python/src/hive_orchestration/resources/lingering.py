@@ -1,0 +1,70 @@
+"""Keeps a task's devices and cores until the last of its killed processes has exited.
+
+apps/executor/resources/lingering_processes.cpp does the same. Only Linux can wait for a process that is not a child.
+"""
+
+from __future__ import annotations
+
+import os
+import select
+import threading
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+
+from . import Share
+
+RELEASE_SECONDS = 60.0
+"""How long the end of a task waits for its processes. A killed process can take long to free a GPU or much memory."""
+
+
+class Lingering:
+    """The processes that have outlived their tasks, such as one that hangs in a GPU driver. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._items: dict[int, tuple[int, set[str]]] = {}  # by pidfd: the process id, and what it uses
+
+    def await_group(self, leader: int, shares: Mapping[str, Share]) -> None:
+        """Wait for a killed child and the rest of its process group. Those that are left keep the shares' items."""
+        deadline = time.monotonic() + RELEASE_SECONDS
+        items = _items_of(shares)
+        for pid in _members_of(leader):
+            with suppress(AttributeError, OSError):
+                handle = os.pidfd_open(pid)
+                if _has_exited(handle, deadline - time.monotonic()) or not items:
+                    os.close(handle)
+                    continue
+                with self._lock:
+                    self._items[handle] = (pid, items)
+
+    def find_conflict(self, shares: Mapping[str, Share]) -> str:
+        """Says which process still uses an item of ``shares``; empty if none does."""
+        with self._lock:
+            for handle, (pid, items) in list(self._items.items()):
+                if _has_exited(handle, 0.0):
+                    del self._items[handle]
+                    os.close(handle)
+                elif shared := items & _items_of(shares):
+                    return f"process {pid} of an earlier task cannot be ended, and still uses {min(shared)}"
+        return ""
+
+
+def _items_of(shares: Mapping[str, Share]) -> set[str]:
+    return {f"{pool}={item}" for pool, share in shares.items() for item in share.items}
+
+
+def _members_of(leader: int) -> set[int]:
+    members = {leader}  # a new child has no group yet
+    with suppress(OSError):
+        for pid in map(int, filter(str.isdecimal, os.listdir("/proc"))):
+            with suppress(OSError):
+                if os.getpgid(pid) == leader:
+                    members.add(pid)
+    return members
+
+
+def _has_exited(handle: int, seconds: float) -> bool:
+    poller = select.poll()
+    poller.register(handle, select.POLLIN)
+    return bool(poller.poll(max(seconds, 0.0) * 1000))
