@@ -59,9 +59,8 @@ error too_fast(const gate::identity& who, std::uint32_t per_second_max) {
           {}};
 }
 
-/// Reading a longer body as JSON would hold up everybody else's requests for more than some milliseconds.
-constexpr std::size_t short_body_bytes_max = 256UL << 10U;
-constexpr std::size_t waiting_bytes_max = 256UL << 20U;
+/// How long a stopping node waits for large requests before it goes on to stop its other parts.
+constexpr std::chrono::milliseconds pool_patience{300};
 
 constexpr std::uint64_t log_lines_max = 50;
 constexpr std::chrono::milliseconds log_window{10'000};
@@ -101,17 +100,23 @@ gateway::~gateway() {
   if (runtime_) runtime_->timers().stop();  // their callbacks use the node, which ends next
 }
 
-void gateway::await_calls() {
-  const auto on_server_thread = [this](const std::function<void()>& job) {
-    std::packaged_task<void()> task(job);
-    auto done = task.get_future();
-    runtime_->post([kept = std::make_shared<std::packaged_task<void()>>(std::move(task))] { (*kept)(); });
-    done.wait();
-  };
+void gateway::run_on_server_thread(const std::function<void()>& job) {
+  const auto task = std::make_shared<std::packaged_task<void()>>(job);
+  auto done = task->get_future();
+  runtime_->post([task] { (*task)(); });
+  done.wait();
+}
+
+bool gateway::close() {
   server_->close();
-  on_server_thread([] {});
-  long_requests_.stop();
-  on_server_thread([this] {
+  run_on_server_thread([] {});
+  return pool_->close(pool_patience);
+}
+
+void gateway::await_calls() {
+  close();
+  pool_->join();
+  run_on_server_thread([this] {
     workers_->end_all();
     workers_.reset();
     events_.reset();
@@ -150,13 +155,13 @@ result<void> gateway::add_routes() {
   if (!node) return node.failure();
   node_ = *node;
   own_ = reach_own_node(options_.client, runtime_, options_.node);
-  api_ = std::make_shared<api>(*node, own_, options_.requests);
+  api_ = std::make_shared<api>(*node, own_, pool_, options_.requests);
   add_contents(*api_);
   add_file_content(*api_);
   add_waits(*api_);
   add_whoami(*api_);
   add_documents(*api_, options_.version, site_.prefix());
-  events_ = std::make_shared<event_streams>(*node, own_, options_.limits.streams);
+  events_ = std::make_shared<event_streams>(*node, own_, pool_, options_.limits.streams);
   events_->start();
   api_->add("GET /events", [events = events_](api_call call) { events->answer(std::move(call)); });
   workers_ = std::make_unique<worker_routes>(*api_);
@@ -223,18 +228,13 @@ void gateway::handle(http::request request, const http::exchange_ptr& exchange) 
     return exchange->answer(problem_answer(429, too_fast(*who, options_.requests_per_second_max)));
   if (options_.pages && !request.path.starts_with("/api/")) return options_.pages(std::move(request), exchange);
   const std::size_t bytes = request.body.size();
-  if (bytes <= short_body_bytes_max) return api_->handle(std::move(request), exchange, std::move(*who));
-  if (waiting_bytes_ >= waiting_bytes_max)
-    return refuse(exchange, {errc::resource_exhausted, "too many long-running requests are waiting", {}});
-  waiting_bytes_ += bytes;
-  long_requests_.after(std::chrono::milliseconds{0},
-                       [this, bytes, exchange, who = std::move(*who), request = std::move(request)]() mutable {
-                         const auto answer = [&](http::request asked, const http::exchange_ptr& to) {
-                           api_->handle(std::move(asked), to, std::move(who));
-                         };
-                         http::serve(answer, std::move(request), exchange);
-                         waiting_bytes_ -= bytes;
-                       });
+  if (bytes <= json_pool::small_bytes_max) return api_->handle(std::move(request), exchange, std::move(*who));
+  // A worker whose request waits in the pool is not silent.
+  auto hold = workers_->hold_session_of(request.path);
+  pool_->run(bytes, exchange, json_pool::when_full::refuse,
+             [this, exchange, hold = std::move(hold), who = std::move(*who), request = std::move(request)]() mutable {
+               api_->handle(std::move(request), exchange, std::move(who));
+             });
 }
 
 }  // namespace hive::gateway

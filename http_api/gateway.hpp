@@ -1,7 +1,5 @@
 #pragma once
 
-#include <atomic>
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -9,7 +7,6 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "client/network/timer_queue.hpp"
 #include "config/config.hpp"
 #include "http_api/events/event_streams.hpp"
 #include "http_api/request_rate.hpp"
@@ -41,7 +38,8 @@ struct gateway_options {
 };
 
 /// The HTTP API of a node. Its thread reads a request, sends it to the node's actors as a typed message, and writes the
-/// response. A member that does not lead forwards requests to the leader, as any client would.
+/// response; large ones go through a json_pool. A member that does not lead forwards requests to the leader, as any
+/// client would.
 class gateway {
  public:
   /// unavailable if it cannot bind; as link::open for the client's settings.
@@ -52,11 +50,17 @@ class gateway {
   gateway& operator=(const gateway&) = delete;
 
   [[nodiscard]] std::uint16_t port() const { return server_->port(); }
+  /// Returns a function that queues a job for the HTTP thread. It may outlive the gateway; no job runs then.
+  [[nodiscard]] std::function<void(std::function<void()>)> poster() const { return server_->poster(); }
+  /// Ends all connections. False if a large request is still being worked on, for which the destructor will wait.
+  bool close();
 
  private:
   explicit gateway(gateway_options options);
   /// Waits briefly for the responses to calls that are under way. Until then they keep the node's actors alive.
   void await_calls();
+  /// Returns when the job has run.
+  void run_on_server_thread(const std::function<void()>& job);
   result<void> listen();
   result<void> add_routes();
   void handle(http::request request, const http::exchange_ptr& exchange);
@@ -76,9 +80,8 @@ class gateway {
   std::unique_ptr<worker_routes> workers_;
   std::shared_ptr<token_watch> tokens_;
   request_rate rate_;  // of the server's thread
-  std::atomic<std::size_t> waiting_bytes_{0};
-  timer_queue long_requests_{timer_queue::patience::much};  // a thread for them, one after the other
-  std::unique_ptr<http::server> server_;                    // first to end: it uses the others
+  const json_pool_ptr pool_ = std::make_shared<json_pool>();
+  std::unique_ptr<http::server> server_;  // first to end: it uses the others
 };
 
 }  // namespace hive::gateway

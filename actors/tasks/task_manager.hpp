@@ -5,6 +5,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "actors/front/brief_requests.hpp"
 #include "actors/front/read_pool.hpp"
 
 namespace hive {
@@ -18,7 +19,7 @@ struct task_manager_state {
   /// A few tasks to create: what somebody waits for on an idle system. See front::subtype.
   static bool is_brief(const caf::type_erased_tuple& content) {
     return content.match_elements<v1::CreateTasksRequest>() &&
-           content.get_as<v1::CreateTasksRequest>(0).specs_size() <= brief_items_max;
+           is_brief_request(content.get_as<v1::CreateTasksRequest>(0));
   }
 
   caf::result<v1::CreateTasksResponse> on_create(v1::CreateTasksRequest& request);

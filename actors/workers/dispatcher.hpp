@@ -5,6 +5,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "actors/front/brief_requests.hpp"
 
 namespace hive {
 
@@ -17,7 +18,7 @@ struct dispatcher_state {
   /// A few reports: the next step of a chain waits for them. See front::subtype.
   static bool is_brief(const caf::type_erased_tuple& content) {
     return content.match_elements<v1::ReportTasksRequest>() &&
-           content.get_as<v1::ReportTasksRequest>(0).reports_size() <= brief_items_max;
+           is_brief_request(content.get_as<v1::ReportTasksRequest>(0));
   }
 
   caf::result<v1::ReportTasksResponse> on_report(v1::ReportTasksRequest& request);

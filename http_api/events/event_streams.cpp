@@ -32,6 +32,14 @@ nlohmann::ordered_json event_json(const v1::Event& event) {
   return value;
 }
 
+nlohmann::ordered_json page_json(const v1::ReadEventsResponse& page) {
+  auto list = nlohmann::ordered_json::array();
+  for (const auto& event : page.events()) list.push_back(event_json(event));
+  return {{"events", std::move(list)},
+          {"cursor", cursor_text(page.cursor())},
+          {"last_cursor", cursor_text(page.last_seq())}};
+}
+
 /// The stream has events of its own, which a published event must not pass for. No event name contains a colon.
 std::string stream_name_of(const v1::Event& event) {
   const std::string name = name_of(event);
@@ -123,13 +131,11 @@ void event_streams::open_stream(const http::exchange_ptr& to, v1::EventFilter fi
 void event_streams::read_page(const api_call& call, const v1::ReadEventsRequest& page) const {
   node_->start<v1::ReadEventsResponse>(
       front::event_bus, page, repeat::always,
-      [exchange = call.exchange](const result<v1::ReadEventsResponse>& reply) {
+      [pool = pool_, exchange = call.exchange](result<v1::ReadEventsResponse> reply) {
         if (!reply) return refuse(exchange, reply.failure());
-        auto list = nlohmann::ordered_json::array();
-        for (const auto& event : reply->events()) list.push_back(event_json(event));
-        answer_json(exchange, nlohmann::ordered_json{{"events", std::move(list)},
-                                                     {"cursor", cursor_text(reply->cursor())},
-                                                     {"last_cursor", cursor_text(reply->last_seq())}});
+        const std::size_t bytes = json_pool::size_of(*reply);
+        pool->run(bytes, exchange, json_pool::when_full::refuse,
+                  [exchange, read = std::move(*reply)] { answer_json(exchange, page_json(read)); });
       },
       call.timeout);
 }

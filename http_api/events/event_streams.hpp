@@ -22,8 +22,12 @@ class event_feed;
 class event_streams : public std::enable_shared_from_this<event_streams> {
  public:
   /// `own`: the node that this is a part of, of whose status streams can tell.
-  event_streams(std::shared_ptr<channel> node, std::shared_ptr<channel> own, http::stream_budget_ptr budget)
-      : node_(std::move(node)), budget_(std::move(budget)), status_(std::make_shared<status_feed>(std::move(own))) {}
+  event_streams(std::shared_ptr<channel> node, std::shared_ptr<channel> own, json_pool_ptr pool,
+                http::stream_budget_ptr budget)
+      : node_(std::move(node)),
+        pool_(std::move(pool)),
+        budget_(std::move(budget)),
+        status_(std::make_shared<status_feed>(std::move(own))) {}
 
   /// Begins to send ids in between, so that both sides notice a dead connection and clients know where to go on.
   void start();
@@ -36,6 +40,7 @@ class event_streams : public std::enable_shared_from_this<event_streams> {
   void beat();
 
   const std::shared_ptr<channel> node_;
+  const json_pool_ptr pool_;
   const http::stream_budget_ptr budget_;
   const std::shared_ptr<status_feed> status_;
   std::mutex mutex_;

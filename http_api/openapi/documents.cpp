@@ -22,18 +22,22 @@ api::handler file_answer(std::string content_type, std::string text) {
 }
 
 /// Builds the document at its first request, so that a node starts without that work.
-api::handler document_answer(const std::string& version, const std::string& prefix) {
+api::handler document_answer(const json_pool_ptr& pool, const std::string& version, const std::string& prefix) {
   struct lazy_document {
     std::once_flag once;
     api::handler answer;
   };
-  return [version, prefix, document = std::make_shared<lazy_document>()](const api_call& call) {
+  const auto answer = [version, prefix, document = std::make_shared<lazy_document>()](const api_call& call) {
     std::call_once(document->once, [&] {
       auto description = describe_api(version);
       description["servers"][0]["url"] = prefix + "/api/v1";
       document->answer = file_answer("application/json", description.dump() + "\n");
     });
     document->answer(call);
+  };
+  return [pool, answer](const api_call& call) {
+    pool->run(json_pool::medium_bytes_max, call.exchange, json_pool::when_full::refuse,
+              [answer, call] { answer(call); });
   };
 }
 
@@ -43,7 +47,7 @@ constexpr std::string_view everybody = "Ping";
 }  // namespace
 
 void add_documents(api& to, const std::string& version, const std::string& prefix) {
-  to.add("GET /openapi.json", document_answer(version, prefix), everybody);
+  to.add("GET /openapi.json", document_answer(to.pool(), version, prefix), everybody);
   to.add("GET /", file_answer("text/html; charset=utf-8", std::string(page_html)), everybody);
   to.add("GET /page.css", file_answer("text/css; charset=utf-8", std::string(page_css)), everybody);
   to.add("GET /page.js", file_answer("text/javascript; charset=utf-8", std::string(page_js)), everybody);

@@ -123,8 +123,8 @@ void answer_json(const http::exchange_ptr& exchange, const google::protobuf::Mes
   exchange->answer({status, "application/json", schema::to_json_text(message) + "\n", {}});
 }
 
-api::api(std::shared_ptr<channel> node, std::shared_ptr<channel> own, request_limits limits)
-    : node_(std::move(node)), own_(std::move(own)), limits_(limits) {
+api::api(std::shared_ptr<channel> node, std::shared_ptr<channel> own, json_pool_ptr pool, request_limits limits)
+    : node_(std::move(node)), own_(std::move(own)), pool_(std::move(pool)), limits_(limits) {
   for (const auto& one : schema::operations()) {
     if (one.rules.http().empty()) continue;
     add(one.rules.http(), [this, &one](api_call asked) { call(one, std::move(asked)); });
@@ -147,17 +147,29 @@ void api::call(const schema::operation& what, api_call asked) const {
   set_asker(*request->message, asked.who.subject());
   hide_secrets(*request->message, asked.who.roles);
   const auto& asked_node = what.rules.kind() == v1::Operation::NODE ? own_ : node_;
-  response_callback done =
-      [&what, exchange = asked.exchange, is_list = request->is_list,
-       known = std::string(asked.request.header("If-None-Match"))](const result<message_ptr>& response) {
-        if (!response) return refuse_call(exchange, what, named_as_in_json(response.failure()));
-        answer_response(exchange, what, **response, is_list, known);
-      };
+  response_callback done = [&what, pool = pool_, exchange = asked.exchange, is_list = request->is_list,
+                            known = std::string(asked.request.header("If-None-Match"))](result<message_ptr> response) {
+    if (!response) return refuse_call(exchange, what, named_as_in_json(response.failure()));
+    const std::size_t bytes = json_pool::size_of(**response);
+    const bool is_read = what.rules.kind() == v1::Operation::READ;
+    pool->run(bytes, exchange, is_read ? json_pool::when_full::refuse : json_pool::when_full::run_here,
+              [&what, exchange, is_list, known, message = std::move(*response)] {
+                answer_response(exchange, what, *message, is_list, known);
+              });
+  };
   const auto timeout = asked.timeout;
   if (what.request != v1::CreateTasksRequest::descriptor() && what.request != v1::CreatePlanRequest::descriptor())
     return send_request(asked_node, what, std::move(*request), timeout, std::move(done));
   send_create(asked_node, what, std::move(*request), former_reader_of(what, std::move(asked), limits_), timeout,
               std::move(done));
+}
+
+void api::call_again(const schema::operation& what, api_call asked) const {
+  const std::size_t bytes = asked.request.body.size();
+  const auto exchange = asked.exchange;
+  pool_->run(
+      bytes, exchange, json_pool::when_full::refuse,
+      [self = shared_from_this(), &what, asked = std::move(asked)]() mutable { self->call(what, std::move(asked)); });
 }
 
 void api::find_worker(const schema::operation& what, api_call asked) const {
@@ -171,7 +183,7 @@ void api::find_worker(const schema::operation& what, api_call asked) const {
         if (!self) return;  // the gateway has ended
         if (!found) return refuse(kept->exchange, found.failure());
         *find_worker_name(*kept) = to_string(worker_id{found->worker().id()});
-        self->call(what, std::move(*kept));
+        self->call_again(what, std::move(*kept));
       },
       kept->timeout);
 }

@@ -11,6 +11,7 @@
 
 #include "client/calls/channel.hpp"
 #include "http_api/requests/caller.hpp"
+#include "http_api/requests/json_pool.hpp"
 #include "http_api/requests/query.hpp"
 #include "http_api/requests/routes.hpp"
 #include "wire/gate/access/identity.hpp"
@@ -42,17 +43,21 @@ class api : public std::enable_shared_from_this<api> {
   using handler = std::function<void(api_call)>;
 
   /// `node`: the one that leads. `own`: the one that this API is a part of, for what is asked about it.
-  api(std::shared_ptr<channel> node, std::shared_ptr<channel> own, request_limits limits);
+  api(std::shared_ptr<channel> node, std::shared_ptr<channel> own, json_pool_ptr pool, request_limits limits);
 
   /// Replaces or adds a route: "GET /events". Who may do `like`, an operation of the schema, may use it; without a name
   /// that is the one with the same route.
   void add(std::string_view route, handler answer, std::string_view like = {});
   /// The answer of an operation to its HTTP request.
   void call(const schema::operation& what, api_call asked) const;
+  /// As call(), for a request that had to wait for the node first, and so is back on the server's thread.
+  void call_again(const schema::operation& what, api_call asked) const;
   /// On the server's thread, or on another one if that takes long; waits for nobody.
   void handle(http::request request, const http::exchange_ptr& exchange, gate::identity who) const;
 
   [[nodiscard]] const std::shared_ptr<channel>& node() const { return node_; }
+  /// Handlers write every response that can be large through this.
+  [[nodiscard]] const json_pool_ptr& pool() const { return pool_; }
 
  private:
   /// Workers are known by name as well as by id.
@@ -64,6 +69,7 @@ class api : public std::enable_shared_from_this<api> {
   };
   const std::shared_ptr<channel> node_;
   const std::shared_ptr<channel> own_;
+  const json_pool_ptr pool_;
   const request_limits limits_;
   route_table<way> routes_;
 };

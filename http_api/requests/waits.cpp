@@ -6,7 +6,6 @@
 #include "base/duration.hpp"
 #include "base/ids.hpp"
 #include "client/calls/waiter.hpp"
-#include "client/network/runtime.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/problem.hpp"
 #include "wire/schema/json_reader.hpp"
@@ -20,14 +19,12 @@ using std::chrono::milliseconds;
 constexpr std::int64_t wait_ms_max = 600'000;
 constexpr milliseconds wait_default{30'000};
 constexpr int tasks_max = 1'000;
-/// Writing more than this as JSON on the HTTP thread would delay all other requests.
-constexpr std::size_t short_answer_bytes_max = 1UL << 20U;
 
 /// The answer to the same request without a wait: what the thing is like now.
 std::function<void()> answer_as_it_is(const api& through, const google::protobuf::Descriptor& request, api_call call) {
   return [weak = through.weak_from_this(), &what = *schema::find_operation(request),
           kept = std::make_shared<api_call>(std::move(call))] {
-    if (const auto open = weak.lock()) open->call(what, std::move(*kept));  // else the gateway has ended
+    if (const auto open = weak.lock()) open->call_again(what, std::move(*kept));  // else the gateway has ended
   };
 }
 
@@ -72,11 +69,11 @@ void wait_any(const api& through, api_call call) {
   if (asked.task_ids_size() < 1 || asked.task_ids_size() > tasks_max)
     return refuse(call.exchange,
                   {errc::invalid_argument, "must name 1 to " + std::to_string(tasks_max) + " tasks", "task_ids"});
-  const auto answer = [node = through.node(), exchange = call.exchange](result<v1::GetTasksResponse> ended) {
+  const auto answer = [pool = through.pool(), exchange = call.exchange](result<v1::GetTasksResponse> ended) {
     if (!ended) return refuse(exchange, ended.failure());
-    if (ended->ByteSizeLong() <= short_answer_bytes_max) return answer_ended(exchange, *ended);
-    node->connection().shared().background().after(
-        milliseconds{0}, [exchange, tasks = std::move(*ended)] { answer_ended(exchange, tasks); });
+    const std::size_t bytes = json_pool::size_of(*ended);
+    pool->run(bytes, exchange, json_pool::when_full::refuse,
+              [exchange, tasks = std::move(*ended)] { answer_ended(exchange, tasks); });
   };
   call.exchange->on_gone(wait_for_any_task(through.node(), std::move(asked), wait->value_or(wait_default), answer));
 }

@@ -102,10 +102,14 @@ void remote_worker::on_link_up(const link_session_ptr&) {
 
 void remote_worker::on_link_down(const error&) { on_link_up(nullptr); }
 
-void remote_worker::tick() {
-  const auto silence = steady_clock::now() - heard_;
+void remote_worker::tick(steady_clock::duration lateness) {
+  // While this thread was busy or starved, the worker's next request may have waited unread.
+  silence_->discount(lateness);
+  const auto silence = silence_->silence();
   if (on_first_ && silence > request_timeout) return end(no_leader);
-  if (!on_first_ && !claim_ && silence > grace_) {
+  const bool is_overdue = !on_first_ && !claim_ && silence > grace_;
+  // The session ends at a second look, when this thread has had time to read a request that is already waiting.
+  if (std::exchange(was_overdue_, is_overdue) && is_overdue && lateness < register_pause) {
     config::logger("worker")->warn("the session of a silent HTTP worker has ended name=\"{}\" grace_ms={}",
                                    registration_.spec().name(), grace_.count());
     return end();
@@ -117,12 +121,7 @@ void remote_worker::tick() {
   const auto left = claim_ || on_first_ ? grace_ : grace_ - std::chrono::duration_cast<milliseconds>(silence);
   pause = std::min(pause, std::max(left, register_pause));
   const auto due = steady_clock::now() + pause;
-  node_->timers().at(due, posting([this, due] {
-                       // While this thread was busy or starved, the worker's next request may have waited unread.
-                       const auto now = steady_clock::now();
-                       heard_ = std::min(now, heard_ + (now - due));
-                       tick();
-                     }));
+  node_->timers().at(due, posting([this, due] { tick(steady_clock::now() - due); }));
 }
 
 void remote_worker::follow_link() {
@@ -174,7 +173,7 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
   for (const auto& task : reply->kept()) lost.erase({task.task_id(), task.attempt()});
   for (const key& id : lost) cancel(id);
   if (const auto first = std::exchange(on_first_, nullptr)) {
-    heard_ = steady_clock::now();
+    silence_->note_heard();
     first(reply);
   }
   serve_claim();
@@ -228,7 +227,7 @@ void remote_worker::on_push(caf::message& content) {
 }
 
 void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done) {
-  heard_ = steady_clock::now();
+  silence_->note_heard();
   if (stage_ != stage::registered) return done(no_leader, {});
   std::vector<std::pair<int, key>> ends;
   for (int i = 0; i < request.reports_size(); ++i) {
@@ -236,7 +235,8 @@ void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max
     if (is_end(one)) ends.emplace_back(i, key{one.task_id(), one.attempt()});
   }
   if (tasks_max > 0) ++claiming_reports_;
-  auto on_reply = [this, ends = std::move(ends), tasks_max, done = std::move(done)](const auto& reply) {
+  auto on_reply = [this, ends = std::move(ends), tasks_max, done = std::move(done),
+                   hold = take_hold()](const auto& reply) {
     if (tasks_max > 0) --claiming_reports_;
     if (!reply && reply.failure().code == errc::failed_precondition) {
       end();
@@ -245,7 +245,8 @@ void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max
     for (const auto& [item, id] : ends) {
       if (reply && item < reply->items_size() && !needs_another_end(reply->items(item).status())) held_.erase(id);
     }
-    const work taken = take_tasks(reply ? tasks_max : 0);
+    work taken = take_tasks(reply ? tasks_max : 0);
+    if (!taken.hold) taken.hold = hold;
     // If this answer is lost, the next claim does not list its tasks, and gets them.
     if (!taken.tasks.empty()) answer_claim_within(tell_again_after);
     done(reply, taken);
@@ -262,7 +263,7 @@ void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max
 }
 
 void remote_worker::drain() {
-  heard_ = steady_clock::now();
+  silence_->note_heard();
   set_draining(true);
   serve_claim();
   if (stage_ != stage::registered) return;

@@ -12,6 +12,7 @@
 #include "client/calls/channel.hpp"
 #include "client/network/requester.hpp"
 #include "hive/v1/api.pb.h"
+#include "http_api/workers/silence_clock.hpp"
 
 namespace hive::gateway {
 
@@ -23,6 +24,8 @@ struct work {
   std::vector<const v1::TaskAssignment*> tasks;
   std::vector<v1::TaskAttempt> canceled;  // the worker stops these, and still reports their end
   bool is_draining = false;
+  /// Keep it until the response is written. Until then the worker is not silent, and cannot have lost these tasks.
+  silence_clock::hold hold;
 };
 
 /// The session actor of a worker that speaks HTTP. The worker's messages pass through unchanged. This class adds only
@@ -57,6 +60,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   /// True when the leader has not answered for a quarter of the grace. The worker can then still keep its tasks by
   /// opening a session at another node.
   [[nodiscard]] bool is_cut_off() const;
+  /// Keep the result while the worker waits for the node, so that this time does not count as silence.
+  [[nodiscard]] silence_clock::hold take_hold() { return silence_->take_hold(); }
 
   void on_link_up(const link_session_ptr& session) override;
   void on_link_down(const error& why) override;
@@ -66,6 +71,7 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   struct held_task {
     v1::TaskAssignment assignment;  // empty if the task came with an earlier session
     bool is_delivered = false;
+    silence_clock::hold::weak_type delivery;  // lasts while the response with this task is being written
     bool is_canceled = false;
     steady_time told_at;  // of the cancel
   };
@@ -82,7 +88,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   /// Sends a request to a front actor of the linked node. `done` runs even if the session has ended.
   template <class Response, class Request>
   void ask(caf::strong_actor_ptr node_directory::*to, Request request, callback<Response> done);
-  void tick();
+  /// `lateness`: how long after its time this tick runs.
+  void tick(std::chrono::steady_clock::duration lateness = {});
   void follow_link();
   void send_registration();
   void on_registered(const result<v1::RegisterWorkerResponse>& reply);
@@ -122,7 +129,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   std::optional<waiting_claim> claim_;
   std::uint64_t claims_ = 0;
   std::size_t claiming_reports_ = 0;  // under way; their answers take new tasks before the waiting claim does
-  steady_time heard_ = std::chrono::steady_clock::now();
+  const std::shared_ptr<silence_clock> silence_ = std::make_shared<silence_clock>();
+  bool was_overdue_ = false;                     // at the last tick
   std::optional<steady_time> unanswered_since_;  // the oldest heartbeat without an answer, or the loss of the link
   std::optional<requester> requester_;
 };

@@ -43,7 +43,7 @@ void remote_worker::compare(const held_list& held) {
   for (const auto& one : held) named.emplace(one.task_id(), one.attempt());
   for (auto at = held_.begin(); at != held_.end();) {
     held_task& task = at->second;
-    const bool is_named = named.contains(at->first);
+    const bool is_named = named.contains(at->first) || !task.delivery.expired();
     const bool is_missing = std::exchange(task.is_delivered, is_named) && !is_named;
     if (is_missing) fresh_.push_back(at->first);
     at = is_missing && (task.is_canceled || !task.assignment.has_spec()) ? held_.erase(at) : std::next(at);
@@ -54,8 +54,10 @@ work remote_worker::take_tasks(std::size_t tasks_max) {
   work taken;
   for (; !fresh_.empty() && taken.tasks.size() < tasks_max; fresh_.pop_front()) {
     const auto found = held_.find(fresh_.front());
-    if (found != held_.end() && !std::exchange(found->second.is_delivered, true))
-      taken.tasks.push_back(&found->second.assignment);
+    if (found == held_.end() || std::exchange(found->second.is_delivered, true)) continue;
+    taken.tasks.push_back(&found->second.assignment);
+    if (!taken.hold) taken.hold = take_hold();
+    found->second.delivery = taken.hold;
   }
   return taken;
 }
@@ -77,8 +79,8 @@ std::uint64_t remote_worker::claim(const std::optional<held_list>& held, std::si
   if (claim_) claim_->done({});
   forget_claim(claims_);
   if (held) compare(*held);
-  const auto is_canceled = [](const auto& one) { return one.second.is_canceled; };
-  if (std::any_of(held_.begin(), held_.end(), is_canceled)) wait = std::min(wait, tell_again_after);
+  const auto may_be_lost = [](const auto& one) { return one.second.is_canceled || !one.second.delivery.expired(); };
+  if (std::any_of(held_.begin(), held_.end(), may_be_lost)) wait = std::min(wait, tell_again_after);
   ++claims_;
   claim_ = waiting_claim{std::move(done), tasks_max, steady_time::max(), 0};
   serve_claim();
@@ -98,7 +100,7 @@ void remote_worker::forget_claim(std::uint64_t number) {
   if (!claim_ || number != claims_) return;
   node_->timers().cancel(claim_->timer);
   claim_.reset();
-  heard_ = steady_clock::now();  // until now the connection was there
+  silence_->note_heard();  // until now the connection was there
 }
 
 void remote_worker::serve_claim(bool is_due) {
@@ -110,7 +112,7 @@ void remote_worker::serve_claim(bool is_due) {
 }
 
 work remote_worker::beat(const std::optional<held_list>& held) {
-  heard_ = steady_clock::now();
+  silence_->note_heard();
   if (held) compare(*held);
   return take_work(0);
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include <google/protobuf/empty.pb.h>
 #include <nlohmann/json.hpp>
@@ -86,6 +87,29 @@ json news_json(const work& taken) {
   return {{"cancel", std::move(list)}, {"is_draining", taken.is_draining}};
 }
 
+/// Answers with `to_json(reply, taken)`. Both arguments are valid only during this call, so a large answer gets copies.
+template <class ToJson>
+void answer_worker(json_pool& pool, const http::exchange_ptr& exchange, const v1::ReportTasksResponse& reply,
+                   const work& taken, ToJson to_json) {
+  std::size_t bytes = reply.ByteSizeLong();
+  for (const auto* one : taken.tasks) bytes += one->ByteSizeLong();
+  if (bytes <= json_pool::small_bytes_max) return answer_json(exchange, to_json(reply, taken));
+  std::vector<v1::TaskAssignment> tasks;
+  tasks.reserve(taken.tasks.size());
+  for (const auto* one : taken.tasks) tasks.push_back(*one);
+  pool.run(bytes, exchange, json_pool::when_full::run_here,
+           [exchange, to_json, reply, kept = taken, tasks = std::move(tasks)]() mutable {
+             for (std::size_t i = 0; i < tasks.size(); ++i) kept.tasks[i] = &tasks[i];
+             answer_json(exchange, to_json(reply, kept));
+           });
+}
+
+json claim_json(const v1::ReportTasksResponse&, const work& taken) {
+  json answer{{"tasks", tasks_json(taken)}};
+  answer.update(news_json(taken));
+  return answer;
+}
+
 result<v1::RegisterWorkerRequest> read_registration(const api_call& call) {
   std::string_view running;
   std::string_view incarnation_text;
@@ -119,17 +143,16 @@ result<session_step> read_claim(api_call& call) {
   if (!most) return most.failure();
   auto held = read_running(running);
   if (!held) return held.failure();
-  return session_step{[exchange = call.exchange, held = std::move(*held), most = most->value_or(claim_tasks_max),
-                       wait = std::min(wait->value_or(claim_wait_max), claim_wait_max)](const auto& worker) {
-    const auto number = worker->claim(held, most, wait, [exchange](const work& taken) {
-      json answer{{"tasks", tasks_json(taken)}};
-      answer.update(news_json(taken));
-      answer_json(exchange, answer);
-    });
-    exchange->on_gone([weak = std::weak_ptr<remote_worker>(worker), number] {
-      if (const auto asked = weak.lock()) asked->forget_claim(number);
-    });
-  }};
+  return session_step{
+      [exchange = call.exchange, held = std::move(*held), most = most->value_or(claim_tasks_max),
+       wait = std::min(wait->value_or(claim_wait_max), claim_wait_max)](const auto& worker, const json_pool_ptr& pool) {
+        const auto number = worker->claim(held, most, wait, [pool, exchange](const work& taken) {
+          answer_worker(*pool, exchange, {}, taken, claim_json);
+        });
+        exchange->on_gone([weak = std::weak_ptr<remote_worker>(worker), number] {
+          if (const auto asked = weak.lock()) asked->forget_claim(number);
+        });
+      }};
 }
 
 result<session_step> read_heartbeat(api_call& call) {
@@ -137,7 +160,7 @@ result<session_step> read_heartbeat(api_call& call) {
   if (auto read = read_members(call, {{"running", &running}}); !read) return read.failure();
   auto held = read_running(running);
   if (!held) return held.failure();
-  return session_step{[exchange = call.exchange, held = std::move(*held)](const auto& worker) {
+  return session_step{[exchange = call.exchange, held = std::move(*held)](const auto& worker, const json_pool_ptr&) {
     json answer = news_json(worker->beat(held));
     answer["should_move"] = worker->is_cut_off();
     answer_json(exchange, answer);
@@ -158,20 +181,23 @@ result<session_step> read_reports(api_call& call) {
   if (auto read = read_member_list(list, request, "reports", reports_max); !read) return read.failure();
   if (request.prefetch() > claim_tasks_max)
     return error{errc::invalid_argument, "must be at most " + std::to_string(claim_tasks_max), "prefetch"};
-  return session_step{
-      [exchange = call.exchange, request = std::move(request), most = claim->value_or(0)](const auto& worker) mutable {
-        worker->report(std::move(request), most, [exchange, most](const auto& reply, const work& taken) {
-          if (!reply) return refuse(exchange, reply.failure());
-          json answer = schema::to_json(*reply);
-          if (most > 0) answer["tasks"] = tasks_json(taken);
-          answer_json(exchange, answer);
-        });
-      }};
+  request.add_on_behalf_of(call.who.subject());
+  return session_step{[exchange = call.exchange, request = std::move(request), most = claim->value_or(0)](
+                          const auto& worker, const json_pool_ptr& pool) mutable {
+    worker->report(std::move(request), most, [pool, exchange, most](const auto& reply, const work& taken) {
+      if (!reply) return refuse(exchange, reply.failure());
+      answer_worker(*pool, exchange, *reply, taken, [most](const v1::ReportTasksResponse& items, const work& next) {
+        json answer = schema::to_json(items);
+        if (most > 0) answer["tasks"] = tasks_json(next);
+        return answer;
+      });
+    });
+  }};
 }
 
 template <void (remote_worker::*Action)()>
 result<session_step> read_action(api_call& call) {
-  return session_step{[exchange = call.exchange](const auto& worker) {
+  return session_step{[exchange = call.exchange](const auto& worker, const json_pool_ptr&) {
     ((*worker).*Action)();
     answer_json(exchange, json::object());
   }};
@@ -179,7 +205,7 @@ result<session_step> read_action(api_call& call) {
 
 }  // namespace
 
-worker_routes::worker_routes(api& routes) : node_(routes.node()) {
+worker_routes::worker_routes(api& routes) : node_(routes.node()), pool_(routes.pool()) {
   const auto opening = [this](const api_call& call) {
     auto request = read_registration(call);
     if (!request) return refuse(call.exchange, request.failure());
@@ -198,6 +224,14 @@ void worker_routes::end_all() {
   while (!workers_.empty()) workers_.begin()->second->end({errc::unavailable, "the node is stopping", {}});
 }
 
+silence_clock::hold worker_routes::hold_session_of(std::string_view path) const {
+  constexpr std::string_view sessions = "/api/v1/sessions/";
+  if (!path.starts_with(sessions)) return nullptr;
+  path.remove_prefix(sessions.size());
+  const auto found = workers_.find(std::string{path.substr(0, path.find('/'))});
+  return found == workers_.end() ? nullptr : found->second->take_hold();
+}
+
 api::handler worker_routes::in_session(result<session_step> (*read_step)(api_call&)) {
   return [this, read_step](api_call call) {
     node_->connection().shared().post([this, step = read_step(call), id = call.path.front().second,
@@ -210,7 +244,7 @@ api::handler worker_routes::in_session(result<session_step> (*read_step)(api_cal
              "session_id"});
       if (!step) return refuse(exchange, step.failure());
       const auto worker = found->second;  // the step may end the session
-      (*step)(worker);
+      (*step)(worker, pool_);
     });
   };
 }

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "http_api/requests/api.hpp"
 #include "http_api/workers/remote_worker.hpp"
@@ -14,11 +15,13 @@ namespace hive::gateway {
 /// the sessions belong to the thread of runtime::post.
 class worker_routes {
  public:
-  using session_step = std::function<void(const std::shared_ptr<remote_worker>&)>;
+  using session_step = std::function<void(const std::shared_ptr<remote_worker>&, const json_pool_ptr&)>;
 
   explicit worker_routes(api& routes);
   /// Ends all sessions. Call it on their thread, when no more requests can arrive.
   void end_all();
+  /// As remote_worker::take_hold, for the session in a request's path; null if there is none. Call it on their thread.
+  [[nodiscard]] silence_clock::hold hold_session_of(std::string_view path) const;
 
  private:
   void open(v1::RegisterWorkerRequest request, const http::exchange_ptr& exchange);
@@ -26,6 +29,7 @@ class worker_routes {
   api::handler in_session(result<session_step> (*read_step)(api_call&));
 
   const std::shared_ptr<channel> node_;
+  const json_pool_ptr pool_;
   std::map<std::string, std::shared_ptr<remote_worker>> workers_;  // by the session's id
   std::map<std::string, remote_worker*> by_name_;
 };

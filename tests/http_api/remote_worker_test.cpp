@@ -27,6 +27,16 @@ bool becomes_registered(const std::shared_ptr<remote_worker>& worker) {
   return false;
 }
 
+template <class Job>
+void on_worker_thread(Job job) {
+  std::promise<void> done;
+  runtime::instance()->post([&] {
+    job();
+    done.set_value();
+  });
+  done.get_future().get();
+}
+
 }  // namespace
 
 TEST_CASE("workers whose link goes down while they register are registered at the next one") {
@@ -53,4 +63,41 @@ TEST_CASE("workers whose link goes down while they register are registered at th
     }
     for (const auto& worker : workers) REQUIRE(becomes_registered(worker));
   }
+}
+
+TEST_CASE("while a response with a task is being written, its worker is not silent and does not get the task again") {
+  test::fake_node node;  // its workers have a grace of 100 ms, and send a heartbeat every 50 ms
+  const auto calls = channel::open(node.client_settings());
+  REQUIRE(calls.has_value());
+  std::promise<void> ended;
+  std::promise<gateway::work> claimed;
+  const auto worker = std::make_shared<remote_worker>(*calls, v1::RegisterWorkerRequest{}, [&] { ended.set_value(); });
+  on_worker_thread([&] {
+    worker->start([](const auto&) {});
+    worker->claim({}, 1, 20s, [&](const gateway::work& taken) { claimed.set_value(taken); });
+  });
+  REQUIRE(becomes_registered(worker));
+  v1::TaskAssignment assignment;
+  assignment.set_task_id(1);
+  assignment.set_attempt(1);
+  assignment.set_session(1);
+  assignment.mutable_spec()->set_type("large");
+  node.assign(assignment);
+  gateway::work being_written = claimed.get_future().get();
+  REQUIRE(being_written.tasks.size() == 1);
+
+  const auto count_claimed = [&] {
+    std::size_t count = 0;
+    on_worker_thread([&] {
+      worker->forget_claim(
+          worker->claim(gateway::held_list{}, 1, 20s, [&](const auto& got) { count = got.tasks.size(); }));
+    });
+    return count;
+  };
+  CHECK(count_claimed() == 0);
+  auto has_ended = ended.get_future();
+  CHECK(has_ended.wait_for(400ms) == std::future_status::timeout);
+  being_written = {};
+  CHECK(count_claimed() == 1);
+  CHECK(has_ended.wait_for(20s) == std::future_status::ready);
 }
