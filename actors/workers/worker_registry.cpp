@@ -20,16 +20,6 @@
 namespace hive {
 namespace {
 
-/// A worker that is registered by hand has no connection to watch.
-constexpr auto hand_silence_max = std::chrono::seconds(30);
-constexpr std::uint32_t restore_page = 1000;
-constexpr auto failover_allowance = std::chrono::seconds(3);
-
-/// Fine enough that a lost worker is found soon after its grace, coarse enough to cost nothing.
-caf::timespan tick_interval(const service_context& context) {
-  return std::chrono::milliseconds(std::clamp<std::int64_t>(context.config.workers.grace_ms / 8, 10, 250));
-}
-
 using lease = std::pair<task_id, attempt>;
 
 /// The leases of a worker.
@@ -50,10 +40,6 @@ std::set<lease> leases_of(const core::table_reader& tables, worker_id worker) {
   return leases;
 }
 
-caf::timespan silence_max(const live_worker& live) {
-  return live.is_executor ? caf::timespan{live.grace} : std::max<caf::timespan>(live.grace, hand_silence_max);
-}
-
 }  // namespace
 
 caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::RegisterWorkerRequest& request) {
@@ -61,6 +47,7 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::R
     return refuse(*context, name, checked.failure());
   auto work = change_asked_by({self, *context, request});
   auto& command = *work->commands.front().mutable_register_worker();
+  const bool is_relayed = request.is_executor() && !request.on_behalf_of().empty();
   const std::uint64_t bytes = request.ByteSizeLong();
   const bool has_pools = !request.spec().resources().empty();
   command.mutable_spec()->Swap(request.mutable_spec());
@@ -73,12 +60,13 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::R
     return refuse(*context, name, admitted.failure());
   }
   work->respond = [shared = context, me = caf::actor_cast<caf::actor>(self->address()), actor = work->session_actor,
-                   has_pools](std::vector<v1::Outcome>&& outcomes) {
+                   has_pools, is_relayed](std::vector<v1::Outcome>&& outcomes) {
     v1::Outcome& outcome = outcomes.front();
     if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
     outcome.mutable_worker()->set_is_connected(actor != nullptr);
     // Sent before the answer, so that the worker's first heartbeat finds its session.
-    const session_opened opened{outcome.worker(), actor, has_pools && outcome.worker().spec().resources().empty()};
+    const bool lacks_pools = has_pools && outcome.worker().spec().resources().empty();
+    const session_opened opened{outcome.worker(), actor, lacks_pools, is_relayed};
     caf::anon_send(me, session_opened_ptr(std::make_shared<session_opened>(opened)));
     return caf::make_message(describe_registration(*shared, std::move(outcome)));
   };
@@ -106,9 +94,10 @@ void worker_registry_state::on_opened(const session_opened& opened) {
   live.is_executor = opened.actor != nullptr;
   live.attempts_max = core::held_attempts_max(opened.worker.spec(), context->limits);
   live.lacks_pools = opened.lacks_pools;
+  live.is_relayed = opened.is_relayed;
   live.grace = grace_of(*context, opened.worker.spec());
   live.last_heartbeat_unix_ms = context->now_unix_ms();
-  live.expires_at = self->clock().now() + silence_max(live);
+  live.expires_at = self->clock().now() + live.silence_max();
   workers[worker] = live;
   if (live.actor) {
     by_actor[caf::actor_cast<caf::actor_addr>(live.actor)] = worker;
@@ -133,7 +122,9 @@ void worker_registry_state::on_down(const caf::down_msg& down) {
   const worker_id worker = found->second;
   auto& live = workers.at(worker);
   disconnect(worker, live);
-  live.expires_at = self->clock().now() + silence_max(live);
+  // Without an error, the relaying node has ended the session itself, so that node is not the silent one.
+  if (!down.reason) live.is_relayed = false;
+  live.expires_at = self->clock().now() + live.silence_max();
   config::logger(name)->info("connection of a worker is gone worker={} session={}", to_string(worker),
                              live.session.value);
 }
@@ -170,7 +161,7 @@ caf::result<v1::HeartbeatResponse> worker_registry_state::on_heartbeat(const v1:
   live.is_restored = false;
   live.last_heartbeat_unix_ms = context->now_unix_ms();
   if (request.wall_unix_ms() != 0) compare_clocks({request.worker_id()}, live, request.wall_unix_ms());
-  live.expires_at = self->clock().now() + silence_max(live);
+  live.expires_at = self->clock().now() + live.silence_max();
   v1::HeartbeatResponse response;
   response.set_state(live.state);
   reconcile({request.worker_id()}, live, request, response);
@@ -311,64 +302,6 @@ void worker_registry_state::forget(worker_id worker, const std::string& why) {
   workers.erase(found);
 }
 
-void worker_registry_state::on_tick() {
-  const auto now = self->clock().now();
-  const auto interval = tick_interval(*context);
-  self->delayed_send(self, interval, caf::tick_atom::value);
-  if (is_restore_due) restore();
-  // This process was stopped or starved: silence proves nothing, so everybody gets the time that was lost.
-  const auto stall = now - last_tick;
-  const bool is_stalled = stall > 4 * interval;
-  last_tick = now;
-  std::vector<worker_id> lost;
-  std::int64_t skew_ms = 0;
-  for (auto& [worker, live] : workers) {
-    if (std::abs(live.clock_skew_ms) > std::abs(skew_ms)) skew_ms = live.clock_skew_ms;
-    if (is_stalled) live.expires_at += stall;
-    if (live.is_ending || now < live.expires_at) continue;
-    if (live.actor) {
-      const auto session = context->sessions->find(worker);
-      if (session && session->last_seen + silence_max(live) > now) continue;  // it still reports
-    }
-    lost.push_back(worker);
-  }
-  if (context->probe != nullptr) context->probe->worker_clock(skew_ms);
-  for (const worker_id worker : lost) declare_lost(worker);
-}
-
-void worker_registry_state::declare_lost(worker_id worker) {
-  auto& live = workers.at(worker);
-  const session_number session = live.session;
-  auto work = std::make_shared<ledger_request>();
-  auto& command = *work->commands.emplace_back().mutable_end_worker();
-  command.set_worker_id(worker.value);
-  command.set_session(session.value);
-  command.set_is_lost(true);
-  when_answered(
-      self, self->request(writer, caf::infinite, std::move(work)),
-      [this, worker, session](ledger_reply_ptr& reply) {
-        const auto found = workers.find(worker);
-        if (found == workers.end() || found->second.session != session) return;  // it came back meanwhile
-        const auto& outcome = reply->outcomes.front();
-        // A rule has thrown on one of its tasks, which is about to fail. The next try requeues the others.
-        if (outcome.status().code() == v1::ERROR_CODE_INTERNAL) {
-          found->second.is_ending = false;
-          return;
-        }
-        config::logger(name)->warn("worker lost worker={} session={} tasks_requeued={}", to_string(worker),
-                                   session.value, outcome.count());
-        forget(worker, "the worker sent no heartbeat within its grace period");
-      },
-      [this, worker, session](caf::error& failure) {
-        if (const std::string why = to_string(to_error(failure));
-            failure_line.allows(why, std::chrono::steady_clock::now()))
-          config::logger(name)->error("cannot end the session of a lost worker worker={}: {}", to_string(worker), why);
-        const auto found = workers.find(worker);
-        if (found != workers.end() && found->second.session == session) found->second.is_ending = false;
-      });
-  live.is_ending = true;
-}
-
 void worker_registry_state::compare_clocks(worker_id worker, live_worker& live, std::int64_t wall_unix_ms) const {
   const auto is_far = [](std::int64_t skew_ms) { return std::abs(skew_ms) > core::log_clock::far_ms; };
   const bool was_far = is_far(std::exchange(live.clock_skew_ms, wall_unix_ms - live.last_heartbeat_unix_ms));
@@ -426,38 +359,6 @@ void worker_registry_state::on_leadership(leadership_changed changed) {
   while (!workers.empty()) forget(workers.begin()->first, "this node is no longer the leader");
 }
 
-void worker_registry_state::restore() {
-  const auto snapshot = context->store->read();
-  const auto now = self->clock().now();
-  v1::ListWorkersRequest request;
-  request.set_limit(restore_page);
-  do {
-    auto page = core::list_workers(*snapshot, request);
-    if (!page) {
-      config::logger(name)->error("cannot read the workers: {}", to_string(page.failure()));
-      return;
-    }
-    for (const auto& worker : page->workers()) {
-      if (worker.state() != v1::WORKER_STATE_ACTIVE && worker.state() != v1::WORKER_STATE_DRAINING) continue;
-      live_worker live;
-      live.session = {worker.session()};
-      live.state = worker.state();
-      live.is_restored = true;
-      // The tables do not say who was registered by hand. Who holds tasks is awaited for the grace period only; the
-      // others cost nothing while they are awaited for longer.
-      live.is_executor = false;
-      live.grace = grace_of(*context, worker.spec());
-      caf::timespan grace = live.grace;
-      // They have to find the new leader first.
-      if (context->cluster) grace += failover_allowance;
-      live.expires_at = now + (worker.slots_used() + worker.tasks_ahead() > 0 ? grace : silence_max(live));
-      workers.try_emplace({worker.id()}, live);  // one that has registered meanwhile is known better
-    }
-    request.set_after_id(page->next_after_id());
-  } while (request.after_id() != 0);
-  is_restore_due = false;
-}
-
 worker_registry_service::behavior_type worker_registry(
     worker_registry_service::stateful_pointer<worker_registry_state> self, service_context_ptr context,
     ledger_actor writer) {
@@ -468,7 +369,7 @@ worker_registry_service::behavior_type worker_registry(
   state.last_tick = self->clock().now();
   if (!state.context->cluster) state.restore();
   self->set_down_handler(guarded(self, [&state](caf::scheduled_actor*, caf::down_msg& down) { state.on_down(down); }));
-  self->delayed_send(self, tick_interval(*state.context), caf::tick_atom::value);
+  self->delayed_send(self, state.tick_interval(), caf::tick_atom::value);
   return {
       guarded(self, [&state](v1::RegisterWorkerRequest& request) { return state.on_register(request); }),
       guarded(self, [&state](const v1::HeartbeatRequest& request) { return state.on_heartbeat(request); }),

@@ -24,6 +24,8 @@ struct live_worker {
   bool is_restored = false;
   /// It registered below rules level 20, which left out its pools.
   bool lacks_pools = false;
+  /// It speaks HTTP, and the node that it is connected to sends its heartbeats.
+  bool is_relayed = false;
   /// EndWorker is on its way to the ledger.
   bool is_ending = false;
   std::uint32_t attempts_max = 0;  // that a heartbeat may list, if that is more than limits.slots_max
@@ -33,6 +35,9 @@ struct live_worker {
   std::map<std::pair<task_id, attempt>, std::uint64_t> unnamed;
   std::int64_t clock_skew_ms = 0;  // its wall clock less ours, at its last heartbeat
   caf::actor_clock::time_point expires_at;
+
+  /// How long it may send no heartbeat before it is lost.
+  [[nodiscard]] caf::timespan silence_max() const;
 };
 
 /// Sessions: registration, heartbeats, drain, and who is lost. A connection that ends, or a heartbeat that stays out
@@ -49,7 +54,10 @@ struct worker_registry_state {
   caf::result<v1::GetWorkerResponse> on_get(const v1::GetWorkerRequest& request);
   void on_opened(const session_opened& opened);
   void on_down(const caf::down_msg& down);
+  /// Declares silent workers lost. Time in which this node did not listen does not count as silence.
   void on_tick();
+  /// Fine enough that a lost worker is found soon after its grace, coarse enough to cost nothing.
+  [[nodiscard]] caf::timespan tick_interval() const;
   /// Sessions live at the leader: a new one awaits the workers, a deposed one sends them away.
   void on_leadership(leadership_changed changed);
 
@@ -75,6 +83,7 @@ struct worker_registry_state {
   std::map<worker_id, live_worker> workers;
   std::map<caf::actor_addr, worker_id> by_actor;
   caf::actor_clock::time_point last_tick;
+  caf::actor_clock::time_point last_probe;  // of the listening_watch
   config::repeated_line failure_line;
   bool is_restore_due = false;  // the workers of this leadership could not be read yet
 };

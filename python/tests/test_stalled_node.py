@@ -6,6 +6,7 @@ import time
 from contextlib import closing
 
 from api_document import Connection
+from cluster import Cluster
 from journal_session import Session
 
 from hive_orchestration import Worker
@@ -26,6 +27,23 @@ def test_an_http_worker_keeps_its_task_when_the_node_stalls_between_two_claims()
         session.report(completed={})
         task = server.client.get_task(task_id)
         assert (task.state, task.attempt) == ("completed", 1)
+
+
+def test_an_http_worker_keeps_its_task_when_its_follower_stalls():
+    settings = {"HIVE_WORKERS_GRACE_MS": f"{GRACE_SECONDS * 1000:.0f}", "HIVE_WORKERS_HEARTBEAT_INTERVAL_MS": "50"}
+    with Cluster(settings) as cluster:
+        leader = cluster.leader()
+        follower = next(node for node in cluster.nodes if node is not leader)
+        with closing(Connection(follower.url)) as api:
+            session = Session(api, "work")
+            task_id = session.begin()
+            follower._process.send_signal(signal.SIGSTOP)
+            time.sleep(GRACE_SECONDS + 1)
+            follower._process.send_signal(signal.SIGCONT)
+            api.ask("HeartbeatOfSession", {}, session_id=session.id)
+            task = leader.client.get_task(task_id)
+        assert (task.state, task.attempt) == ("leased", 1)
+        assert "worker lost" not in leader.log()
 
 
 def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step():
