@@ -2,8 +2,11 @@
 
 #include <array>
 #include <atomic>
+#include <condition_variable>
 #include <cstdint>
 #include <cstdlib>
+#include <mutex>
+#include <stop_token>
 #include <string_view>
 
 #include <poll.h>
@@ -62,6 +65,18 @@ void end_within(std::chrono::milliseconds time) {
 }
 
 void note_stopping(const char* part) { stopping_part = part; }
+
+exit_timer::exit_timer(std::chrono::steady_clock::time_point deadline)
+    : thread_([deadline](const std::stop_token& stop) {
+        std::mutex mutex;
+        std::unique_lock lock(mutex);
+        std::condition_variable_any().wait_until(lock, stop, deadline, [] { return false; });
+        if (stop.stop_requested()) return;
+        config::logger("node")->warn(
+            "exiting without waiting for abandoned requests part=\"{}\": every acknowledged change is on disk",
+            stopping_part.load());
+        std::_Exit(0);
+      }) {}
 
 startup_watch::startup_watch(const sigset_t& signals) {
   sigset_t ending = signals;

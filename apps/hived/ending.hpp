@@ -19,6 +19,17 @@ void end_within(std::chrono::milliseconds time);
 /// What that message names as the part that was being stopped. `part` is a literal.
 void note_stopping(const char* part);
 
+/// Ends the process with status 0 at `deadline`, unless it is destroyed first. Start it once the node writes nothing
+/// more. A thread that is still busy then works for a client that has gone: it may parse a large plan, or wait for a
+/// file store that hangs, and cannot be interrupted.
+class exit_timer {
+ public:
+  explicit exit_timer(std::chrono::steady_clock::time_point deadline);
+
+ private:
+  std::jthread thread_;
+};
+
 /// While the node starts, SIGTERM and SIGINT end the process at once, however long the storage takes to open and
 /// whether its disk answers or not: nothing was acknowledged yet, and a storage that is half made is made anew. A
 /// signal that comes after the watch is left to who waits for it.

@@ -1,4 +1,6 @@
 // hived: one node of hive. Composition root: reads the configuration, builds the parts, waits for a signal.
+#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -14,8 +16,11 @@
 #include <spdlog/spdlog.h>
 #include <CLI/CLI.hpp>
 #include <caf/actor_system.hpp>
+#include <caf/io/middleman.hpp>
+#include <caf/io/network/multiplexer.hpp>
 #include <nlohmann/json.hpp>
 
+#include "actors/context/listening_watch.hpp"
 #include "actors/context/storage_watch.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_health.hpp"
@@ -44,10 +49,15 @@
 namespace hive::apps {
 namespace {
 
-/// SIGTERM must end the process within 5 s: what is left after the first goes to the store and the threads. After the
-/// second something does not come to an end.
+// SIGTERM must end the process within 5 s. These times count from the signal.
+/// Until then, admitted changes are written and answered.
 constexpr auto stop_patience = std::chrono::milliseconds(3500);
+/// Until then, the node waits for threads that work on abandoned requests.
+constexpr auto threads_patience = std::chrono::milliseconds(4500);
+/// After this, the disk does not answer.
 constexpr auto end_patience = std::chrono::milliseconds(8000);
+/// What the actors and the threads each get, however long the steps before them took.
+constexpr auto step_patience_min = std::chrono::milliseconds(500);
 
 /// A command line that cannot be understood, as with hivectl.
 constexpr int usage_exit_status = 2;
@@ -172,6 +182,7 @@ service_context_ptr make_context(const config::node_config& settings, persistenc
   context->work_admission =
       std::make_shared<admission>(settings.ledger.inflight_commands_max, settings.ledger.inflight_bytes_max);
   context->sessions = std::make_shared<session_table>();
+  context->listening = std::make_shared<listening_watch>();
   return context;
 }
 
@@ -213,9 +224,23 @@ std::string address_text(const std::string& setting, std::uint16_t port) {
   return port == 0 ? "none" : setting.substr(0, setting.rfind(':')) + ":" + std::to_string(port);
 }
 
-/// Serves until a signal comes.
+/// Lets the worker registry probe the threads that read from connections.
+void watch_listeners(listening_watch& watch, caf::actor_system& system, const gateway::gateway* web) {
+  std::vector<listening_watch::job_queue> threads{
+      [&network = system.middleman().backend()](std::function<void()> job) { network.post(std::move(job)); }};
+  if (web != nullptr) threads.push_back(web->poster());
+  watch.open(std::move(threads));
+}
+
+/// How much of `patience` is left, counted from `began`.
+std::chrono::milliseconds time_left(std::chrono::steady_clock::time_point began, std::chrono::milliseconds patience) {
+  const auto passed = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began);
+  return std::max(patience - passed, step_patience_min);
+}
+
+/// Serves until a signal comes. `last_resort` must outlive the call, because it limits the wait for the threads.
 result<void> serve(const config::node_config& settings, persistence::store& store, const sigset_t& signals,
-                   std::optional<startup_watch>& watch) {
+                   std::optional<startup_watch>& watch, std::optional<exit_timer>& last_resort) {
   metrics::node_probe probe(HIVE_VERSION);
   const metrics::activity_file charts(probe.history(), std::filesystem::path(settings.node.data_dir) / "activity.txt",
                                       wall_clock_ms());
@@ -262,6 +287,7 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
         (*clients)->is_tls() ? "on" : "off", address_text(settings.node.metrics_listen, metrics_port), http_scheme,
         address_text(settings.http.listen == "auto" ? "127.0.0.1:0" : settings.http.listen, http_port),
         settings.node.data_dir, HIVE_VERSION);
+    watch_listeners(*context->listening, system, web->get());
     health->enter(node_stage::serving);
     watch.reset();  // who hears that the node is ready may stop it at once, in good order
     // Last: who waits for this file finds all of the above done.
@@ -270,11 +296,13 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
   } else {
     done = web.failure();
   }
+  auto stop_began = std::chrono::steady_clock::now();
   if (done) {
     const auto watchdog =
         feed_watchdog([&health] { return !health->problem(core::health_question::live).has_value(); });
     notify_service_manager("READY=1");
     const int signal = wait_for_end(signals, **clients);
+    stop_began = std::chrono::steady_clock::now();
     health->enter(node_stage::stopping);
     let_signals_kill(signals);
     end_within(end_patience);
@@ -283,11 +311,16 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
     member.hand_over(system, **runtime);
   }
   note_stopping("the connections");
-  if (web) web->reset();
+  context->listening->close();
+  // If a large request is still being parsed, the gateway ends with the other threads.
+  if (web && *web && (*web)->close()) web->reset();
   if (clients) (*clients)->close();
   // The pages are served to the end: load balancers read there that the node is stopping.
   note_stopping("the actors");
-  (*runtime)->stop(stop_patience);
+  (*runtime)->stop(time_left(stop_began, stop_patience));
+  const bool is_writing = context->writing_since.load() != std::chrono::steady_clock::time_point{};
+  if (done && !is_writing)
+    last_resort.emplace(std::chrono::steady_clock::now() + time_left(stop_began, threads_patience));
   note_stopping("webhook and trace delivery");
   context->poster.reset();  // its answers are for actors of this system
   member.close();
@@ -398,7 +431,9 @@ int run(int argc, char** argv) {
   // A file of an earlier start must not pass for this one's.
   std::error_code ignored;
   std::filesystem::remove(std::filesystem::path(settings->node.data_dir) / "ports.json", ignored);
-  const auto served = serve(*settings, **store, signals, watch);
+  std::optional<exit_timer> last_resort;
+  const auto served = serve(*settings, **store, signals, watch, last_resort);
+  last_resort.reset();
   note_stopping("the storage");
   if (!served) return fail_with_data(*settings, served.failure());
   config::logger("node")->info("stopped");

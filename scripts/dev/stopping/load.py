@@ -51,8 +51,8 @@ class Load:
         self.session = ""
 
     @contextlib.contextmanager
-    def running(self) -> Iterator[None]:
-        """Enters once every busy client has finished a round. The node must have ended before the exit."""
+    def running(self, *, proves_all_clients: bool) -> Iterator[None]:
+        """Enters once tasks are being run, or every busy client has succeeded. Stop the node before the exit."""
         self.prepare()
         busy = [self.create_tasks, self.work_over_http, self.transfer_file, self.check_plan, self.use_hivectl]
         waiting = [self.follow_events, self.wait_for_task]
@@ -64,7 +64,8 @@ class Load:
             for thread in threads:
                 thread.start()
             deadline = time.monotonic() + START_PATIENCE_S
-            while any(outcomes[client.__name__] for client in busy) or not self.receiver.posted.is_set():
+            awaited = busy if proves_all_clients else [self.work_over_http]
+            while any(outcomes[client.__name__] for client in awaited) or not self.receiver.posted.is_set():
                 if time.monotonic() > deadline:
                     raise SetupError(f"the load did not start: {outcomes}, webhook: {self.receiver.posted.is_set()}")
                 time.sleep(0.005)

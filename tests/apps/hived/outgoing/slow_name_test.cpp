@@ -9,6 +9,7 @@
 #include <string_view>
 #include <thread>
 
+#include "apps/hived/file_store/file_store.hpp"
 #include "apps/hived/outgoing/http_poster.hpp"
 #include "tests/apps/hived/outgoing/receiver.hpp"
 
@@ -26,6 +27,11 @@ bool wait_for_lookup(const Condition& is_met) {
   return is_met();
 }
 
+void begin_slow_lookups() {
+  slow_lookups_begun = slow_lookups_ended = 0;
+  may_slow_lookups_end = false;
+}
+
 }  // namespace
 
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved ones
@@ -41,6 +47,7 @@ extern "C" int getaddrinfo(const char* name, const char* service, const addrinfo
 TEST_CASE("a slow name lookup delays neither other posts nor the poster's end") {
   using hive::outgoing::http_answer;
   REQUIRE(::dlsym(RTLD_DEFAULT, "getaddrinfo") == reinterpret_cast<void*>(&getaddrinfo));
+  begin_slow_lookups();
   const hive::test::receiver good;
   {
     std::promise<http_answer> timed_out;
@@ -54,6 +61,19 @@ TEST_CASE("a slow name lookup delays neither other posts nor the poster's end") 
     poster.post({"http://slow.invalid/", {}, ""}, [](const http_answer&) {});
     CHECK(wait_for_lookup([] { return slow_lookups_begun == 2; }));
   }
+  CHECK(slow_lookups_ended == 0);
+  may_slow_lookups_end = true;
+  CHECK(wait_for_lookup([] { return slow_lookups_ended == slow_lookups_begun; }));
+}
+
+TEST_CASE("a slow name lookup does not delay an aborted call to S3") {
+  REQUIRE(::dlsym(RTLD_DEFAULT, "getaddrinfo") == reinterpret_cast<void*>(&getaddrinfo));
+  begin_slow_lookups();
+  const auto store = hive::apps::make_s3_store({"http://slow.invalid/bucket", "region", "access", "secret", {}});
+  auto read = std::async(std::launch::async, [&store] { return store->get("name"); });
+  CHECK(wait_for_lookup([] { return slow_lookups_begun == 1; }));
+  store->abort_calls();
+  CHECK(read.get().failure().code == hive::errc::unavailable);
   CHECK(slow_lookups_ended == 0);
   may_slow_lookups_end = true;
   CHECK(wait_for_lookup([] { return slow_lookups_ended == slow_lookups_begun; }));
