@@ -150,7 +150,7 @@ void api::call(const schema::operation& what, api_call asked) const {
   response_callback done = [&what, pool = pool_, exchange = asked.exchange, is_list = request->is_list,
                             known = std::string(asked.request.header("If-None-Match"))](result<message_ptr> response) {
     if (!response) return refuse_call(exchange, what, named_as_in_json(response.failure()));
-    const std::size_t bytes = json_pool::size_of(**response);
+    const std::size_t bytes = what.rules.raw_response().empty() ? json_pool::size_of(**response) : 0;
     const bool is_read = what.rules.kind() == v1::Operation::READ;
     pool->run(bytes, exchange, is_read ? json_pool::when_full::refuse : json_pool::when_full::run_here,
               [&what, exchange, is_list, known, message = std::move(*response)] {
