@@ -10,7 +10,8 @@ A marker is an object with one of these keys, and optionally a ``path`` of indic
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+import warnings
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NoReturn, Union
 
 from .errors import InvalidArgumentError
@@ -24,17 +25,35 @@ _KINDS = (RESULT_OF, VALUES_OF, ITEM)
 Key = Union[int, str]
 
 
-def _refuse(step: Any, *_arguments: Any, **_options: Any) -> NoReturn:
-    raise TypeError(
+class StepAsTextWarning(UserWarning, TypeError):  # noqa: N818 - it is a warning first
+    """A step was used as text, which gives its name and not its result. As an error, it is a TypeError."""
+
+
+def _no_result_yet(step: Any) -> str:
+    return (
         f"the step {step.name!r} has no result until the plan runs: pass it, or a part such as step[0], to another"
         " call; for its name, write step.name"
     )
 
 
+def _refuse(step: Any, *_arguments: Any, **_options: Any) -> NoReturn:
+    raise TypeError(_no_result_yet(step))
+
+
+def _on_name(operation: Callable[..., Any]) -> Callable[..., Any]:
+    """Programs written for release 1.0.0 use a step as its name, so text operations warn instead of failing."""
+
+    def method(step: StepRef, *arguments: Any, **options: Any) -> Any:
+        warnings.warn(_no_result_yet(step), StepAsTextWarning, stacklevel=2)
+        return operation(step.name, *arguments, **options)
+
+    return method
+
+
 class StepRef(str):
     """A step of a plan: for ``needs``, or as an argument in place of its result. ``step[0]`` is a part of the result.
 
-    It equals its name, but formatting it, iterating over it and other string operations raise TypeError.
+    It equals its name. Formatting it and other text operations use the name and warn. Iterating raises TypeError.
     """
 
     __slots__ = ()
@@ -82,24 +101,15 @@ class StepResult:
     __bool__ = __iter__ = __format__ = __str__ = _refuse
 
 
-_OPERATORS = (
-    "format",
-    "iter",
-    "reversed",
-    "len",
-    "contains",
-    "add",
-    "radd",
-    "mul",
-    "rmul",
-    "mod",
-    "rmod",
-    "int",
-    "float",
-)
-for _name in (*(f"__{name}__" for name in _OPERATORS), *(name for name in vars(str) if not name.startswith("_"))):
-    if _name != "encode":  # URLs and JSON need it where a step is used as a name
-        setattr(StepRef, _name, _refuse)
+for _name in ("iter", "reversed", "mul", "rmul", "int", "float"):
+    setattr(StepRef, f"__{_name}__", _refuse)
+_TEXT_OPERATORS = ("__format__", "__len__", "__contains__", "__add__", "__mod__")
+for _name in vars(str):
+    # URLs and JSON need `encode` where a step is used as a name.
+    if _name in _TEXT_OPERATORS or not (_name.startswith("_") or _name == "encode"):
+        setattr(StepRef, _name, _on_name(getattr(str, _name)))
+StepRef.__radd__ = _on_name(lambda name, left: left + name)  # type: ignore[attr-defined]
+StepRef.__rmod__ = _on_name(lambda name, left: left % name)  # type: ignore[attr-defined]
 
 
 def marker_of(reference: Union[StepRef, StepResult]) -> dict[str, Any]:
