@@ -94,7 +94,8 @@ struct shell_code {
   std::vector<const expression*> expressions;  // one for each value
 };
 
-result<shell_code> make_shell_code(const text_template& source, const text_source& text_of, budget& cost) {
+result<shell_code> make_shell_code(const text_template& source, const code_field& field, const text_source& text_of,
+                                   budget& cost) {
   const error has_nul{errc::invalid_argument, "shell code cannot contain a NUL character", {}};
   shell_code code;
   std::uint64_t bytes = 0;
@@ -122,7 +123,7 @@ result<shell_code> make_shell_code(const text_template& source, const text_sourc
       code.expressions.push_back(&embedded);
     }
   }
-  auto filled = fill_shell_script(code.text, code.values, cost);
+  auto filled = fill_shell_script(code.text, code.values, cost, field.program);
   if (!filled) return filled.failure();
   if (filled->size() > budget::result_bytes_max) return result_too_large();
   code.text = *std::move(filled);
@@ -177,7 +178,7 @@ result<filled_process> fill_fields(std::string_view payload, const std::vector<c
       const auto what = source.evaluate(from, cost);
       return what ? with_numbers_as_text(*what, place) : what;
     }
-    auto code = make_shell_code(source, evaluate, cost);
+    auto code = make_shell_code(source, *field, evaluate, cost);
     if (!code) return code.failure();
     for (const shell_value& one : code->values) {
       const bool is_new = std::find(filled.escaped.begin(), filled.escaped.end(), one.source) == filled.escaped.end();
@@ -202,7 +203,7 @@ result<void> add_risks(const text_template& source, const code_field& field, std
     return std::string{embedded.calls("quote") ? "'x y'" : "x"};
   };
   budget cost;
-  const auto code = make_shell_code(source, sample, cost);
+  const auto code = make_shell_code(source, field, sample, cost);
   if (!code) return code.failure();
   for (std::size_t i = 0; i < code->values.size(); ++i) {
     const shell_value& one = code->values[i];

@@ -26,7 +26,7 @@ struct code_risk {
   std::string program;                               // empty: the value chooses the program
 };
 
-/// Checks a payload whose templates are valid. invalid_argument if quote() stands where it cannot protect a value.
+/// Checks a payload whose templates are valid. invalid_argument if quote() stands where it can protect no value.
 result<std::vector<code_risk>> check_process_template(std::string_view payload);
 
 }  // namespace hive::expr

@@ -77,6 +77,7 @@ void shell_scanner::commands(bool is_substitution) {
     if (!is_substitution) fill_.failure = error{errc::invalid_argument, "the shell code is nested too deeply", {}};
     return;
   }
+  const std::size_t outer_restrictions = std::exchange(outer_restrictions_, restrictions_);
   command_list list;
   list.is_substitution = is_substitution;
   list.first_piped_value = list.first_own_value = fill_.next_value;
@@ -108,6 +109,7 @@ void shell_scanner::commands(bool is_substitution) {
   }
   end_command(list, false);
   if (is_substitution && (!is_closed || !list.documents.empty())) fill_.is_uncertain = true;
+  outer_restrictions_ = outer_restrictions;
   --fill_.depth;
 }
 

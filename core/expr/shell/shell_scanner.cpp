@@ -76,7 +76,8 @@ void shell_scanner::single_quotes(command& in, shell_context context) {
     }
     in.word += take();
     if (context != shell_context::dollar_quotes || out_.back() != '\\' || is_done()) continue;
-    if (peek() == '\'' || peek() == shell_hole) fill_.is_uncertain = true;  // dash would end the quotes here
+    if (peek() == '\'') fill_.differs_in_dash = true;  // dash would end the quotes here
+    if (peek() == shell_hole) fill_.is_uncertain = true;
     if (peek() != shell_hole) take();
   }
   fill_.is_uncertain = true;
@@ -231,8 +232,8 @@ void shell_scanner::arithmetic(char opening, char closing, shell_context context
   while (!is_done() && (peek() != closing || depth > 0)) {
     if (take_quoted_operand()) continue;
     // Shells disagree on quotes here, and dash reads `((` and `$[` as commands.
-    if (is_one_of(peek(), "'\"") || (context == shell_context::restricted && (sees("<<") || sees(" #"))))
-      fill_.is_uncertain = true;
+    if (is_one_of(peek(), "'\"") || (context == shell_context::restricted && sees(" #"))) fill_.is_uncertain = true;
+    if (context == shell_context::restricted && sees("<<")) fill_.differs_in_dash = true;
     if (expansion(inside, context)) continue;
     const char letter = take();
     if (letter == opening) ++depth;

@@ -25,6 +25,10 @@ struct shell_fill {
   /// Set where shells would read the script in different ways, or the scanner cannot follow it. All later values are
   /// restricted.
   bool is_uncertain = false;
+  /// Set where only dash would read the script in another way. All later values are restricted, unless quote() has made
+  /// them and the shell is known to be bash.
+  bool differs_in_dash = false;
+  bool is_bash = false;
   std::optional<error> failure = {};
 };
 
@@ -129,19 +133,24 @@ class shell_scanner {
 
   // shell_script.cpp: values.
   void place_value(command& in, shell_context context);
+  [[nodiscard]] std::optional<std::string> restricted_quote(command& in, shell_value& value, shell_context context,
+                                                            char next);
+  [[nodiscard]] std::optional<std::string> ordinary_form(command& in, shell_value& value, shell_context context,
+                                                         char next);
   [[nodiscard]] static std::optional<std::string> equivalent_form(const command& in, const shell_value& value,
                                                                   shell_context context, char next);
   [[nodiscard]] static code_source reader_of(const command& in);
   bool pay_for_words(const command& in);
   void note_evaluator(const command& in, std::size_t first_value, bool is_file);
-  std::optional<std::string> nested_form(const std::string& code, shell_value& value);
+  std::optional<std::string> nested_form(const std::string& code, shell_value& value, bool is_bash);
   void refuse_value(const shell_value& value, shell_context context);
 
   std::string rest_;  // reversed, so that a value can be put in front
   std::string out_;
   shell_fill& fill_;
   char after_end_;
-  std::size_t restrictions_ = 0;  // open constructs whose contents bash evaluates even if they are quoted
+  std::size_t restrictions_ = 0;        // open constructs whose contents bash evaluates even if they are quoted
+  std::size_t outer_restrictions_ = 0;  // those that were open when the current list of commands began
 };
 
 }  // namespace hive::expr

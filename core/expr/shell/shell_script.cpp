@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/expr/shell/shell_scanner.hpp"
+#include "core/expr/shell/strict_quote_scope.hpp"
 
 namespace hive::expr {
 namespace {
@@ -15,6 +16,24 @@ bool is_unquoted_context(shell_context context) {
 /// For the result of quote().
 std::string_view without_quotes(const shell_value& value) {
   return std::string_view{value.text}.substr(1, value.text.size() - 2);
+}
+
+/// Whether results of quote() have anything that a second expansion could turn into a command.
+bool could_be_expanded(std::string text) {
+  constexpr std::string_view apostrophe = R"('\'')";
+  for (std::size_t at = text.find(apostrophe); at != std::string::npos; at = text.find(apostrophe, at))
+    text.replace(at, apostrophe.size(), apostrophe.size(), '_');
+  return text.find_first_of("$`\\<>[]") != std::string::npos;
+}
+
+/// For text in single quotes. The result stays one word even for a shell that takes these quotes for closing ones.
+std::string with_blanks_escaped(std::string_view text) {
+  std::string out;
+  for (const char letter : text) {
+    const bool is_blank = letter == ' ' || letter == '\t';
+    out += is_blank ? std::string{'\'', '\\', letter, '\''} : std::string{letter};
+  }
+  return out;
 }
 
 /// The shell splits the variables in `env NAME=VALUE`, and a second word would be the command.
@@ -92,10 +111,11 @@ std::optional<std::string> shell_scanner::equivalent_form(const command& in, con
 }
 
 /// The form that a nested shell needs for a value that follows `code`.
-std::optional<std::string> shell_scanner::nested_form(const std::string& code, shell_value& value) {
+std::optional<std::string> shell_scanner::nested_form(const std::string& code, shell_value& value, bool is_bash) {
   if (!fill_.cost.spend_bytes(4 * code.size())) fill_.failure = out_of_work(fill_.cost);
   if (fill_.failure) return std::nullopt;
   shell_fill inner{{&value, 1}, fill_.cost, fill_.depth + 1};
+  inner.is_bash = is_bash;
   const std::string filled = shell_scanner{code + shell_hole, inner, shell_hole}.script();
   if (inner.failure) fill_.failure = std::move(inner.failure);
   if (!fill_.failure && !filled.starts_with(code)) refuse_value(value, shell_context::restricted);
@@ -112,30 +132,59 @@ void shell_scanner::place_value(command& in, shell_context context) {
     value.text = std::string{without_quotes(value)};
     value.has_quote = value.is_quote = false;
   }
-  if (fill_.is_uncertain || (restrictions_ > 0 && context != shell_context::arithmetic))
-    context = shell_context::restricted;
-  if (!has_quoting(context)) {
-    if (!is_harmless(value.text, context, next)) return refuse_value(value, context);
-    return put_back(value.text);
-  }
-  if (!pay_for_words(in)) return;
+  const bool is_restricted =
+      fill_.is_uncertain || fill_.differs_in_dash || (restrictions_ > 0 && context != shell_context::arithmetic);
+  const shell_context limit = is_restricted ? shell_context::restricted : context;
+  if (!has_quoting(limit) && is_harmless(value.text, limit, next)) return put_back(value.text);
+  const auto form =
+      has_quoting(limit) ? ordinary_form(in, value, context, next) : restricted_quote(in, value, context, next);
+  if (form) return put_back(*form);
+  if (!fill_.failure) refuse_value(value, limit);
+}
+
+/// The form of quote()'s result where not every value can be protected. None if this value cannot be.
+std::optional<std::string> shell_scanner::restricted_quote(command& in, shell_value& value, shell_context context,
+                                                           char next) {
+  if (!value.has_quote || strict_quote_scope::is_strict()) return std::nullopt;
+  // In arithmetic, quotes are an error except around the key of an associative array.
+  if (!has_quoting(context) && !out_.ends_with('[')) return std::nullopt;
+  const bool is_uncertain = fill_.is_uncertain || (fill_.differs_in_dash && !fill_.is_bash);
+  const bool is_in_command = has_quoting(context) && restrictions_ == outer_restrictions_;
+  // A command reads its words as usual, but bash evaluates its output if there is a restriction around it.
+  if (!is_uncertain && is_in_command && (restrictions_ == 0 || !could_be_expanded(value.text)))
+    return ordinary_form(in, value, context, next);
+
+  if (!value.is_quote || !is_harmless(without_quotes(value), shell_context::restricted, next)) return std::nullopt;
+  std::optional<std::string> form{context == shell_context::single_quotes ? without_quotes(value) : value.text};
+  if (is_in_command) form = ordinary_form(in, value, context, next);
+  if (!form || !is_uncertain || form->find_first_of(" \t") == std::string::npos) return form;
+  if (!is_unquoted_context(context) && context != shell_context::single_quotes) return std::nullopt;
+  form = with_blanks_escaped(*form);
+  if (!fill_.cost.spend_bytes(form->size())) fill_.failure = out_of_work(fill_.cost);
+  return form;
+}
+
+/// The form of a value where quoting works. None after a failure.
+std::optional<std::string> shell_scanner::ordinary_form(command& in, shell_value& value, shell_context context,
+                                                        char next) {
+  if (!pay_for_words(in)) return std::nullopt;
   const code_source reader = reader_of(in);
   value.is_command = context <= shell_context::word && in.words.empty() && in.redirected == target::none &&
                      in.position == operand::none;
   std::string form;
   // A value that is the start of a nested shell's code is meant as code. $'...' has escapes that are not followed here.
   if (reader.is_shell && (in.reader || !in.word.empty()) && context != shell_context::dollar_quotes) {
-    const auto inner = nested_form(in.word, value);
-    if (!inner) return;
+    const auto inner = nested_form(in.word, value, reader.program == "bash");
+    if (!inner) return std::nullopt;
     // This shell must hand the text on unchanged. If it expanded a variable, such as IFS, that would become code.
     const bool is_pasted =
         *inner == value.text && !value.has_quote &&
         inner->find_first_of(is_unquoted_context(context) ? "\\$'\"{}*?[ \t\n" : "\\$") == std::string::npos &&
         is_harmless(*inner, context, next);
     form = is_pasted ? *inner : as_shell_text(*inner, context);
-  } else if (const auto same = reader.program.empty() ? equivalent_form(in, value, context, next) : std::nullopt) {
+  } else if (auto same = reader.program.empty() ? equivalent_form(in, value, context, next) : std::nullopt) {
     if (!fill_.cost.spend_bytes(same->size())) fill_.failure = out_of_work(fill_.cost);
-    return put_back(*same);
+    return same;
   } else {
     value.evaluator = reader.program;
     form = is_split_setting(value, context, in.words) ? as_shell_text(value.text, context)
@@ -143,7 +192,7 @@ void shell_scanner::place_value(command& in, shell_context context) {
   }
   value.was_escaped = value.was_escaped || (form != value.text && !value.is_trusted);
   if (!fill_.cost.spend_bytes(form.size())) fill_.failure = out_of_work(fill_.cost);
-  put_back(form);
+  return form;
 }
 
 void shell_scanner::refuse_value(const shell_value& value, shell_context context) {
@@ -156,10 +205,12 @@ void shell_scanner::refuse_value(const shell_value& value, shell_context context
   fill_.failure = error{errc::invalid_argument, "${{ " + value.source + " }}: " + problem + advice, {}};
 }
 
-result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost) {
+result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost,
+                                      std::string_view shell) {
   if (values.empty()) return std::string{script};
   if (!cost.spend_bytes(script.size())) return out_of_work(cost);
   shell_fill fill{values, cost};
+  fill.is_bash = shell == "bash";
   std::string filled = shell_scanner{script, fill}.script();
   if (fill.failure) return *std::move(fill.failure);
   return filled;

@@ -27,8 +27,13 @@ struct shell_value {
 /// harmless where it stands (shell_context.hpp), and is escaped otherwise. A here-document whose values contain its end
 /// marker gets another marker. Code for a nested shell (`sh -c "..."`, `sh <<END`) is escaped for both shells.
 ///
+/// In subscripts, after `>&`, in a command inside arithmetic, and where shells read the script in different ways, the
+/// result of quote() is accepted if its content cannot become code there. strict_quote_scope refuses it instead.
+/// `shell` names the program that runs the script, if that is known.
+///
 /// invalid_argument: a value has shell syntax where no quoting works, or code that bash would run from quotes.
 /// resource_exhausted: `cost` is used up.
-result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost);
+result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost,
+                                      std::string_view shell = {});
 
 }  // namespace hive::expr

@@ -1,1 +1,2 @@
-hive_test(shell_tests SOURCES bash_test.cpp process_template_test.cpp shell_property_test.cpp LINKS hive::expr)
+hive_test(shell_tests SOURCES bash_test.cpp process_template_test.cpp restricted_quote_test.cpp shell_property_test.cpp
+          LINKS hive::expr)

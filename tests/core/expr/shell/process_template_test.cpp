@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/edition.hpp"
+#include "core/expr/shell/strict_quote_scope.hpp"
 #include "tests/core/expr/shell/filled_shell.hpp"
 
 namespace hive::test {
@@ -97,7 +98,8 @@ TEST_CASE("raw() and the expression's own strings are code") {
   CHECK(filled_run("a ${{ raw('\"') }}@V\"", "$(b)") == R"x(a "\$(b)")x");
 }
 
-TEST_CASE("quote() is refused where no quoting protects a value, and a bare value fails there") {
+TEST_CASE("at level 20, quote() is refused where no quoting protects a value, and a bare value fails there") {
+  const expr::strict_quote_scope level_20{true};
   const std::string script =
       GENERATE("echo $((@ + 1))", "((@ > 1))", "a[@]=1", "echo ${a:@}", "echo >&@", "cat <<@\na", "echo $'\\'' @");
   CAPTURE(script);
