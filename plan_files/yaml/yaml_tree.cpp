@@ -30,6 +30,12 @@ std::string foreign_tag(const yaml_char_t* tag, std::string_view own) {
   return std::string{is_own ? std::string_view{} : text};
 }
 
+/// YAML's tag `!` makes a number text, as in `! 3.10`. Before anything else, it could be a negation that lacks quotes.
+bool is_number_as_text(const yaml_char_t* tag, std::string_view text) {
+  return to_view(tag) == "!" && text.find_first_of("0123456789") == 0 &&
+         text.find_first_not_of("0123456789.:-") == std::string_view::npos;
+}
+
 /// An empty value, or a word for none.
 bool is_nothing(std::string_view plain) {
   return plain.empty() || plain == "~" || plain == "null" || plain == "Null" || plain == "NULL";
@@ -100,7 +106,7 @@ class tree_builder {
       return made;
     }
     made->text = std::move(text);
-    made->tag = foreign_tag(from.tag, "str");
+    if (!is_number_as_text(from.tag, made->text)) made->tag = foreign_tag(from.tag, "str");
     return made;
   }
 

@@ -19,11 +19,16 @@ std::string first_step_of(const std::string& text) {
 }  // namespace
 
 TEST_CASE("a value that begins with an exclamation mark is refused, because YAML would drop the mark") {
-  const std::string line =
-      GENERATE("if: ! params.dry_run", "if: !params.dry_run", "if: !(params.dry_run)", "if: !params['dry_run']",
-               "run: ! grep -q TODO a", "run: ! [ -f a ]", "run: ! \"$x\"", "argv: [! a]");
+  const std::string line = GENERATE("if: ! params.dry_run", "if: !params.dry_run", "if: !(params.dry_run)",
+                                    "if: !params['dry_run']", "run: ! grep -q TODO a", "run: ! [ -f a ]",
+                                    "run: ! \"$x\"", "argv: [! a]", "if: ! 1 == 2", "if: ! 'params.dry_run'");
   CHECK_THAT(first_step_of("params: {dry_run: true}\nsteps:\n- name: a\n  " + line),
              Catch::StartsWith("p.yaml:4: ") && Catch::Contains("quote it"));
+}
+
+TEST_CASE("an exclamation mark before a number is YAML's tag for text, as in release 1.0.0") {
+  CHECK(first_step_of("steps:\n- name: a\n  title: ! '3.10'") == "3.10");
+  CHECK(first_step_of("steps:\n- name: a\n  type: t\n  payload: [! 12, 12]") == R"(["12",12])");
 }
 
 TEST_CASE("a tab may stand on an empty line, before a comment, and at the start of a script") {
