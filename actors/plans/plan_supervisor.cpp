@@ -212,7 +212,7 @@ plan_supervisor_service::behavior_type plan_supervisor(
       guarded(self, [&state](v1::ControlPlanRequest& request) { return state.on_control(request); }),
       guarded(self, [&state](v1::SetScheduleRequest& request) { return set_schedule(state, request); }),
       guarded(self, [&state](const v1::GetScheduleRequest& request) { return get_schedule(state, request); }),
-      state.reads.handler(state, core::list_schedules),
+      guarded(self, [&state](const v1::ListSchedulesRequest& request) { return list_schedules(state, request); }),
       guarded(self, [&state](const v1::DeleteScheduleRequest& request) { return delete_schedule(state, request); }),
       guarded(self, [&state](const v1::PauseScheduleRequest& request) { return pause_schedule(state, request); }),
       guarded(self, [&state](const v1::ResumeScheduleRequest& request) { return resume_schedule(state, request); }),

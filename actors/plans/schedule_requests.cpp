@@ -20,6 +20,7 @@
 #include "core/queries/definition_queries.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/request_warnings.hpp"
+#include "core/queries/run_defaults.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/schedule_runs.hpp"
 #include "core/schedules/scheduled_call.hpp"
@@ -125,6 +126,7 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
   add_times(*response.mutable_next(), *times, now_unix_ms, next_count_default);
   for (auto& note : notes_of(spec, *times, now_unix_ms)) response.add_notes(std::move(note));
   for (auto& note : warn_of_work(spec, command.plan(), tables, context.limits)) response.add_notes(std::move(note));
+  if (spec.has_task()) core::set_run_policies(spec.task(), *response.mutable_schedule());
   command.mutable_spec()->Swap(&spec);
   return response;
 }
@@ -135,7 +137,7 @@ auto answer_with_schedule(Response response = {}) {
   return [response = std::move(response)](std::vector<v1::Outcome>&& outcomes) mutable {
     v1::Outcome& outcome = outcomes.front();
     if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
-    response.mutable_schedule()->Swap(outcome.mutable_schedule());
+    response.mutable_schedule()->MergeFrom(outcome.schedule());
     if constexpr (requires { response.clear_next(); }) {
       if (response.schedule().status().next_fire_unix_ms() == 0) response.clear_next();  // it is paused
     }
@@ -168,7 +170,7 @@ result<known_schedule> find(const plan_supervisor_state& state, const std::strin
   return read_known_schedule(*state.context->store->read(), name);
 }
 
-result<v1::GetScheduleResponse> read_schedule_view(const core::table_reader& tables,
+result<v1::GetScheduleResponse> read_schedule_view(const core::table_reader& tables, const core::core_limits& limits,
                                                    const v1::GetScheduleRequest& request) {
   auto schedule = read_known_schedule(tables, request.name());
   if (!schedule) return schedule.failure();
@@ -177,6 +179,7 @@ result<v1::GetScheduleResponse> read_schedule_view(const core::table_reader& tab
   if (status.next_fire_unix_ms() != 0)
     add_times(*response.mutable_next(), schedule->times, status.next_fire_unix_ms() - 1, request.next_count());
   response.mutable_schedule()->Swap(&schedule->record);
+  core::add_run_policies(tables, limits, *response.mutable_schedule());
   if (request.with_steps()) core::add_recent_runs(tables, response);
   return response;
 }
@@ -271,10 +274,26 @@ caf::result<v1::GetScheduleResponse> get_schedule(plan_supervisor_state& state, 
   if (request.next_count() > next_count_max)
     return refuse(*state.context, state.name,
                   core::out_of_range("next_count", request.next_count(), 0, next_count_max));
-  if (request.with_steps()) return state.searches.answer(state, request, read_schedule_view);
-  auto response = read_schedule_view(*state.context->store->read(), request);
+  const auto read = [limits = state.context->limits](const core::table_reader& tables,
+                                                     const v1::GetScheduleRequest& asked) {
+    return read_schedule_view(tables, limits, asked);
+  };
+  if (request.with_steps()) return state.searches.answer(state, request, read);
+  auto response = read(*state.context->store->read(), request);
   if (!response) return refuse(*state.context, state.name, response.failure());
   return *std::move(response);
+}
+
+caf::result<v1::ListSchedulesResponse> list_schedules(plan_supervisor_state& state,
+                                                      const v1::ListSchedulesRequest& request) {
+  const auto read = [limits = state.context->limits](const core::table_reader& tables,
+                                                     const v1::ListSchedulesRequest& asked) {
+    auto page = core::list_schedules(tables, asked);
+    if (!page) return page;
+    for (v1::Schedule& schedule : *page->mutable_schedules()) core::add_run_policies(tables, limits, schedule);
+    return page;
+  };
+  return state.reads.answer(state, request, read);
 }
 
 caf::result<v1::DeleteScheduleResponse> delete_schedule(plan_supervisor_state& state,

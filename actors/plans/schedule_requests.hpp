@@ -9,6 +9,8 @@ namespace hive {
 
 caf::result<v1::SetScheduleResponse> set_schedule(plan_supervisor_state& state, v1::SetScheduleRequest& request);
 caf::result<v1::GetScheduleResponse> get_schedule(plan_supervisor_state& state, const v1::GetScheduleRequest& request);
+caf::result<v1::ListSchedulesResponse> list_schedules(plan_supervisor_state& state,
+                                                      const v1::ListSchedulesRequest& request);
 caf::result<v1::DeleteScheduleResponse> delete_schedule(plan_supervisor_state& state,
                                                         const v1::DeleteScheduleRequest& request);
 caf::result<v1::PauseScheduleResponse> pause_schedule(plan_supervisor_state& state,

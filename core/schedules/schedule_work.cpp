@@ -5,9 +5,8 @@
 #include <utility>
 
 #include "base/edition.hpp"
-#include "core/queries/queries.hpp"
+#include "core/queries/run_defaults.hpp"
 #include "core/steps/step_defaults.hpp"
-#include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -31,16 +30,6 @@ void restore_policies(v1::TaskSpec& task, const Policies& asked) {
   task.clear_timeouts();
   if (asked.retry().ByteSizeLong() != 0) *task.mutable_retry() = asked.retry();
   if (asked.timeouts().ByteSizeLong() != 0) *task.mutable_timeouts() = asked.timeouts();
-}
-
-/// Fills in what the task leaves open: from its queue first, and then from the node.
-void apply_defaults(const context& on, v1::TaskSpec& task) {
-  const v1::RetryPolicy asked = task.retry();
-  take_queue_defaults(on.tables, asked, task);
-  v1::TaskSpec policies;  // the other fields are in their stored form already
-  policies.set_type("task");
-  *policies.mutable_retry() = task.retry();
-  if (normalize_spec(policies, on.state.limits, "task.")) *task.mutable_retry() = policies.retry();
 }
 
 schedule_content split_content(const v1::SetSchedule& command, bool defers_defaults) {
@@ -116,7 +105,7 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
 v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule) {
   v1::ScheduledWork work = require_work(on, schedule);
   if (!work.takes_queue_defaults()) return work;
-  if (work.has_task()) apply_defaults(on, *work.mutable_task());
+  if (work.has_task()) take_run_defaults(on.tables, on.state.limits, *work.mutable_task());
   if (work.has_plan()) renew_step_defaults(on, work.plan(), *work.mutable_create_plan());
   return work;
 }
@@ -124,7 +113,7 @@ v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule) {
 void renew_step_defaults(const context& on, const v1::PlanDocument& document, v1::CreatePlan& plan) {
   for_each_defaulted_step(document, plan, [&](v1::TaskSpec& task, const v1::TaskSpec& written) {
     restore_policies(task, written);
-    apply_defaults(on, task);
+    take_run_defaults(on.tables, on.state.limits, task);
   });
 }
 

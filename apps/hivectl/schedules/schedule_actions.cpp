@@ -204,6 +204,14 @@ error by_option(error failure) {
   return failure;
 }
 
+/// Scripts read a run's retry policy and timeouts from the spec, where release 1.0.0 stored them with all defaults.
+/// Only for printing: a spec that is set with these values no longer follows its queue.
+void show_defaults(v1::Schedule& schedule) {
+  const v1::ScheduleStatus& status = schedule.status();
+  if (status.has_run_retry()) *schedule.mutable_spec()->mutable_task()->mutable_retry() = status.run_retry();
+  if (status.has_run_timeouts()) *schedule.mutable_spec()->mutable_task()->mutable_timeouts() = status.run_timeouts();
+}
+
 /// Prints a schedule after a change: a word for people, or all of it.
 template <class Response>
 int print_change(const session& context, const result<Response>& changed, const std::string& word) {
@@ -261,13 +269,14 @@ int set_schedule(session& context, const set_schedule_options& options) {
     return fail(context, set.failure());
   if (options.is_dry_run) locks.clear();
   if (const auto provided = provide_locks(*connection, locks); !provided) return fail(context, provided.failure());
-  const auto made = connection->set_schedule(std::move(request));
+  auto made = connection->set_schedule(std::move(request));
   if (!made && made.failure().code == errc::already_exists)
     return fail(made.failure(), "use hivectl schedule update " + options.name + " to change it");
   if (!made) return fail(context, by_option(made.failure()));
   if (context.out.is_table()) {
     print_set(context, *made, options.is_dry_run);
   } else {
+    show_defaults(*made->mutable_schedule());
     context.out.print(*made);
   }
   return 0;
@@ -276,9 +285,10 @@ int set_schedule(session& context, const set_schedule_options& options) {
 int show_schedule(session& context, const std::string& name) {
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  const auto found = connection->get_schedule(name, shown_times);
+  auto found = connection->get_schedule(name, shown_times);
   if (!found) return fail(context, found.failure());
   if (!context.out.is_table()) {
+    show_defaults(*found->mutable_schedule());
     context.out.print(*found);
     return 0;
   }
@@ -331,6 +341,7 @@ int list_schedules(session& context, std::uint32_t limit) {
     request.set_after_name(page->next_after_name());
   }
   if (!context.out.is_table()) {
+    for (v1::Schedule& schedule : *all.mutable_schedules()) show_defaults(schedule);
     context.out.print(all);
     return 0;
   }

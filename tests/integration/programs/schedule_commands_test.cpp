@@ -31,6 +31,29 @@ std::string file_of(const node& server, const std::string& name, const std::stri
 
 }  // namespace
 
+TEST_CASE("a schedule's JSON has the retry policy of its runs, and the schedule still follows its queue") {
+  const node server;
+  ctl(server, {"queue", "create", "night", "--max-attempts", "7", "--run-timeout", "1m"});
+  const json created =
+      ask(server, {"schedule", "create", "s", "--every", "1h", "--queue", "night", "--backoff", "2s", "--", "true"});
+  const json shown = ask(server, {"schedule", "show", "s"})["schedule"];
+  for (const json& schedule : {created["schedule"], shown, ask(server, {"schedule", "list"})["schedules"][0]}) {
+    const json& task = schedule["spec"]["task"];
+    CHECK(task["retry"]["max_attempts"] == 7);
+    CHECK(task["retry"]["backoff_initial_ms"] == 2000);
+    CHECK(task["retry"]["backoff_max_ms"] == 60'000);
+    CHECK(task["timeouts"]["run_ms"] == 60'000);
+  }
+
+  ctl(server, {"schedule", "update", "s", "--every", "2h"});
+  ctl(server, {"queue", "update", "night", "--max-attempts", "9"});
+  CHECK(ask(server, {"schedule", "show", "s"})["schedule"]["spec"]["task"]["retry"]["max_attempts"] == 9);
+  // Clients that read a spec and set it again must not pin the defaults.
+  const v1::Schedule stored = server.connect()->get_schedule("s")->schedule();
+  CHECK(stored.spec().task().retry().max_attempts() == 0);
+  CHECK(stored.status().run_retry().max_attempts() == 9);
+}
+
 TEST_CASE("what schedule create was told stands in the schedule") {
   const node server;
   // clang-format off
