@@ -1,0 +1,164 @@
+"""Tests the logic of scripts/dev/test-release, without running a release's tests."""
+
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev"))
+from release_tests.public import PythonSurface, prune_python, prune_typescript
+from release_tests.suites import read_report, select_files
+from release_tests.tree import FROM_RELEASE, FROM_TODAY, SetupError, check_versions
+from release_tests.verdict import Outcome, judge, read_exceptions
+
+SURFACE = PythonSurface.read(
+    "python Client\npython Handle.result\n", "Use `hive_orchestration.models`.", "self._engine"
+)
+PYTHON = """import pytest
+from hive_orchestration import Client, worker_run
+from hive_orchestration.handles import Handle, Hidden
+from hive_orchestration.models.task import Task
+
+CASES = [Hidden(1)]
+
+@pytest.fixture
+def hidden():
+    return Hidden()
+
+@pytest.mark.parametrize("case", CASES)
+def test_by_constant(case): ...
+def test_by_fixture(hidden): ...
+def test_by_module(): worker_run.start()
+def test_by_member(): Client()._engine.stop()
+def test_by_patch(monkeypatch): monkeypatch.setattr("hive_orchestration.retries.LIMIT", 1)
+def test_public():
+    hidden = Handle(Client(), Task())
+    return hidden._asdict()
+"""
+TYPESCRIPT = """import { Client } from "hive-orchestration";
+import { Session } from "../src/worker/registration.js";
+
+test("public", async () => {
+  new Client();
+});
+
+test.each([
+  [1],
+])("internal %s", () => {
+  new Session();
+});
+"""
+EXCEPTIONS = """
+[[corrected]]
+test = "a.py::test_wrong"
+wrong_result = "It gave 1."
+failure = "2 != 1"
+
+[[not_public]]
+test = "b.py"
+reason = "It reads the source."
+"""
+
+
+class PruningTest(unittest.TestCase):
+    def test_python_tests_of_internals_are_removed_and_the_rest_keeps_its_lines(self):
+        pruned = prune_python(PYTHON, SURFACE)
+        assert pruned.left_out == {
+            "test_by_constant": "hive_orchestration.handles.Hidden",
+            "test_by_fixture": "hive_orchestration.handles.Hidden",
+            "test_by_module": "hive_orchestration.worker_run",
+            "test_by_member": "_engine",
+            "test_by_patch": "hive_orchestration.retries.LIMIT",
+        }
+        lines = pruned.text.splitlines()
+        assert lines[1:4] == [
+            "from hive_orchestration import Client",
+            "from hive_orchestration import Handle",
+            "from hive_orchestration.models.task import Task",
+        ]
+        assert not any(lines[4:-3])
+        assert lines[-3:] == PYTHON.splitlines()[-3:]
+        assert len(lines) == len(PYTHON.splitlines())
+
+    def test_typescript_tests_that_import_from_the_source_are_removed(self):
+        pruned = prune_typescript(TYPESCRIPT)
+        assert pruned.left_out == {"internal %s": "Session"}
+        assert pruned.text.split() == " ".join(TYPESCRIPT.splitlines()[i] for i in (0, 3, 4, 5)).split()
+
+
+class VerdictTest(unittest.TestCase):
+    def judge(self, *outcomes, whole_paths=()):
+        return judge([Outcome(*one) for one in outcomes], read_exceptions(EXCEPTIONS), whole_paths)
+
+    def test_listed_failures_are_no_errors(self):
+        verdict = self.judge(
+            ("a.py::test_wrong[case]", "failed", "assert 2 != 1"),
+            ("a.py::test_right", "passed"),
+            ("a.py::test_as_root", "skipped", "needs root"),
+            ("b.py::test_layout", "failed"),
+            whole_paths=[""],
+        )
+        assert (verdict.passed, verdict.errors) == (1, [])
+        assert verdict.expected_failures == ["a.py::test_wrong[case]: It gave 1."]
+        assert verdict.skipped == ["a.py::test_as_root: needs root"]
+        assert verdict.not_public == ["b.py::test_layout: It reads the source."]
+
+    def test_every_other_difference_from_the_list_is_an_error(self):
+        for outcome, error in [
+            (("a.py::test_wrong_too", "failed", "2 != 1"), "failed: 2 != 1"),
+            (("a.py::test_wrong", "passed"), "passed, but is listed as an expected failure"),
+            (("a.py::test_wrong", "failed", "timeout"), "failed without the listed text '2 != 1': timeout"),
+        ]:
+            assert self.judge(outcome).errors == [f"{outcome[0]}: {error}"]
+
+    def test_a_listed_test_must_exist_if_its_file_has_run(self):
+        assert self.judge(whole_paths=["a.py"]).errors == ["a.py::test_wrong: is listed, but there is no such test"]
+
+    def test_an_entry_needs_its_reason(self):
+        for text in (EXCEPTIONS.replace("It gave 1.", ""), EXCEPTIONS.replace("reason", "why"), "[[flaky]]"):
+            with self.assertRaises(ValueError):  # noqa: PT027 - these tests do not need pytest
+                read_exceptions(text)
+
+    def test_the_lists_of_the_releases_are_valid(self):
+        lists = list((Path(__file__).parents[1] / "releases/exceptions").glob("*.toml"))
+        assert lists
+        for file in lists:
+            read_exceptions(file.read_text())
+
+
+class SetupTest(unittest.TestCase):
+    def setUp(self):
+        self.tree = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_no_source_comes_from_the_release(self):
+        assert {"python/src", "typescript/src", "typescript/dist"} <= set(FROM_TODAY)
+        assert not [(new, old) for new in FROM_TODAY for old in FROM_RELEASE if Path(new).is_relative_to(old)]
+
+    def test_the_programs_of_the_release_are_refused(self):
+        (self.tree / "hived").write_text("#!/bin/sh\necho hived 1.1.0\n")
+        (self.tree / "hived").chmod(0o755)
+        with self.assertRaisesRegex(SetupError, "but found: hived 1.1.0"):  # noqa: PT027
+            check_versions(self.tree, self.tree, sys.executable)
+
+    def test_parts_are_selected_by_suite_folder_or_file(self):
+        for name in ("python/tests/test_a.py", "python/README.md", "docs/use/a.md", "docs/start/b.md"):
+            (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.tree / name).touch()
+        assert select_files(self.tree, ["python", "docs/use"]) == {
+            "python": ["python/tests/test_a.py"],
+            "manual": ["docs/use/a.md"],
+        }
+        assert len(select_files(self.tree, [])["manual"]) == 3
+        with self.assertRaisesRegex(SetupError, "'docs/us' selects nothing"):  # noqa: PT027
+            select_files(self.tree, ["docs/us"])
+
+    def test_an_error_in_a_fixture_counts_as_a_failure(self):
+        cases = '<testcase name="a"/><testcase name="b"><error message="m">t</error></testcase>'
+        (self.tree / "report.xml").write_text(f'<suite>{cases}<testcase name="c"><skipped/></testcase></suite>')
+        outcomes = read_report(self.tree / "report.xml", lambda case: case["name"])
+        assert [(one.test, one.state) for one in outcomes] == [("a", "passed"), ("b", "failed"), ("c", "skipped")]
+        assert outcomes[1].message == "m\nt"
+
+
+if __name__ == "__main__":
+    unittest.main()
