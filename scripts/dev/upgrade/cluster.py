@@ -32,10 +32,16 @@ class Cluster:
         self.client = old  # whose hivectl is used unless a call names another
         self.running: dict[int | str, subprocess.Popen[bytes]] = {}
         with contextlib.ExitStack() as held:
-            sockets = {node: held.enter_context(socket.create_server(("127.0.0.1", 0))) for node in NODES}
-            self.endpoints = {node: f"127.0.0.1:{one.getsockname()[1]}" for node, one in sockets.items()}
+
+            def free_address() -> str:
+                return f"127.0.0.1:{held.enter_context(socket.create_server(('127.0.0.1', 0))).getsockname()[1]}"
+
+            self.endpoints = {node: free_address() for node in NODES}
+            self.http_addresses = {node: free_address() for node in NODES}
+        self.has_http_and_files = False  # set it before the nodes start
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
         self.environment |= {"HIVE_ENDPOINT": ",".join(self.endpoints.values()), "TMPDIR": str(folder)}
+        self.environment["HIVE_URL"] = ",".join(f"http://{address}" for address in self.http_addresses.values())
 
     def __enter__(self) -> "Cluster":
         return self
@@ -43,10 +49,16 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         self.kill()
 
-    def spawn(self, name: int | str, program: pathlib.Path, *arguments: str) -> None:
+    def spawn(
+        self, name: int | str, program: pathlib.Path, *arguments: str, environment: dict[str, str] | None = None
+    ) -> None:
         with open(self.folder / f"{name}.log", "ab") as log:
             self.running[name] = subprocess.Popen(
-                [program, *arguments], stdout=log, stderr=log, env=self.environment, cwd=self.folder
+                [program, *arguments],
+                stdout=log,
+                stderr=log,
+                env=self.environment | (environment or {}),
+                cwd=self.folder,
             )
 
     def start_hived(self, programs: pathlib.Path, name: int | str, endpoint: str, *more: str) -> None:
@@ -57,6 +69,8 @@ class Cluster:
         peers = ",".join(f"{node}={endpoint}" for node, endpoint in self.endpoints.items())
         for node in nodes:
             settings = ["cluster.name=test", f"cluster.node_id={node}", f"cluster.peers={peers}"]
+            if self.has_http_and_files:
+                settings += [f"http.listen={self.http_addresses[node]}", f"files.store={self.folder / 'store'}"]
             self.start_hived(programs, node, self.endpoints[node], *(word for s in settings for word in ("--set", s)))
 
     def start_worker(self, programs: pathlib.Path, name: str, *more: str) -> None:
@@ -84,18 +98,19 @@ class Cluster:
             raise CheckError(f"node {node} ended with status {found} instead of {status}")
 
     def check_running(self) -> None:
-        for name, process in self.running.items():
+        for name, process in list(self.running.items()):
             if process.poll() is not None:
                 raise CheckError(f"process {name} stopped by itself, with status {process.returncode}")
 
-    def wait_until(self, what: str, condition: Callable[[], object]) -> None:
+    def wait_until(self, what: str, condition: Callable[[], object], is_reported: bool = True) -> None:
         deadline = time.monotonic() + PATIENCE_S
         while not condition():
             self.check_running()
             if time.monotonic() > deadline:
                 raise CheckError(f"still not true after {PATIENCE_S} s: {what}")
             time.sleep(0.3)
-        report(what)
+        if is_reported:
+            report(what)
 
     def attempt(
         self, *arguments: str, at: int | None = None, client: pathlib.Path | None = None

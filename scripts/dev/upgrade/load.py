@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .cluster import CheckError, Cluster
+from .suspended import SuspendedWork
 
 THREADS = 2
 PLANS = {
@@ -49,6 +50,7 @@ class Load:
         self.cluster = cluster
         self.clients = clients
         self.has_all_features = has_all_features  # expressions and arrays, which need a rules level
+        self.suspended: SuspendedWork | None = None  # for a release with journals and files
         self.acknowledged: list[Work] = []
         self.failure: Exception | None = None
         self._numbers = itertools.count()
@@ -80,6 +82,8 @@ class Load:
                 kinds: list[Callable[[pathlib.Path, str], Work]] = [self._task, self._retry, self._cancel, self._plan]
                 if self.has_all_features:
                     kinds += [self._expressions, self._array]
+                if self.suspended:
+                    kinds += [self._function, self._files]
                 number = next(self._numbers)
                 clients = self.clients
                 client = clients[number // len(kinds) % len(clients)]
@@ -120,6 +124,15 @@ class Load:
 
     def _array(self, client: pathlib.Path, key: str) -> Work:
         return Work("array", key, self._create(client, key, "--array", "1-3", "--", "true"), "completed")
+
+    def _function(self, client: pathlib.Path, key: str) -> Work:
+        assert self.suspended
+        self.suspended.resume_older(client)
+        return Work("function", key, self.suspended.start_function(client, key), "completed")
+
+    def _files(self, client: pathlib.Path, key: str) -> Work:
+        assert self.suspended
+        return Work("files", "plan gated", self.suspended.start_plan(client, key), "completed")
 
     def verify(self, tasks: list[dict[str, Any]]) -> None:
         """Checks all acknowledged work against the cluster's list of tasks."""

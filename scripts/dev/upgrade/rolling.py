@@ -6,7 +6,8 @@ from typing import Any
 
 from .cluster import NODES, PATIENCE_S, CheckError, Cluster, report
 from .load import Load
-from .releases import Release
+from .releases import ROOT, Release, export
+from .suspended import SuspendedWork, start_python_worker
 
 COMPARISON_INTERVAL = 256  # members compare their states after every so many log entries
 FINAL_STATES = {"completed", "failed", "canceled", "skipped"}
@@ -31,7 +32,7 @@ def run_load(cluster: Cluster, load: Load, situation: str) -> None:
         load.check()
         return len(load.acknowledged) >= count and status(cluster)["commit_index"] > index
 
-    count = len(load.acknowledged) + 14
+    count = len(load.acknowledged) + 18
     cluster.wait_until(f"{situation}: clients are served", lambda: has_reached(count, 0))
     index = (status(cluster)["commit_index"] // COMPARISON_INTERVAL + 1) * COMPARISON_INTERVAL
     cluster.wait_until(f"{situation}: the log has passed entry {index}", lambda: has_reached(count, index + 10))
@@ -61,6 +62,20 @@ def replace(cluster: Cluster, node: int, is_killed: bool = False) -> None:
 
 def start_schedule(cluster: Cluster) -> None:
     cluster.ask("schedule", "create", "tick", "--every", "1s", "--", "true")
+
+
+def suspend_work(cluster: Cluster, release: Release) -> SuspendedWork:
+    """The release's package writes the first journals. Workers of both packages then share the later functions."""
+    export(release, ["python/src"], cluster.folder)
+    start_python_worker(cluster, "old-python", cluster.folder)
+    suspended = SuspendedWork(cluster)
+    for number in range(3):
+        suspended.start_function(cluster.old, f"held-function-{number}")
+        suspended.start_plan(cluster.old, f"held-plan-{number}")
+    suspended.hold_waiting()
+    report("functions and plans with files wait for the end of the upgrade")
+    start_python_worker(cluster, "new-python", ROOT)
+    return suspended
 
 
 def roll_mixed(cluster: Cluster, load: Load, release: Release) -> None:
@@ -109,11 +124,16 @@ def check_members(cluster: Cluster, tasks: list[dict[str, Any]]) -> None:
 def finish(cluster: Cluster, load: Load) -> None:
     load.finish()
     cluster.ask("schedule", "pause", "tick")
+    if load.suspended:
+        cluster.stop("old-python")  # so today's package replays what the release's has recorded
+        load.suspended.resume_all()
     cluster.wait_until(
         "all work has ended", lambda: all(task["status"]["state"] in FINAL_STATES for task in list_tasks(cluster))
     )
     tasks = list_tasks(cluster)
     load.verify(tasks)
+    if load.suspended:
+        load.suspended.verify()
     kinds = collections.Counter(work.kind for work in load.acknowledged)
     report("nothing acknowledged is lost: " + ", ".join(f"{count} {kind}" for kind, count in kinds.items()))
     times = [task["spec"]["made_for"]["fire_time"] for task in tasks if "made_for" in task["spec"]]
@@ -126,6 +146,8 @@ def finish(cluster: Cluster, load: Load) -> None:
 def upgrade_under_load(cluster: Cluster, release: Release) -> None:
     report(f"rolling upgrade from {release.version}")
     can_mix = release.rules_level != 0
+    cluster.has_http_and_files = release.has_journals_and_files
+    (cluster.folder / "store").mkdir()
     cluster.start(cluster.old, *NODES)
     cluster.start_worker(cluster.old, "old-worker")
     if can_mix:
@@ -133,6 +155,8 @@ def upgrade_under_load(cluster: Cluster, release: Release) -> None:
         cluster.start_worker(cluster.new, "new-worker")
         start_schedule(cluster)
     load = Load(cluster, [cluster.old, cluster.new] if can_mix else [cluster.old], has_all_features=can_mix)
+    if release.has_journals_and_files:
+        load.suspended = suspend_work(cluster, release)
     load.start()
     try:
         run_load(cluster, load, "all nodes are old")
