@@ -4,6 +4,7 @@
 //
 // OUTPUT_FOLDER/member is a member's store whose log has every kind of command, none of them applied yet.
 // OUTPUT_FOLDER/data is the data folder of a killed standalone node, and holds the result of that log.
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 
@@ -24,7 +25,8 @@ using namespace hive;
 using core::table;
 
 constexpr std::size_t entries_min = 700;
-constexpr std::size_t entries_max = 1500;
+constexpr std::size_t entries_max = 2500;
+constexpr std::size_t last_tries_max = 2000;
 constexpr std::uint64_t seeds_max = 200;
 constexpr std::size_t entry_head_bytes = 16;
 
@@ -50,24 +52,45 @@ struct recording {
   }
 };
 
-/// Whether every table that commands fill at this level has a row.
-bool has_every_record(const core::table_reader& tables, std::uint32_t level) {
+/// The tables that commands fill at this level, and that have no row.
+std::set<std::string> empty_tables(const core::table_reader& tables, std::uint32_t level) {
   const std::set<table> filled_otherwise{table::log, table::log_meta, table::failed_timer};
   const table last = level == core::rules_level_min ? table::token : static_cast<table>(core::table_count - 1);
+  std::set<std::string> empty;
   for (std::size_t i = 0; i <= static_cast<std::size_t>(last); ++i) {
     const auto where = static_cast<table>(i);
-    if (tables.size(where) == 0 && !filled_otherwise.contains(where)) return false;
+    if (tables.size(where) == 0 && !filled_otherwise.contains(where)) empty.emplace(core::table_names.at(i));
   }
-  return true;
+  return empty;
 }
 
-/// The end of a log has only such commands, so that short-lived records accumulate.
-bool adds_records(const v1::Command& command) {
-  return core::needs_room(command) || command.has_create_token() || command.has_set_webhook() ||
-         command.has_set_limit() || command.has_hold_limit() || command.has_register_worker() ||
-         command.has_offer_slots() || command.report().has_log() ||
-         command.control_plan().action() == v1::ControlPlan::ACTION_PAUSE;
-}
+/// Chooses the commands at the end of a log, by trying them on a copy of the state. They must succeed and empty no
+/// table, so that short-lived records accumulate.
+class rehearsal {
+ public:
+  rehearsal(const core::memory_tables& original, std::uint32_t level) : original_(original), level_(level) { reset(); }
+
+  /// After true, the caller must apply the command to the original.
+  bool accepts(const v1::Command& command) {
+    core::effects ignored;
+    if (rules_.apply(command, copy_, ignored).status().code() != v1::ERROR_CODE_UNSPECIFIED) return false;
+    rules_.flush(copy_);
+    if (std::ranges::includes(empty_tables(original_, level_), empty_tables(copy_, level_))) return true;
+    reset();
+    return false;
+  }
+
+ private:
+  void reset() {
+    copy_ = original_;
+    require(static_cast<bool>(rules_.load(copy_)), "cannot load the tables");
+  }
+
+  const core::memory_tables& original_;
+  std::uint32_t level_;
+  core::memory_tables copy_;
+  core::machine rules_;
+};
 
 /// A node that opens the data must not post anything.
 void pause_webhooks(recording& made) {
@@ -98,22 +121,24 @@ bool fail_spare_timer(recording& made) {
   return true;
 }
 
-/// False if this history does not reach a state with every kind of command and record.
+/// False if this history does not have every kind of command. It ends with as many kinds of record as it can.
 bool generate(recording& made, std::uint32_t level) {
   v1::Command limits;
   *limits.mutable_set_limits() = core::set_limits({});
   made.apply(limits);
   if (level > core::rules_level_min) made.apply(test::raise_command(level));
-  while (made.log.size() < entries_max) {
-    const v1::Command command = made.history.generate();
-    if (made.log.size() >= entries_min && !adds_records(command)) continue;
-    made.apply(command);
-    if (made.log.size() < entries_min || !has_every_record(made.history.tables(), level)) continue;
-    if (!test::missing_commands(level, made.history.succeeded()).empty()) continue;
-    pause_webhooks(made);
-    return fail_spare_timer(made);
+  while (made.log.size() < entries_min || !test::missing_commands(level, made.history.succeeded()).empty()) {
+    if (made.log.size() == entries_max) return false;
+    made.apply(made.history.generate());
   }
-  return false;
+  rehearsal trial{made.history.tables(), level};
+  for (std::size_t i = 0; i < last_tries_max && !empty_tables(made.history.tables(), level).empty(); ++i) {
+    v1::Command command = made.history.generate();
+    if (command.time_unix_ms() == 0) command.set_time_unix_ms(made.history.now_unix_ms());
+    if (trial.accepts(command)) made.apply(command);
+  }
+  pause_webhooks(made);
+  return fail_spare_timer(made);
 }
 
 std::unique_ptr<persistence::store> open_store(const std::filesystem::path& folder) {
@@ -159,17 +184,21 @@ void write_state(const core::table_reader& tables, persistence::store& store) {
 
 [[noreturn]] void record(test::command_grammar& grammar, const std::filesystem::path& output, std::uint32_t level) {
   std::cout << "level " << level << ": digest 0x" << std::hex << test::fingerprint_rules(grammar, level).digest
-            << std::dec << '\n';
+            << std::dec << '\n'
+            << std::flush;
   for (std::uint64_t seed = 1; seed <= seeds_max; ++seed) {
     recording made{{grammar, seed}};
     if (!generate(made, level)) continue;
-    std::cout << "level " << level << ": " << made.log.size() << " entries from seed " << seed << '\n' << std::flush;
+    std::cout << "level " << level << ": " << made.log.size() << " entries from seed " << seed << '\n';
+    for (const std::string& name : empty_tables(made.history.tables(), level))
+      std::cout << "level " << level << ": no row in " << name << "; tests/releases/workload should fill it\n";
+    std::cout << std::flush;
     write_log(made.log, output / "member");
     const auto store = open_store(output / "data");
     write_state(made.history.tables(), *store);
     std::_Exit(0);  // like a killed node, without a last checkpoint
   }
-  throw std::runtime_error{"no history has every kind of command and record: extend the grammar"};
+  throw std::runtime_error{"no history has every kind of command: extend the grammar"};
 }
 
 }  // namespace

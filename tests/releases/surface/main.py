@@ -20,6 +20,7 @@ CORRECTED = {
 
 def read_surface(folder: pathlib.Path, source: pathlib.Path) -> set[str]:
     surface = {*programs.settings(source), *sources.python(source), *sources.protobuf(source)}
+    surface.update(sources.typescript(source))
     for program in programs.PROGRAMS:
         surface.update(programs.flags(folder, (program,)))
     with programs.node(folder) as ports:

@@ -1,4 +1,4 @@
-"""Reads the public surface of hive's libraries: the Python package, the protobuf messages and the C++ client."""
+"""Reads the public surface of hive's libraries: the Python and TypeScript packages, protobuf and the C++ client."""
 
 import enum
 import importlib
@@ -62,6 +62,34 @@ def python(source: pathlib.Path) -> Iterator[str]:
         defined = [name for name, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__]
         for name in getattr(module, "__all__", [name for name in defined if not name.startswith("_")]):
             yield from python_item(f"{prefix}.{name}".removeprefix("."), getattr(module, name))
+
+
+def typescript_members(name: str, modules: str) -> Iterator[str]:
+    """The public members of a class or an interface, with those that it inherits. Relies on the formatter's layout."""
+    declared = re.search(rf"^(?:export )?(?:class|interface) {name}\b(.*?)\{{(?:\}}|$(.*?)^\}})", modules, re.M | re.S)
+    if not declared:
+        return
+    modifiers = "(?:(?:static|async|readonly|override|get|set) )*"
+    yield from re.findall(rf"^  (?!constructor){modifiers}\*?(\w+)[?(:<]", declared[2] or "", re.MULTILINE)
+    if bases := re.search(r"\bextends (.*?)(?: implements |$)", re.sub(r"<[^{]*?>+", "", declared[1]), re.DOTALL):
+        for base in re.findall(r"\w+", bases[1]):
+            yield from typescript_members(base, modules)
+
+
+def typescript(source: pathlib.Path) -> Iterator[str]:
+    """What the package exports. The generated types follow the OpenAPI document, which is recorded by itself."""
+    folder = source / "typescript/src"
+    if not folder.exists():
+        return
+    modules = "\n".join(file.read_text() for file in sorted(folder.rglob("*.ts")) if file.parent.name != "generated")
+    for prefix, entry in (("", "index.ts"), ("testing.", "testing.ts")):
+        text = (folder / entry).read_text()
+        listed = re.findall(r"\w+(?=\s*[,}])", "".join(re.findall(r"^export (?:type )?(\{[^}]*\})", text, re.M)))
+        for name in listed + re.findall(
+            r"^export (?:type \* as|(?:async )?function|class|interface) (\w+)", text, re.M
+        ):
+            yield f"typescript {prefix}{name}"
+            yield from (f"typescript {prefix}{name}.{member}" for member in typescript_members(name, modules))
 
 
 def protobuf(source: pathlib.Path) -> Iterator[str]:

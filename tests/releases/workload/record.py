@@ -1,0 +1,102 @@
+"""Leaves unfinished work in a data folder, for resume_test.py. scripts/dev/record-release runs it: record.py FOLDER.
+
+HIVED and PYTHONPATH must name the release's node and Python package. FOLDER gets `data`, the folder of the killed node,
+and `work.json`, which has the ids and what the release reported about them.
+"""
+
+import hashlib
+import json
+import sys
+from pathlib import Path
+from typing import Any
+
+from scene import HERE, STEP_RECORD, Scene, running_scene, wait_until
+
+
+def wait_for_entry(scene: Scene, task: str, name: str) -> None:
+    client = scene.node.client
+
+    def is_waiting() -> bool:
+        is_open = any(entry.name == name and not entry.outcome for entry in client.get_journal(task))
+        return is_open and client.get_task(task).reason == "suspended"
+
+    wait_until(f"{task} is suspended at {name}", is_waiting)
+
+
+def suspend_orders(scene: Scene, language: str) -> dict[str, str]:
+    """One function waits for its approval and has a signal that it has not taken. The other waits for its signal."""
+    unapproved, approved = (scene.node.client.create_task(f"{language}_order", STEP_RECORD) for _ in range(2))
+    for task in (unapproved, approved):
+        wait_for_entry(scene, task, "release")
+    scene.run("task", "signal", unapproved, "go", '"early"')
+    scene.run("task", "approve", approved, "--message", "before")
+    wait_for_entry(scene, approved, "go")
+    return {f"{language} unapproved": unapproved, f"{language} approved": approved}
+
+
+def suspend_cpp(scene: Scene) -> dict[str, str]:
+    """The functions are in tests/integration/support/durable_handlers.cpp."""
+    journaled, restarted = (scene.node.client.create_task(name, STEP_RECORD) for name in ("journaled", "restarting"))
+    for number in "123":
+        scene.run("task", "signal", restarted, "n", number)
+    wait_for_entry(scene, journaled, "go")
+    wait_for_entry(scene, restarted, "release")
+    return {"cpp journaled": journaled, "cpp restarted": restarted}
+
+
+def run_definitions(scene: Scene) -> dict[str, Any]:
+    """Stores two versions of a definition and a schedule, and fills the cache."""
+    (scene.folder / "texts").mkdir()
+    (scene.folder / "texts/a").write_text("one\n")
+    (scene.folder / "texts/b").write_text("two\n")
+    (scene.folder / "second.yaml").write_text((HERE / "shout.yaml").read_text().replace(": hello", ": welcome"))
+    scene.run("plan", "define", HERE / "shout.yaml")
+    scene.run("plan", "define", "second.yaml")
+    plan = scene.ask("plan", "run", "shout@1", "-p", "source=@texts")["plan_id"]
+    scene.result(plan)
+    scene.run("schedule", "create", "daily", "--cron", "@daily", "--definition", "shout", "-p", "source=@texts")
+    scene.run("schedule", "pause", "daily")
+    keys = [entry["key"] for entry in scene.ask("cache", "list")]
+    return {"plan": plan, "source": scene.ask("file", "put", "texts"), "cache_keys": keys}
+
+
+def store_folder(scene: Scene) -> dict[str, Any]:
+    """Uploads a folder with a file of two pieces, a program, a link and an empty folder."""
+    folder = scene.folder / "tree"
+    (folder / "empty").mkdir(parents=True)
+    content = b"0123456789" * 500_000
+    (folder / "large").write_bytes(content)
+    (folder / "program").write_text("#!/bin/sh\n")
+    (folder / "program").chmod(0o755)
+    (folder / "link").symlink_to("program")
+    return {"file": scene.ask("file", "put", "tree"), "sha256": hashlib.sha256(content).hexdigest()}
+
+
+def stop_at_gate(scene: Scene) -> str:
+    """The plan also names the uploaded folder, which keeps that in the store."""
+    plan = scene.ask("plan", "submit", HERE / "gated.yaml", "-p", "attachment=@tree")["plan_id"]
+
+    def is_at_gate() -> bool:
+        steps = scene.ask("plan", "status", plan, "--steps")["steps"]
+        return any(step["name"] == "gate" and step["state"] == "running" for step in steps)
+
+    wait_until("the plan runs its sub-plan", is_at_gate)
+    return str(plan)
+
+
+def record(folder: Path) -> None:
+    with running_scene(folder) as scene:
+        functions = suspend_orders(scene, "python") | suspend_orders(scene, "typescript") | suspend_cpp(scene)
+        work = {
+            "functions": functions,
+            "journals": {name: scene.ask("task", "journal", task) for name, task in functions.items()},
+            "shout": run_definitions(scene),
+            "folder": store_folder(scene),
+            "gated": stop_at_gate(scene),
+        }
+        scene.run("debug", "check")
+    (folder / "work.json").write_text(json.dumps(work, indent=1))
+
+
+if __name__ == "__main__":
+    record(Path(sys.argv[1]).resolve())

@@ -1,0 +1,107 @@
+"""Today's node and SDKs finish the work that each release left in its data folder. record.py describes that work."""
+
+import hashlib
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+from scene import CHECKOUT, STEP_RECORD, running_scene
+
+RELEASES = Path(__file__).parents[1]
+LISTED = [line.split() for line in (RELEASES / "releases.txt").read_text().splitlines() if not line.startswith("#")]
+WITH_JOURNALS = [version for version, *_, level in LISTED if int(level) >= 20]
+
+
+@pytest.fixture(scope="module", params=WITH_JOURNALS)
+def scene(request, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("release")
+    subprocess.run(["tar", "-xzf", RELEASES / f"recorded/{request.param}-workload.tar.gz", "-C", folder], check=True)
+    subprocess.run([CHECKOUT / "scripts/dev/build-typescript"], check=True)
+    (folder / STEP_RECORD).touch()
+    with running_scene(folder) as running:
+        yield running
+        running.run("debug", "check")
+        running.run("file", "check")
+
+
+@pytest.fixture
+def work(scene):
+    return json.loads((scene.folder / "work.json").read_text())
+
+
+def recorded_steps(work, function):
+    """The result of each step, as the release reported it."""
+    entries = work["journals"][function]["journal"]["entries"]
+    return [entry["value"] for entry in entries if entry["key"]["kind"] == "step"]
+
+
+@pytest.mark.parametrize("language", ["python", "typescript"])
+@pytest.mark.parametrize("state", ["approved", "unapproved"])
+def test_a_suspended_function_continues_with_its_recorded_steps(scene, work, language, state):
+    task = work["functions"][f"{language} {state}"]
+    if state == "approved":
+        scene.run("task", "signal", task, "go", '"late"')
+        answer, go = "before", "late"
+    else:
+        scene.run("task", "approve", task, "--message", "after")
+        answer, go = "after", "early"
+    first, second, _receipt = recorded_steps(work, f"{language} {state}")
+    assert scene.result(task) == {
+        "numbers": [first, second],
+        "doubled": 2 * second,
+        "answer": answer,
+        "go": go,
+        "receipt": f"receipt {first}",
+    }
+    assert scene.steps_run(task) == ["read"]
+    assert len(scene.ask("task", "list", "--parent", task)["tasks"]) == 1
+    assert "has not asked for" not in scene.node.client.get_task_logs(task)
+
+
+def test_a_suspended_cpp_function_continues_with_its_recorded_steps(scene, work):
+    task = work["functions"]["cpp journaled"]
+    scene.run("task", "signal", task, "go", '"late"')
+    assert scene.result(task) == [1, 2, "late", 1, True, True, "decline", True]
+    assert scene.steps_run(task) == ["ship"]
+    lines = [line.split() for line in (scene.folder / STEP_RECORD).read_text().splitlines()]
+    replayed = {(words[3], int(words[4])) for words in lines if words[:2] == ["got", task] and words[3] != "ship"}
+    assert replayed == set(zip(["reserve", "charge"], recorded_steps(work, "cpp journaled"), strict=True))
+
+
+def test_a_restarted_cpp_function_has_kept_its_signals(scene, work):
+    task = work["functions"]["cpp restarted"]
+    scene.run("task", "approve", task, "--data", "7", "--message", "after")
+    assert scene.result(task) == [2, 3, 7, "after", True]
+
+
+def test_a_folder_is_read_whole(scene, work):
+    scene.run("file", "get", work["folder"]["file"]["$file"], "tree")
+    tree = scene.folder / "tree"
+    assert sorted(path.name for path in tree.rglob("*")) == ["empty", "large", "link", "program"]
+    assert hashlib.sha256((tree / "large").read_bytes()).hexdigest() == work["folder"]["sha256"]
+    assert os.access(tree / "program", os.X_OK)
+    assert (tree / "link").readlink() == Path("program")
+
+
+def test_a_waiting_plan_reads_the_file_of_its_earlier_step(scene, work):
+    scene.run("task", "signal", work["gated"], "go")
+    assert scene.result(work["gated"]) == "kept"
+
+
+def test_the_outputs_of_a_finished_plan_are_read(scene, work):
+    assert scene.run("file", "get", f"{work['shout']['plan']}/join/all", "-") == b"ONE\nTWO\n"
+
+
+def test_each_version_of_a_definition_runs_from_the_cache(scene, work):
+    source = json.dumps(work["shout"]["source"])
+    first = scene.ask("plan", "run", "shout@1", "-p", f"source={source}")["plan_id"]
+    (newest,) = scene.ask("schedule", "trigger", "daily")["task_ids"]
+    for plan, greeting in ((first, "hello"), (newest, "welcome")):
+        assert scene.result(plan) == f"{greeting} ONE TWO"
+        steps = {step["name"]: step for step in scene.ask("plan", "status", plan, "--steps")["steps"]}
+        items = scene.ask("task", "list", "--array", steps["each"]["task_id"])["tasks"]
+        assert [steps["join"]["reason"], *(item["status"]["reason"] for item in items)] == ["cached"] * 3
+    # A key that had changed would have added entries.
+    assert [entry["key"] for entry in scene.ask("cache", "list")] == work["shout"]["cache_keys"]

@@ -1,0 +1,89 @@
+"""A node with a worker of each SDK. The recorder runs it with a release's code, and the test with today's."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+import hive_orchestration
+from hive_orchestration.testing import Server, find_program
+
+HERE = Path(__file__).resolve().parent
+# The checkout of the Python package, whose TypeScript package is used too.
+CHECKOUT = Path(hive_orchestration.__file__).resolve().parents[3]
+PATIENCE_S = 120
+STEP_RECORD = "steps.txt"  # the payload of every function: a file in the workers' folder
+
+
+class Scene:
+    def __init__(self, node: Server, folder: Path) -> None:
+        self.node = node
+        self.folder = folder
+        self.programs = Path(find_program()).parent
+        port = json.loads((folder / "data/ports.json").read_text())["clients"]
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")} | {
+            "HIVE_ENDPOINT": f"127.0.0.1:{port}",
+            "HIVE_URL": node.url,
+            "PYTHONPATH": str(CHECKOUT / "python/src"),
+            "HOME": str(folder),
+            "TMPDIR": str(folder),
+        }
+
+    def run(self, *arguments: str | Path) -> bytes:
+        """The output of a hivectl command that must succeed."""
+        command = [self.programs / "hivectl", *arguments]
+        done = subprocess.run(
+            command, env=self.environment, cwd=self.folder, capture_output=True, timeout=PATIENCE_S, check=False
+        )
+        if done.returncode != 0:
+            raise RuntimeError(f"{arguments}: status {done.returncode}: {(done.stdout + done.stderr).decode()}")
+        return done.stdout
+
+    def ask(self, *arguments: str | Path) -> Any:
+        return json.loads(self.run("-o", "json", *arguments))
+
+    def result(self, task: str) -> Any:
+        """Waits until a task or plan has completed, and returns its result."""
+        task = task.replace("plan-", "task-")
+        self.run("task", "wait", task)
+        return json.loads(self.run("task", "result", task))
+
+    def steps_run(self, task: str) -> list[str]:
+        """The steps of a function whose bodies have run in this scene."""
+        lines = [line.split() for line in (self.folder / STEP_RECORD).read_text().splitlines()]
+        return [words[3] for words in lines if words[:2] == ["ran", task]]
+
+    def worker_commands(self) -> list[list[str | Path]]:
+        (self.folder / "node_modules").mkdir()
+        (self.folder / "node_modules/hive-orchestration").symlink_to(CHECKOUT / "typescript")
+        return [
+            [self.programs / "hive-worker", "--name", "processes", "--slots", "4"],
+            [self.programs.parent / "tests/hive_test_worker", "cpp", "4"],
+            [sys.executable, "-B", HERE / "functions.py", "python"],
+            ["node", shutil.copy(HERE / "functions.mjs", self.folder), "typescript"],
+        ]
+
+
+@contextmanager
+def running_scene(folder: Path) -> Iterator[Scene]:
+    """Runs a node on FOLDER/data, and its workers. Leaving the block kills them all."""
+    with Server(data_dir=folder / "data") as node, ExitStack() as workers:
+        scene = Scene(node, folder)
+        for command in scene.worker_commands():
+            worker = workers.enter_context(subprocess.Popen(command, env=scene.environment, cwd=folder))
+            workers.callback(worker.kill)
+        yield scene
+
+
+def wait_until(what: str, condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"still not true after {PATIENCE_S} s: {what}")
+        time.sleep(0.02)  # sleep-allowed: the pause between two looks
