@@ -103,6 +103,24 @@ void pause_webhooks(recording& made) {
   }
 }
 
+/// A node that opens the data must not purge any task, so that a test can look for each.
+void keep_history(recording& made) {
+  v1::Command command;
+  *command.mutable_set_limits() = core::set_limits({});
+  made.apply(command);
+  const auto changes = core::list_bulk_changes(made.history.tables(), {});
+  for (const v1::BulkChange& change : changes->changes()) {
+    command.mutable_stop_bulk_change()->set_id(change.id());
+    if (change.action() == v1::BulkChange::ACTION_PURGE) made.apply(command);
+  }
+  const auto queues = core::list_queues(made.history.tables(), {});
+  for (const auto& listed : queues->queues()) {
+    *command.mutable_set_queue()->mutable_queue() = listed.queue();
+    command.mutable_set_queue()->mutable_queue()->clear_retention_ms();
+    if (listed.queue().retention_ms() != 0) made.apply(command);
+  }
+}
+
 /// Adds an entry whose rule failed on the leader, at a timer that the data can do without. False if there is none.
 bool fail_spare_timer(recording& made) {
   std::string spare;
@@ -138,6 +156,7 @@ bool generate(recording& made, std::uint32_t level) {
     if (trial.accepts(command)) made.apply(command);
   }
   pause_webhooks(made);
+  keep_history(made);
   return fail_spare_timer(made);
 }
 
