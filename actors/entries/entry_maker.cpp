@@ -8,6 +8,7 @@
 #include <google/protobuf/wire_format_lite.h>
 
 #include "actors/entries/level_check.hpp"
+#include "actors/entries/repeated_calls.hpp"
 #include "actors/entries/slot_accounts.hpp"
 #include "actors/entries/tree_renewal.hpp"
 #include "core/machine/commands.hpp"
@@ -68,6 +69,7 @@ struct entry_maker::draft {
   v1::Verdict verdict = {};
   core::entry_budget budget = {};
   std::uint64_t assignment_bytes = 0;
+  std::uint64_t answer_bytes = 0;  // of the calls that it remembers
 };
 
 entry_maker::entry_maker(service_context_ptr context, entry_machine& machine, commitment when)
@@ -195,6 +197,8 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
     if (const auto& wish = request.prefetch) book_.set_prefetch(wish->worker, wish->session, wish->tasks);
     write.outcomes.clear();
     write.outcomes.reserve(request.commands.size());
+    write.refusal.reset();
+    if (level >= core::level_21 && answer_from_memory(made.tables, write)) continue;
     for (v1::Command& command : request.commands) {
       if (const auto too_new = fit_to_level(command, level)) {
         write.outcomes.push_back(refuse(*too_new));
@@ -206,6 +210,9 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
         name_quota(write.outcomes.emplace_back(execute(made, command, request.session_actor != nullptr)));
       }
     }
+    // A lack of room is no final answer: the same call may succeed in a moment.
+    if (level < core::level_21 || !request.call || (refusal && core::needs_room(request.commands.front()))) continue;
+    if (auto remember = remember_answer(write, made.answer_bytes)) execute(made, *remember);
   }
 }
 

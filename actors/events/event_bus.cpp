@@ -188,6 +188,7 @@ caf::result<v1::PublishEventsResponse> event_bus_state::on_publish(v1::PublishEv
   change->commands.reserve(static_cast<std::size_t>(request.items_size()));
   const auto bytes = request.ByteSizeLong();
   const askers who(self, *context, request);
+  change->call = who.call();
   for (auto& item : *request.mutable_items()) {
     auto& command = change->commands.emplace_back();
     command.set_by(who.of(static_cast<int>(change->commands.size()) - 1));

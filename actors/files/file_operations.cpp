@@ -53,23 +53,30 @@ file_operations::file_operations(caf::actor_system& system, service_context_ptr 
   context_->file_bytes_max = context_->config.files.bytes_max;
 }
 
-result<v1::FilesOutcome> file_operations::commit(v1::ChangeFiles change) {
+result<v1::Outcome> file_operations::submit(v1::ChangeFiles change, const v1::CallIdentity& call, bool is_lookup) {
   auto request = std::make_shared<ledger_request>();
+  if (!call.id().empty()) request->call = call;
+  request->has_idempotency_key = is_lookup;
   // A listing may be larger than other messages: the pools bound what waits here.
   const std::uint64_t bytes = std::min<std::uint64_t>(change.ByteSizeLong(), message_overhead_bytes);
   *request->commands.emplace_back().mutable_change_files() = std::move(change);
   if (auto admitted = admit(*context_, *request, bytes, /*is_ending_work=*/true); !admitted) return admitted.failure();
-  result<v1::FilesOutcome> done = v1::FilesOutcome{};
+  result<v1::Outcome> done = v1::Outcome{};
   const caf::scoped_actor self{system_, /*hide=*/true};
   self->request(writer_, commit_patience, std::move(request))
       .receive(
           [&done](const ledger_reply_ptr& reply) {
             v1::Outcome& outcome = reply->outcomes.front();
-            done = is_ok(outcome.status()) ? result<v1::FilesOutcome>{std::move(*outcome.mutable_files())}
-                                           : to_error(outcome.status());
+            done = is_ok(outcome.status()) ? result<v1::Outcome>{std::move(outcome)} : to_error(outcome.status());
           },
           [&done](const caf::error& failure) { done = to_error(failure); });
   return done;
+}
+
+result<v1::FilesOutcome> file_operations::commit(v1::ChangeFiles change) {
+  auto done = submit(std::move(change), {});
+  if (!done) return done.failure();
+  return std::move(*done->mutable_files());
 }
 
 result<void> file_operations::prepare_change() {
@@ -223,9 +230,16 @@ result<v1::CheckFilesResponse> file_operations::serve(const v1::CheckFilesReques
   return response;
 }
 
-result<v1::AdoptFileStoreResponse> file_operations::serve(const v1::AdoptFileStoreRequest&) {
+result<v1::AdoptFileStoreResponse> file_operations::serve(const v1::AdoptFileStoreRequest& request) {
   if (auto ready = prepare_change(); !ready) return ready.failure();
+  // No command writes the mark. So one that changes nothing looks the call up, and a second one remembers it.
+  v1::ChangeFiles nothing;
+  nothing.mutable_removed();
+  const auto earlier = submit(nothing, request.call_identity(), /*is_lookup=*/true);
+  if (!earlier) return earlier.failure();
+  if (earlier->is_remembered()) return v1::AdoptFileStoreResponse{};
   if (auto adopted = store_->adopt(); !adopted) return adopted.failure();
+  if (auto remembered = submit(nothing, request.call_identity()); !remembered) return remembered.failure();
   return v1::AdoptFileStoreResponse{};
 }
 
@@ -256,9 +270,10 @@ result<v1::ListCacheResponse> file_operations::serve(const v1::ListCacheRequest&
 result<v1::DropCacheResponse> file_operations::serve(const v1::DropCacheRequest& request) {
   v1::ChangeFiles change;
   *change.mutable_drop_cache() = request;
-  const auto done = commit(std::move(change));
+  change.mutable_drop_cache()->clear_call_identity();
+  const auto done = submit(std::move(change), request.call_identity());
   if (!done) return done.failure();
-  return done->dropped();
+  return done->files().dropped();
 }
 
 bool file_operations::tidy(bool is_look_due) {

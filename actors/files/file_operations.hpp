@@ -37,6 +37,8 @@ class file_operations {
   bool tidy(bool is_look_due);
 
  private:
+  /// `call`: as in ledger_request, unless it has no id. `is_lookup`: do not remember a success as the call's answer.
+  result<v1::Outcome> submit(v1::ChangeFiles change, const v1::CallIdentity& call, bool is_lookup = false);
   result<v1::FilesOutcome> commit(v1::ChangeFiles change);
   /// Refuses unless this node has a store and leads. Gives the cluster its mark if it has none.
   result<void> prepare_change();

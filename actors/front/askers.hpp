@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include <caf/actor_control_block.hpp>
 
 #include "actors/context/service_context.hpp"
+#include "hive/v1/call.pb.h"
 
 namespace hive {
 
@@ -20,7 +22,14 @@ class askers {
   /// Of the message that `self` has in hand.
   template <class Self, class Request>
   askers(Self* self, const service_context& context, const Request& request)
-      : askers(self->current_sender(), context, request.on_behalf_of()) {}
+      : askers(self->current_sender(), context, request.on_behalf_of()) {
+    if constexpr (requires { request.call_identity(); }) {
+      if (!request.call_identity().id().empty()) call_ = request.call_identity();
+    }
+  }
+
+  /// The call that the request is a try of, for ledger_request::call. Nothing if the client gave it no id.
+  [[nodiscard]] const std::optional<v1::CallIdentity>& call() const { return call_; }
 
   /// For the item at this place.
   [[nodiscard]] const std::string& of(int item = 0) const {
@@ -34,6 +43,7 @@ class askers {
 
   std::string sender_;
   std::vector<std::string> others_;
+  std::optional<v1::CallIdentity> call_;
 };
 
 }  // namespace hive

@@ -52,6 +52,7 @@ caf::result<Response> delegate_to(Self* self, const ledger_actor& writer, ledger
 inline ledger_request_ptr change_asked_by(const askers& who) {
   auto request = std::make_shared<ledger_request>();
   request->commands.emplace_back().set_by(who.of());
+  request->call = who.call();
   return request;
 }
 
@@ -61,6 +62,7 @@ class change_batch {
  public:
   explicit change_batch(int items, askers who = {})
       : who_(std::move(who)), items_(static_cast<std::size_t>(items)), request_(std::make_shared<ledger_request>()) {
+    request_->call = who_.call();
     request_->commands.reserve(items_.size());
     positions_.reserve(items_.size());
   }
@@ -97,7 +99,7 @@ class change_batch {
     *item.mutable_status() = std::move(*outcome.mutable_status());
     item.set_task_id(outcome.id());
     item.set_state(outcome.state());
-    item.set_is_replay(outcome.is_replay());
+    item.set_is_replay(outcome.is_replay() || (outcome.is_remembered() && is_ok(item.status())));
     item.set_attempt(outcome.attempt());
     if (outcome.has_journal()) item.mutable_journal()->Swap(outcome.mutable_journal());
     if (!outcome.warning().empty()) item.set_warning(outcome.warning());

@@ -1,5 +1,7 @@
 #include "actors/node/node.hpp"
 
+#include <algorithm>
+
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "core/checker/check.hpp"
@@ -62,6 +64,11 @@ std::chrono::milliseconds activity_period_of(const v1::StatusRequest& request) {
   return std::chrono::milliseconds{request.activity_period_ms()};
 }
 
+/// Never 0, which a member has before its first entry, and which clients take for an older node.
+std::int64_t log_time_for_clients(const service_context& context) {
+  return std::max<std::int64_t>(log_now_unix_ms(context), 1);
+}
+
 }  // namespace
 
 v1::StatusResponse describe_node(const service_context& context, std::chrono::steady_clock::time_point started_at,
@@ -110,6 +117,7 @@ caf::result<v1::HelloResponse, node_directory> node_state::on_hello(const v1::He
   response.set_protocol_version(protocol_version);
   response.set_version(context->version);
   response.set_incarnation(context->incarnation);
+  response.set_log_unix_ms(log_time_for_clients(*context));
   *response.mutable_leadership() = leadership_of(*context);
   auto& limits = *response.mutable_limits();
   limits.set_message_bytes_max(message_bytes_max(context->limits));
@@ -162,6 +170,7 @@ node_actor::behavior_type node(node_actor::stateful_pointer<node_state> self, se
               [&state](const v1::PingRequest& request) -> caf::result<v1::PingResponse> {
                 v1::PingResponse response;
                 response.set_nonce(request.nonce());
+                response.set_log_unix_ms(log_time_for_clients(*state.context));
                 *response.mutable_leadership() = leadership_of(*state.context);
                 return response;
               }),

@@ -37,7 +37,7 @@ void add_created_plan(plan_supervisor_state& state, const v1::CreatePlanResponse
 
 template <class Response, class Request, class Prepare>
 caf::result<Response> prepare_and_submit(plan_supervisor_state& state, Request& request, Prepare prepare) {
-  const auto proceed = [&state](prepared_submission<Response>&& prepared, const std::string& who,
+  const auto proceed = [&state](prepared_submission<Response>&& prepared, const askers& who,
                                 caf::typed_response_promise<Response> promise) {
     if (!prepared.plan.has_document()) {
       promise.deliver(std::move(prepared.response));
@@ -57,11 +57,10 @@ caf::result<Response> prepare_and_submit(plan_supervisor_state& state, Request& 
   return prepare_then<Response>(state, request, prepare, proceed);
 }
 
-void store_definition(plan_supervisor_state& state, prepared_definition&& prepared, const std::string& who,
+void store_definition(plan_supervisor_state& state, prepared_definition&& prepared, const askers& who,
                       caf::typed_response_promise<v1::DefinePlanResponse> promise) {
-  auto change = std::make_shared<ledger_request>();
-  v1::Command& command = change->commands.emplace_back();
-  command.set_by(who);
+  auto change = change_asked_by(who);
+  v1::Command& command = change->commands.front();
   *command.mutable_define_plan() = std::move(prepared.command);
   if (auto admitted = admit(*state.context, *change, command.define_plan().document().ByteSizeLong()); !admitted) {
     promise.deliver(refuse(*state.context, state.name, admitted.failure()));
@@ -95,7 +94,7 @@ caf::result<v1::RunDefinitionResponse> run_definition(plan_supervisor_state& sta
 
 caf::result<v1::DefinePlanResponse> define_plan(plan_supervisor_state& state, v1::DefinePlanRequest& request) {
   const auto proceed = [&state, is_dry_run = request.is_dry_run()](
-                           prepared_definition&& prepared, const std::string& who,
+                           prepared_definition&& prepared, const askers& who,
                            caf::typed_response_promise<v1::DefinePlanResponse> promise) {
     if (is_dry_run) {
       promise.deliver(std::move(prepared.response));

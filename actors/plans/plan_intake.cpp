@@ -66,6 +66,9 @@ void warn_of_requests(const service_context& node, plan_commands& plan) {
 auto send_command(intake_pointer self, v1::Command&& command) {
   auto change = std::make_shared<ledger_request>();
   command.set_by(self->state.by);
+  // Only the command that makes the plan visible belongs to the call: a staged plan changes nothing.
+  if (command.has_create_plan() || command.has_commit_plan()) change->call = self->state.call;
+  change->has_idempotency_key = command.has_commit_plan() && !self->state.commands.begin.idempotency_key().empty();
   change->commands.push_back(std::move(command));
   return self->request(self->state.writer, caf::infinite, std::move(change));
 }
@@ -132,6 +135,7 @@ void append_next(intake_pointer self) {
   if (state.next_step == state.commands.steps.size()) {
     command.mutable_commit_plan()->set_plan_id(state.plan);
     submit_staged(self, std::move(command), [self](const v1::Outcome& outcome) {
+      if (outcome.is_remembered()) drop_staged(self);
       self->state.plan = outcome.id();  // of the same plan, if it came twice at a time
       finish(self, outcome.is_replay());
     });
@@ -269,6 +273,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
       guarded(self,
               [self](boxed_plan_request& request) -> caf::result<v1::CreatePlanResponse> {
                 if (request->on_behalf_of_size() > 0) self->state.by = request->on_behalf_of(0);
+                if (!request->call_identity().id().empty()) self->state.call = request->call_identity();
                 const service_context& node = *self->state.context;
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());

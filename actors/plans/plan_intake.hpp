@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -52,6 +53,7 @@ struct plan_intake_state {
   service_context_ptr context;
   ledger_actor writer;
   std::string by;  // who asked for it
+  std::optional<v1::CallIdentity> call;
   plan_origin origin;
   plan_commands commands;
   std::uint64_t plan = 0;

@@ -38,6 +38,7 @@ result<plan_commands> prepare_same_version(const service_context& context, const
 
 std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
   request.clear_on_behalf_of();
+  request.clear_call_identity();
   core::content_hash hash;
   hash.add(request.SerializeAsString());
   return hash.value();
@@ -78,7 +79,7 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
 }
 
 caf::result<v1::RerunPlanResponse> rerun_plan(plan_supervisor_state& state, v1::RerunPlanRequest& request) {
-  const auto proceed = [&state](prepared_rerun&& prepared, const std::string& who,
+  const auto proceed = [&state](prepared_rerun&& prepared, const askers& who,
                                 caf::typed_response_promise<v1::RerunPlanResponse> promise) {
     if (!prepared.origin.rerun) {
       promise.deliver(std::move(prepared.response));

@@ -38,7 +38,7 @@ result<v1::CheckDependenciesResponse> check_dependencies(const core::table_reade
 // Hands a whole plan to an intake actor; `to_response` turns its answer into what the caller waits for.
 template <class Response, class Convert>
 caf::result<Response> take_in(plan_supervisor_state& state, v1::CreatePlanRequest&& request, Convert to_response) {
-  const std::string who = askers(state.self, *state.context, request).of();
+  const askers who(state.self, *state.context, request);
   auto promise = state.self->template make_response_promise<Response>();
   state.start_intake(
       std::move(request), who, {},
@@ -49,7 +49,7 @@ caf::result<Response> take_in(plan_supervisor_state& state, v1::CreatePlanReques
 
 }  // namespace
 
-void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const std::string& who, plan_origin origin,
+void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const askers& who, plan_origin origin,
                                          std::function<void(v1::CreatePlanResponse&&)> on_created,
                                          const std::function<void(caf::error)>& on_refused) {
   if (context->is_stopping) return on_refused(refuse(*context, name, node_is_stopping()));
@@ -59,7 +59,8 @@ void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const 
     return on_refused(refuse(*context, name, {errc::resource_exhausted, "too many plans are being created", {}}));
   // From here on it says who asked, whoever sent it.
   request.clear_on_behalf_of();
-  request.add_on_behalf_of(who);
+  request.add_on_behalf_of(who.of());
+  if (who.call()) *request.mutable_call_identity() = *who.call();
   const bool is_large = request.document().steps_size() > inline_steps_max;
   auto intake = is_large ? self->spawn<caf::detached>(plan_intake, context, writer, std::move(origin))
                          : self->spawn(plan_intake, context, writer, std::move(origin));
@@ -88,6 +89,7 @@ caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::on_upload(v1::Upl
   if (context->is_stopping) return refuse(*context, name, node_is_stopping());
   const auto upload_id = part.upload_id();
   const auto part_number = part.part();
+  const v1::CallIdentity call = part.call_identity();
   auto whole = uploads->add(std::move(part), self->clock().now());
   if (!whole) return refuse(*context, name, whole.failure());
   if (!whole->has_value()) {
@@ -95,6 +97,7 @@ caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::on_upload(v1::Upl
     response.set_next_part(uploads->next_part(upload_id));
     return response;
   }
+  *(*whole)->mutable_call_identity() = call;
   return take_in<v1::UploadPlanPartResponse>(*this, std::move(**whole), [part_number](v1::CreatePlanResponse&& plan) {
     v1::UploadPlanPartResponse response;
     response.set_next_part(part_number + 1);

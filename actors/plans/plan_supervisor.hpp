@@ -10,6 +10,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "actors/front/askers.hpp"
 #include "actors/front/read_pool.hpp"
 #include "actors/plans/background_jobs.hpp"
 #include "actors/plans/plan_intake.hpp"
@@ -30,7 +31,7 @@ struct plan_supervisor_state {
   caf::result<v1::ControlPlanResponse> on_control(v1::ControlPlanRequest& request);
   caf::result<v1::AnswerStepResponse> on_answer(const v1::AnswerStepRequest& request);
   /// Hands a whole plan to an intake actor. One of the callbacks is called in this actor, possibly at once.
-  void start_intake(v1::CreatePlanRequest&& request, const std::string& who, plan_origin origin,
+  void start_intake(v1::CreatePlanRequest&& request, const askers& who, plan_origin origin,
                     std::function<void(v1::CreatePlanResponse&&)> on_created,
                     const std::function<void(caf::error)>& on_refused);
   /// Answers whoever still waits for a plan to be taken in: the node ends now.

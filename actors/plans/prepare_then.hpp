@@ -2,7 +2,6 @@
 
 #include <memory>
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "actors/context/cluster_view.hpp"
@@ -26,7 +25,7 @@ caf::result<Response> prepare_then(plan_supervisor_state& state, Request& reques
   admitted->commands.emplace_back();
   if (auto taken = admit(context, *admitted, request.ByteSizeLong()); !taken)
     return refuse(context, state.name, taken.failure());
-  std::string who = askers(state.self, context, request).of();
+  askers who(state.self, context, request);
   auto promise = state.self->template make_response_promise<Response>();
   const auto outcome = std::make_shared<std::optional<decltype(prepare(context, request))>>();
   auto work = [outcome, prepare, node = state.context, asked = std::move(request)] {

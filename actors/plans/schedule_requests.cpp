@@ -352,6 +352,11 @@ caf::result<v1::TriggerScheduleResponse> trigger_schedule(plan_supervisor_state&
     fire.set_is_by_hand(true);
     fire.set_is_backfill(request.to_unix_ms() != 0);
   }
+  // Each part is remembered by itself, so that another try continues where a lost one stopped.
+  for (std::size_t i = 0; who.call() && i < parts.size(); ++i) {
+    parts[i]->call = who.call();
+    if (i > 0) parts[i]->call->mutable_id()->append("/" + std::to_string(i));
+  }
   // The last part holds the ticket, so the request counts until it is answered.
   if (auto admitted = admit(*state.context, *parts.back(), request.ByteSizeLong()); !admitted)
     return refuse(*state.context, state.name, admitted.failure());

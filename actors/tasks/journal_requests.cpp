@@ -29,11 +29,12 @@ void ask_again_later(task_manager_state& state, v1::GetJournalRequest request) {
       caf::make_mailbox_element(self.current_sender(), self.take_current_message_id(), {}, std::move(request)));
 }
 
-/// The command is the request without its caller, whom the command names itself.
+/// The command is the request without its caller, whom the command names itself, and without its call.
 template <class Request>
 void copy_request(const Request& request, Request& command) {
   command = request;
   command.clear_on_behalf_of();
+  command.clear_call_identity();
 }
 
 void take_signal_outcome(const v1::Outcome& outcome, v1::SignalTaskResponse& response) {
@@ -72,6 +73,7 @@ caf::result<v1::SignalTaskResponse> on_signal_by_key(task_manager_state& state, 
   signal.set_allocated_value(request.release_value());
   signal.set_idempotency_key(request.idempotency_key());
   *signal.mutable_on_behalf_of() = request.on_behalf_of();
+  *signal.mutable_call_identity() = request.call_identity();
   return on_signal_task(state, signal);
 }
 

@@ -52,7 +52,10 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::R
   const bool has_pools = !request.spec().resources().empty();
   command.mutable_spec()->Swap(request.mutable_spec());
   command.mutable_running()->Swap(request.mutable_running());
-  if (request.is_executor()) work->session_actor = self->current_sender();
+  if (request.is_executor()) {
+    work->session_actor = self->current_sender();
+    work->call.reset();  // the session belongs to this sender, so an earlier answer is of no use
+  }
   if (request.is_executor() && !work->session_actor) {
     return refuse(*context, name, {errc::invalid_argument, "an executor must register from its actor", "is_executor"});
   }
@@ -67,7 +70,7 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::R
     // Sent before the answer, so that the worker's first heartbeat finds its session.
     const bool lacks_pools = has_pools && outcome.worker().spec().resources().empty();
     const session_opened opened{outcome.worker(), actor, lacks_pools, is_relayed};
-    caf::anon_send(me, session_opened_ptr(std::make_shared<session_opened>(opened)));
+    if (!outcome.is_remembered()) caf::anon_send(me, session_opened_ptr(std::make_shared<session_opened>(opened)));
     return caf::make_message(describe_registration(*shared, std::move(outcome)));
   };
   return delegate_to<v1::RegisterWorkerResponse>(self, writer, std::move(work));
@@ -248,7 +251,8 @@ caf::result<v1::DrainWorkerResponse> worker_registry_state::on_drain(const v1::D
         }
         v1::DrainWorkerResponse response;
         response.set_state(undrain ? v1::WORKER_STATE_ACTIVE : v1::WORKER_STATE_DRAINING);
-        if (const auto found = workers.find(worker); found != workers.end()) {
+        const auto found = workers.find(worker);
+        if (found != workers.end() && !reply->outcomes.front().is_remembered()) {
           found->second.state = response.state();
           v1::DrainNotice notice;
           notice.set_undrain(undrain);
@@ -281,7 +285,7 @@ caf::result<v1::DeregisterWorkerResponse> worker_registry_state::on_deregister(
           promise.deliver(make_error(to_error(outcome.status())));
           return;
         }
-        forget(worker, {});
+        if (!outcome.is_remembered()) forget(worker, {});
         v1::DeregisterWorkerResponse response;
         response.set_tasks_requeued(outcome.count());
         promise.deliver(std::move(response));

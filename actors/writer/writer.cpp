@@ -29,7 +29,9 @@ class write_mark {
 void answer(pending_write& write) {
   auto& promise = write.promise;
   try {
-    if (write.request->respond) {
+    if (write.refusal) {
+      promise.deliver(make_error(*write.refusal));
+    } else if (write.request->respond) {
       promise.deliver(write.request->respond(std::move(write.outcomes)));
     } else {
       promise.deliver(std::make_shared<ledger_reply>(ledger_reply{std::move(write.outcomes)}));

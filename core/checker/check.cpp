@@ -202,6 +202,7 @@ v1::CheckResponse check(const table_reader& tables) {
     check_limits(run);
     check_workers(run);
     check_tokens(run);
+    check_calls(run);
     check_webhooks(run);
     check_files(run);
     check_schedules(run);

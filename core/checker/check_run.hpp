@@ -69,6 +69,7 @@ void check_journals(check_run& run);
 void check_limits(check_run& run);
 void check_workers(check_run& run);
 void check_tokens(check_run& run);
+void check_calls(check_run& run);
 void check_files(check_run& run);
 void check_schedules(check_run& run);
 void check_definitions(check_run& run);

@@ -11,15 +11,6 @@
 namespace hive::core {
 namespace {
 
-/// Keeps the scheme, host and port. Chat services, among others, put a secret into the path.
-void mask_url(v1::Webhook& webhook) {
-  const std::string& url = webhook.url();
-  const std::size_t path = url.find_first_of("/?#", url.find("//") + 2);
-  if (path == std::string::npos || url.substr(path) == "/") return;
-  webhook.set_url(url.substr(0, path) + "/***");
-  webhook.set_is_url_masked(true);
-}
-
 /// Empty if the name or pattern matches a built-in event, or is plainly a user's own.
 std::string warning_about(std::string_view pattern) {
   constexpr std::size_t slips_max = 2;
@@ -40,6 +31,14 @@ std::string warning_about(std::string_view pattern) {
 }
 
 }  // namespace
+
+void mask_url(v1::Webhook& webhook) {
+  const std::string& url = webhook.url();
+  const std::size_t path = url.find_first_of("/?#", url.find("//") + 2);
+  if (path == std::string::npos || url.substr(path) == "/") return;
+  webhook.set_url(url.substr(0, path) + "/***");
+  webhook.set_is_url_masked(true);
+}
 
 std::span<const std::string_view> built_in_event_names() {
   static constexpr auto names = std::to_array<std::string_view>({"task.created",

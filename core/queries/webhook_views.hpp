@@ -14,6 +14,9 @@ namespace hive::core {
 /// "active", "failing" or "paused".
 std::string webhook_state(const v1::Webhook& webhook);
 
+/// Keeps the scheme, host and port of its URL. Chat services, among others, put a secret into the path.
+void mask_url(v1::Webhook& webhook);
+
 /// Adds a summary of every webhook.
 void add_webhooks(const table_reader& tables, v1::StatusResponse& status);
 

@@ -7,6 +7,7 @@
 #include "core/admission/lingering.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/bulk/bulk_changes.hpp"
+#include "core/calls/remembered_calls.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/journal/journal.hpp"
 #include "core/machine/row_budget.hpp"
@@ -197,7 +198,7 @@ void fire(context& on, const due_timer& timer) {
     case timer_kind::family_turn:
       break;  // nothing arms them yet
     case timer_kind::call_expiry:
-      break;
+      return on_call_timer(on);
     case timer_kind::recovery:
       return on_recovery_timer(on, task_id{id}, timer.value);
     case timer_kind::array_gather:

@@ -66,6 +66,7 @@ TEST_CASE("every operation has an HTTP route, or a reason to have none") {
                                                    {"OpenBackup", "hivectl backup"},
                                                    {"ReadBackup", "hivectl backup"},
                                                    {"CloseBackup", "hivectl backup"},
+                                                   {"CloseCall", "the API sends it for its clients"},
                                                    {"PeerHello", "between nodes only"}};
   for (const auto& one : schema::operations()) {
     INFO(one.name);
@@ -91,5 +92,23 @@ TEST_CASE("every operation says what it is, who may, and what it is about") {
       INFO(name);
       CHECK(fields.FindFieldByName(name) != nullptr);
     }
+  }
+}
+
+// python/tests/test_late_copies.py tries each operation that has the field.
+TEST_CASE("every change has a call identity, or a reason why a late copy of it does no harm") {
+  const std::map<std::string, std::string> reasons{
+      {"ReportTasks", "a report names its attempt"},       {"Heartbeat", "it only keeps a worker alive"},
+      {"WantPieces", "pieces are named by their content"}, {"PutPiece", "pieces are named by their content"},
+      {"AddTree", "trees are named by their content"},     {"CheckFiles", "it records what the store has now"},
+      {"CloseCall", "the first answer to a call stays"}};
+  // These do not pass through the ledger, so no client may repeat them.
+  const std::set<std::string> never_repeated{"ChangeCluster", "TestWebhook"};
+  for (const auto& one : schema::operations()) {
+    INFO(one.name);
+    const bool is_exempt = reasons.contains(one.name) || never_repeated.contains(one.name);
+    const bool has_identity = one.request->FindFieldByName("call_identity") != nullptr;
+    CHECK(has_identity == (one.rules.kind() == v1::Operation::CHANGE && !is_exempt));
+    if (never_repeated.contains(one.name)) CHECK_FALSE(one.rules.is_repeatable());
   }
 }

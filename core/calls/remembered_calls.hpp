@@ -1,0 +1,14 @@
+#pragma once
+
+#include "core/machine/machine_state.hpp"
+
+/// Internal to core: keeps the answers to calls for a while (core/records/call_rows.hpp).
+namespace hive::core {
+
+/// Keeps the first answer: a second one for the same id is a replay. Forgets the oldest calls beyond the limits.
+v1::Outcome apply_remember_call(context& on, const v1::RememberCall& command);
+
+/// Timer call_expiry: forgets the calls that are older than call_retention_ms, within the command's budget.
+void on_call_timer(context& on);
+
+}  // namespace hive::core

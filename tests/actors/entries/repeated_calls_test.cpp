@@ -1,0 +1,73 @@
+// What the ledger stores of a call, and what it does with a try whose answer it may have forgotten.
+#include "actors/entries/repeated_calls.hpp"
+
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "base/call_id.hpp"
+#include "core/records/call_rows.hpp"
+#include "tests/actors/fixture.hpp"
+
+namespace hive {
+namespace {
+
+struct repeated_call_fixture : test::node_fixture {
+  repeated_call_fixture() { start(); }
+
+  template <class Request>
+  static Request as_try(const std::string& id, Request request, std::int64_t sent_unix_ms = 0) {
+    request.mutable_call_identity()->set_id(id);
+    request.mutable_call_identity()->set_sent_unix_ms(sent_unix_ms);
+    return request;
+  }
+  result<v1::PauseQueueResponse> pause(const std::string& id, std::int64_t sent_unix_ms) {
+    v1::PauseQueueRequest request;
+    request.set_name("payments");
+    return ask<v1::PauseQueueResponse>(tasks(), as_try(id, request, sent_unix_ms));
+  }
+  [[nodiscard]] std::uint64_t remembered() { return core::read_call_totals(*store.read()).count(); }
+};
+
+TEST_CASE_METHOD(repeated_call_fixture, "a create with keys stores nothing of its call") {
+  v1::CreateTasksRequest request;
+  request.add_specs()->set_type("noop");
+  request.mutable_specs(0)->set_idempotency_key("once");
+  REQUIRE(is_ok(ask<v1::CreateTasksResponse>(tasks(), as_try("keyed", request))->items(0).status()));
+  CHECK(remembered() == 0);
+
+  request.mutable_specs(0)->clear_idempotency_key();
+  const auto first = ask<v1::CreateTasksResponse>(tasks(), as_try("keyless", request));
+  const auto again = ask<v1::CreateTasksResponse>(tasks(), as_try("keyless", request));
+  CHECK(first->items(0).task_id() == again->items(0).task_id());
+  CHECK(remembered() == 1);
+}
+
+TEST_CASE_METHOD(repeated_call_fixture, "a try is refused if its call may have been forgotten") {
+  const std::int64_t sent_unix_ms = now_unix_ms();
+  REQUIRE(pause("early", sent_unix_ms));
+  coordinator.clock().advance_time(std::chrono::milliseconds{core::call_retention_ms});
+  advance(std::chrono::seconds{2});
+  REQUIRE(remembered() == 0);
+
+  const auto late = pause("early", sent_unix_ms);
+  REQUIRE_FALSE(late);
+  CHECK(late.failure().code == errc::unavailable);
+  CHECK(late.failure().field == call_id_header);
+  CHECK(pause("slow", sent_unix_ms + 1));
+}
+
+TEST_CASE("an answer that cannot be replicated is left out, but its call is remembered") {
+  pending_write write{std::make_shared<ledger_request>(), {}};
+  write.request->commands.emplace_back().mutable_pause_queue();
+  write.request->call.emplace().set_id("call");
+  const auto [warning, earlier_bytes, kept] = GENERATE(table<std::string, std::uint64_t, int>(
+      {{"small", 0, 1}, {std::string(core::call_answer_bytes_max, 'w'), 0, 0}, {"\xFF", 0, 0}, {"small", 1 << 30, 0}}));
+  write.outcomes.emplace_back().set_warning(warning);
+  std::uint64_t answer_bytes = earlier_bytes;
+  const v1::CallRecord record = remember_answer(write, answer_bytes).value_or(v1::Command{}).remember_call().record();
+  CHECK(record.had_effect());
+  CHECK(record.outcomes_size() == kept);
+}
+
+}  // namespace
+}  // namespace hive
