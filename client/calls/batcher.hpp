@@ -161,6 +161,7 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
     call.may_repeat = Policy::may_repeat;
     call.needs_barrier = owner.is_linearizable() && is_read<request>();
     call.deadline = one.deadline;
+    owner.identify(one.body, Policy::may_repeat);
     call.content = caf::make_message(std::move(one.body));
     call.was_answer_lost = std::make_shared<std::atomic<bool>>(false);
     // The message is shared, not copied: refused items are read back from it.

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/call_id.hpp"
 #include "client/calls/call_batchers.hpp"
+#include "client/calls/call_identity.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/types.hpp"
 
@@ -41,6 +43,18 @@ bool is_interruption(errc code) { return code == errc::unavailable || code == er
 
 milliseconds retry_pause(std::uint32_t tries) {
   return std::min(retry_pause_min * (1 << std::min(tries, 6U)), retry_pause_max);
+}
+
+/// An older node would keep the unknown field, and could store it or hash it with an idempotency key.
+bool knows_calls(const link_session& session) { return session.hello.log_unix_ms() != 0; }
+
+/// The call of an HTTP client, whose other tries may have gone to other nodes.
+bool is_forwarded(const v1::CallIdentity& identity) { return identity.request_hash() != 0; }
+
+/// Whether the refusal depends on the state of the cluster, and is the last word on the call.
+bool is_final_refusal(const error& refusal, const v1::CallIdentity& identity) {
+  if (refusal.code == errc::permission_denied || refusal.field == call_id_header) return false;
+  return refusal.field != "upload_id" || !is_forwarded(identity);  // that upload starts again, with the same id
 }
 
 result<void> check_settings(const config::client_config& settings) {
@@ -112,6 +126,16 @@ std::function<void()> channel::later(const call_ptr& one, void (channel::*contin
   };
 }
 
+error channel::after_closing(error refusal, const result<v1::CloseCallResponse>& closing) {
+  if (closing && closing->had_effect()) refusal.message += " (an earlier try of this call had taken effect)";
+  // Any other failure says that the cluster cannot remember calls: it is not upgraded yet, or its storage is full.
+  if (closing || !(is_interruption(closing.failure().code) || is_refused_for_now(closing.failure()))) return refusal;
+  return {errc::unavailable,
+          "the request was refused (" + refusal.message +
+              "), but an earlier try may still take effect: " + closing.failure().message,
+          {}};
+}
+
 error channel::expired(const call& one) const {
   if (one.last.code != errc::none && one.last.code != errc::deadline_exceeded) {
     error failure = one.last;
@@ -125,14 +149,58 @@ error channel::expired(const call& one) const {
 
 void channel::attempt(const call_ptr& one) {
   if (steady_clock::now() >= one->deadline) return finish(one, expired(*one));
+  if (one->is_abandoned && one->is_abandoned())
+    return finish(one, error{errc::unavailable, "the caller has closed its connection", {}});
   const link_session_ptr session = link_->current();
   if (!session) return park(one);
   if (is_release_1_0(session->hello) && uses_newer_fields(one->content)) return finish(one, node_is_too_old());
+  identify_try(*one, *session);
   ++one->tries;
   if (one->needs_barrier)
     send_behind_barrier(one, session);
   else
     send(one, session);
+}
+
+void channel::identify(google::protobuf::Message& request, repeat may_repeat) const {
+  const v1::CallIdentity* const given = find_call_identity(request);
+  if (given == nullptr || !given->id().empty() || may_repeat == repeat::never) return;
+  v1::CallIdentity identity;
+  identity.set_id(new_call_id());
+  identity.set_sent_unix_ms(link_->log_time().now_unix_ms());
+  if (identity.sent_unix_ms() != 0) set_call_identity(request, identity);  // else the node may be too old for it
+}
+
+void channel::identify_try(call& one, const link_session& session) const {
+  const auto* const request = view_message(one.content);
+  const v1::CallIdentity* const carried = request == nullptr ? nullptr : find_call_identity(*request);
+  if (carried == nullptr) return;
+  v1::CallIdentity& identity = one.identity;
+  if (one.tries == 0) identity = *carried;
+  if (identity.id().empty() && one.may_repeat == repeat::never) return;
+  if (identity.id().empty()) identity.set_id(new_call_id());
+  if (identity.sent_unix_ms() == 0) identity.set_sent_unix_ms(link_->log_time().now_unix_ms());
+  const v1::CallIdentity& wanted = knows_calls(session) ? identity : v1::CallIdentity::default_instance();
+  if (carried->id() != wanted.id() || carried->sent_unix_ms() != wanted.sent_unix_ms())
+    set_call_identity(edit_message(one.content), wanted);
+}
+
+void channel::finish_refused(const call_ptr& one, const error& refusal) {
+  const bool may_have_copy = !one->identity.id().empty() && (one->has_unanswered_try || is_forwarded(one->identity));
+  if (!may_have_copy || !is_final_refusal(refusal, one->identity)) return finish(one, refusal);
+  // A front actor may have refused it without the ledger, which would then know nothing of the call. The call
+  // continues as this request, so that it keeps its place among those in flight.
+  auto closing = std::make_unique<v1::CloseCallRequest>();
+  *closing->mutable_call() = std::exchange(one->identity, {});
+  *closing->mutable_refusal() = to_status(refusal);
+  one->content = pack_message(std::move(closing));
+  one->to = front::task_manager;
+  one->may_repeat = repeat::always;
+  one->was_answer_lost = nullptr;
+  one->done = [refusal, done = std::move(one->done)](result<caf::message> reply) {
+    done(after_closing(refusal, extract<v1::CloseCallResponse>(std::move(reply))));
+  };
+  attempt(one);
 }
 
 steady_time channel::try_deadline(const call& one) const {
@@ -239,14 +307,20 @@ void channel::on_failure(const call_ptr& one, std::uint64_t generation, const er
   }
   // The node answers, but its file store does not. Transfers retry by themselves, and say why they wait.
   if (failure.field == "files.store") return finish(one, failure);
+  if (failure.code == errc::unavailable && failure.field == call_id_header) {
+    // The try was too old. Only the origin of a call knows that it is still waiting, and may send a newer one.
+    if (is_forwarded(one->identity)) return finish(one, failure);
+    one->identity.clear_sent_unix_ms();
+  }
   const bool is_refused = is_refused_for_now(failure);
-  if (!is_refused && !is_interruption(failure.code)) return finish(one, failure);
+  if (!is_refused && !is_interruption(failure.code)) return finish_refused(one, failure);
   if (!is_refused && one->may_repeat == repeat::never) {
     return finish(one, error{errc::unavailable,
                              "the request was sent, but the response was lost (" + failure.message +
                                  "): it may or may not have taken effect, so it was not retried",
                              {}});
   }
+  if (!is_refused) one->has_unanswered_try = true;
   if (!is_refused && one->was_answer_lost) *one->was_answer_lost = true;
   one->last = failure;
   const auto now = steady_clock::now();

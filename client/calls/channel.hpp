@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
@@ -12,6 +13,7 @@
 #include <caf/make_message.hpp>
 
 #include "client/network/link.hpp"
+#include "hive/v1/call.pb.h"
 #include "wire/messages/any_message.hpp"
 #include "wire/schema/operations.hpp"
 
@@ -40,7 +42,8 @@ inline bool is_refused_for_now(const error& failure) {
 
 /// Calls of one client with its settings: waits for the link, repeats within the total timeout what may be
 /// repeated, and keeps at most inflight_max calls on their way. Batched kinds go through their batchers. What a node
-/// refuses with not_leader has not been done: it is repeated once the link has found the leader. Thread-safe.
+/// refuses with not_leader has not been done: it is repeated once the link has found the leader. All tries of a
+/// change carry one CallIdentity, so that none of them takes effect after the call has been answered. Thread-safe.
 class channel : public link_observer, public std::enable_shared_from_this<channel> {
  public:
   using message_callback = std::function<void(result<caf::message>)>;
@@ -57,7 +60,11 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
     message_callback done;
     /// If given: set once an answer was lost, so that an earlier try may have been carried out.
     std::shared_ptr<std::atomic<bool>> was_answer_lost;
+    /// If given, and true before a try: nobody waits for the answer any more, so the call ends.
+    std::function<bool()> is_abandoned;
     // Kept by the channel:
+    v1::CallIdentity identity;
+    bool has_unanswered_try = false;
     std::uint32_t tries = 0;
     error last{errc::none, {}, {}};
   };
@@ -72,6 +79,10 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
   ~channel() override;
 
   void start(call request);
+
+  /// Gives a change that may be repeated its identity, unless it has one. start() does that too, but must copy a
+  /// message that its caller still shares.
+  void identify(google::protobuf::Message& request, repeat may_repeat) const;
 
   template <class Response, class Request>
   void start(front to, Request request, repeat may_repeat, std::function<void(result<Response>)> done,
@@ -97,6 +108,9 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
     return std::move(reply->get_mutable_as<Response>(0));
   }
 
+  /// What the caller of a refused call is told, given the answer to the CloseCallRequest for it.
+  static error after_closing(error refusal, const result<v1::CloseCallResponse>& closing);
+
   [[nodiscard]] steady_time total_deadline() const;
   [[nodiscard]] bool is_linearizable() const { return is_linearizable_; }
   [[nodiscard]] const config::client_config& settings() const { return settings_; }
@@ -110,6 +124,10 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
 
  private:
   void attempt(const call_ptr& one);
+  /// Puts the call's identity into its message, or takes it out for a node that does not know the field.
+  void identify_try(call& one, const link_session& session) const;
+  /// Ends a call that the node has refused, after making sure that no other try of it can still succeed.
+  void finish_refused(const call_ptr& one, const error& refusal);
   /// First the barrier, then the call at the same node over the same connection; anew if the link moves in between.
   void send_behind_barrier(const call_ptr& one, const link_session_ptr& session);
   void send(const call_ptr& one, const link_session_ptr& session);

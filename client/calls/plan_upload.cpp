@@ -52,6 +52,7 @@ class plan_upload : public std::enable_shared_from_this<plan_upload> {
     if (request.steps().empty() && next_step_ < plan_.size()) add_piece(request, plan_.step(next_step_));
     const bool is_last = next_step_ == plan_.size();
     request.set_is_last(is_last);
+    if (is_last && head_.has_call_identity()) *request.mutable_call_identity() = head_.call_identity();
     ++part_;
     // The node takes a part that it has already as done, so each part may be repeated.
     owner->start<v1::UploadPlanPartResponse>(

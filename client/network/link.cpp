@@ -329,6 +329,7 @@ std::optional<v1::Leadership> link::await_news(const link_session& greeted, cons
     auto reply = ask(greeted.node, caf::make_message(v1::PingRequest{}), hasty_timeout);
     if (!reply || !reply->match_elements<v1::PingResponse>()) return {};
     const auto& pong = reply->get_as<v1::PingResponse>(0);
+    log_time_.note(pong.log_unix_ms());
     const auto& now = pong.leadership();
     if (now.is_leader() || (!now.endpoint().empty() && now.endpoint() != named)) return now;
     named = now.endpoint();
@@ -360,6 +361,7 @@ result<std::shared_ptr<link_session>> link::connect_and_greet(const endpoint_sea
   session->hello = reply->get_as<v1::HelloResponse>(0);
   session->directory = reply->get_as<node_directory>(1);
   session->node = *node;
+  log_time_.note(session->hello.log_unix_ms());
   const auto& front = session->directory;
   if (session->hello.protocol_version() != protocol_version || !front.task_manager || !front.worker_registry ||
       !front.dispatcher || !front.plan_supervisor || !front.event_bus || !front.cluster_manager)
@@ -467,17 +469,19 @@ std::pair<error, std::optional<v1::Leadership>> link::watch(const link_session& 
     // On its own callback, so that a lost connection is noticed while the ping is on its way.
     v1::PingRequest ping;
     ping.set_nonce(nonce);
-    requester_.request(
-        session.node, caf::make_message(std::move(ping)), std::chrono::steady_clock::now() + ping_timeout,
-        [this, generation = session.generation](result<caf::message> reply) {
-          std::lock_guard lock(mutex_);
-          if (!session_ || session_->generation != generation) return;
-          if (!reply)
-            lost_ = error{errc::unavailable, "the node is not responding", {}};
-          else if (reply->match_elements<v1::PingResponse>() && reply->get_as<v1::PingResponse>(0).has_leadership())
-            told_ = reply->get_as<v1::PingResponse>(0).leadership();
-          changed_.notify_all();
-        });
+    requester_.request(session.node, caf::make_message(std::move(ping)),
+                       std::chrono::steady_clock::now() + ping_timeout,
+                       [this, generation = session.generation](result<caf::message> reply) {
+                         std::lock_guard lock(mutex_);
+                         if (!session_ || session_->generation != generation) return;
+                         if (!reply) lost_ = error{errc::unavailable, "the node is not responding", {}};
+                         if (reply && reply->match_elements<v1::PingResponse>()) {
+                           const auto& pong = reply->get_as<v1::PingResponse>(0);
+                           log_time_.note(pong.log_unix_ms());
+                           if (pong.has_leadership()) told_ = pong.leadership();
+                         }
+                         changed_.notify_all();
+                       });
   }
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/network/endpoint_search.hpp"
+#include "client/network/log_time_estimate.hpp"
 #include "client/network/requester.hpp"
 #include "config/config.hpp"
 #include "wire/gate/relay/tunnel.hpp"
@@ -87,6 +88,7 @@ class link {
   void observe(std::weak_ptr<link_observer> observer);
   /// nullptr: not connected.
   [[nodiscard]] link_session_ptr current() const;
+  [[nodiscard]] const log_time_estimate& log_time() const { return log_time_; }
   /// Why it is not connected. is_refused: trying again will not help (another protocol version).
   struct trouble {
     error why{errc::none, {}, {}};
@@ -156,6 +158,7 @@ class link {
   std::optional<v1::Leadership> told_;  // by the node of the session, not looked at yet
   trouble trouble_;
   std::vector<std::weak_ptr<link_observer>> observers_;
+  log_time_estimate log_time_;
   std::uint64_t generation_ = 0;
   int socket_ = -1;  // a duplicate: BASP owns the other one
   bool stopping_ = false;

@@ -121,6 +121,21 @@ caf::behavior make_front(caf::stateful_actor<front_state>* self, const script_pt
         promise.deliver(std::move(response));
         return promise;
       },
+      [self, script](const v1::PauseQueueRequest& request) -> caf::result<v1::PauseQueueResponse> {
+        std::lock_guard lock(script->mutex);
+        script->pause_tries.push_back(request.call_identity());
+        if (script->pause_tries.size() > script->pause_answers.size()) return v1::PauseQueueResponse{};
+        const error& answer = script->pause_answers[script->pause_tries.size() - 1];
+        if (answer.code != errc::none) return make_error(answer);
+        auto promise = self->make_response_promise<v1::PauseQueueResponse>();
+        script->held.push_back([promise] {});
+        return promise;
+      },
+      [script](const v1::CloseCallRequest& request) {
+        std::lock_guard lock(script->mutex);
+        script->closed_calls.push_back(request);
+        return v1::CloseCallResponse{};
+      },
       [script](const v1::GetTasksRequest& request) {
         std::lock_guard lock(script->mutex);
         script->reads += request.task_ids_size();
@@ -255,6 +270,7 @@ node_actor::behavior_type make_node(node_actor::pointer, const caf::actor& front
           std::lock_guard lock(script->mutex);
           ++script->hellos;
           response.set_version(script->version);
+          response.set_log_unix_ms(script->log_unix_ms);
           script->changed.notify_all();
           *response.mutable_leadership() = script->leadership;
         }

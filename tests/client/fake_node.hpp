@@ -50,6 +50,12 @@ struct node_script {
   std::map<std::string, std::uint64_t> tasks;  // by idempotency key
   std::vector<std::function<void()>> held;
 
+  // tries to pause a queue
+  std::int64_t log_unix_ms = 0;      // in the hello; 0: the node knows no calls
+  std::vector<error> pause_answers;  // one for each try, which is never answered if that has no code; then success
+  std::vector<v1::CallIdentity> pause_tries;
+  std::vector<v1::CloseCallRequest> closed_calls;
+
   // one task that is driven by hand
   v1::TaskStatus driven;
   int updates_to_swallow = 0;  // carried out, but never answered

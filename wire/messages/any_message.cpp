@@ -23,13 +23,20 @@ caf::message pack_message(std::unique_ptr<Message> message) {
   return caf::message{caf::message::data_ptr{std::move(elements)}};
 }
 
-std::unique_ptr<Message> unpack_message(caf::message content) {
+const Message* view_message(const caf::message& content) {
   if (content.size() != 1 || content.type(0).second == nullptr) return nullptr;
   if (!wire_types().contains(*content.type(0).second)) return nullptr;
   // Generated types have a single chain of base classes, so the object begins with its Message.
-  auto* const packed = static_cast<Message*>(content.get_mutable(0));
-  std::unique_ptr<Message> taken(packed->New());
-  packed->GetReflection()->Swap(packed, taken.get());
+  return static_cast<const Message*>(content.at(0));
+}
+
+Message& edit_message(caf::message& content) { return *static_cast<Message*>(content.get_mutable(0)); }
+
+std::unique_ptr<Message> unpack_message(caf::message content) {
+  if (view_message(content) == nullptr) return nullptr;
+  Message& packed = edit_message(content);
+  std::unique_ptr<Message> taken(packed.New());
+  packed.GetReflection()->Swap(&packed, taken.get());
   return taken;
 }
 
