@@ -146,6 +146,7 @@ class answering final : public exchange, public std::enable_shared_from_this<ans
     answer(std::move(refusal));
   }
   void on_gone(std::function<void()> callback) override { buffer_->on_gone(std::move(callback)); }
+  [[nodiscard]] bool is_gone() const override { return buffer_->is_gone(); }
   std::optional<uid_t> owner() override {
     const auto at = session_.lock();
     return at ? at->owner() : std::nullopt;
@@ -238,6 +239,30 @@ bool session::may_send_body() {
 void session::handle() {
   if (!stream_.socket().is_open()) return;  // the request had been read when the session was closed
   expect_nothing();
+  const auto method = parser_->get().method();
+  may_change_ = method != wire::verb::get && method != wire::verb::head;
+  if (may_change_ && stream_.is_ended()) return probe_client(clock::now());
+  pass_on();
+}
+
+void session::probe_client(clock::time_point since) {
+  // Every response begins like this, so it can be sent before the response is known.
+  constexpr std::string_view response_start = "HTTP/1.";
+  const auto waited = clock::now() - since;
+  const auto found = stream_.probe(response_start);
+  if (found == transport::peer::gone || waited > core_.limits.header) return close();
+  if (found == transport::peer::listening) {
+    if (!current_) pass_on();
+    return;
+  }
+  const auto timer = std::make_shared<asio::steady_timer>(core_.io, std::chrono::milliseconds{1} + waited / 4);
+  timer->async_wait([timer, weak = weak_from_this(), number = number_, since](const error_code& problem) {
+    const auto self = weak.lock();
+    if (!problem && self && self->number_ == number && !(self->current_ && self->is_begun_)) self->probe_client(since);
+  });
+}
+
+void session::pass_on() {
   auto message = parser_->release();
   is_kept_ = message.keep_alive();
   const exchange_ptr answered_by = begin_exchange();

@@ -360,6 +360,10 @@ class session : public std::enable_shared_from_this<session> {
   /// Asked before the server waits for a body. If not the client has its answer.
   bool may_send_body();
   void handle();
+  /// For a change whose client has ended its side of the connection. Closes the session if the client has given up.
+  /// If it still reads, as `nc` does, the request goes on.
+  void probe_client(clock::time_point since);
+  void pass_on();
 
   /// A client may end the connection while its answer is being made. What it sends meanwhile is the next request,
   /// which stays where it is.
@@ -385,7 +389,9 @@ class session : public std::enable_shared_from_this<session> {
   void on_end_of_input() {
     if (current_->is_watched()) return close();
     is_next_here_ = true;
-    if (!is_begun_) expect_within(core_.limits.header);
+    if (is_begun_) return;
+    expect_within(core_.limits.header);
+    if (may_change_) probe_client(clock::now());
   }
 
   /// A value may be what somebody else has said. RFC 9110: what would end its line becomes a space.
@@ -480,10 +486,11 @@ class session : public std::enable_shared_from_this<session> {
   bool has_skipped_line_ = false;
   bool is_kept_ = false;
   bool is_head_ = false;
-  bool is_old_ = false;     // HTTP/1.0
-  bool is_agreed_ = false;  // the TLS handshake is done
-  bool is_misled_ = false;  // speaks no TLS where it must
-  bool is_late_ = false;    // the time for its request is over
+  bool may_change_ = false;  // the method is neither GET nor HEAD
+  bool is_old_ = false;      // HTTP/1.0
+  bool is_agreed_ = false;   // the TLS handshake is done
+  bool is_misled_ = false;   // speaks no TLS where it must
+  bool is_late_ = false;     // the time for its request is over
   std::optional<std::optional<uid_t>> owner_;
   result<std::optional<gate::identity>> certificate_ = std::optional<gate::identity>{};
 };

@@ -47,6 +47,11 @@ void stream_buffer::on_gone(std::function<void()> callback) {
   callback();
 }
 
+bool stream_buffer::is_gone() const {
+  const std::lock_guard lock(mutex_);
+  return is_gone_;
+}
+
 bool stream_buffer::is_watched() const {
   const std::lock_guard lock(mutex_);
   return callback_ != nullptr;

@@ -78,6 +78,7 @@ class stream_buffer {
   [[nodiscard]] bool is_watched() const;
   /// The client left before the response ended.
   void set_gone();
+  [[nodiscard]] bool is_gone() const;
   /// The response has ended: drops the pieces and the callback.
   void close();
 

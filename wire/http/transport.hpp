@@ -1,19 +1,24 @@
 // Of server.cpp alone: Boost's templates take long to compile.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/compose.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/beast/core/bind_handler.hpp>
 #include <boost/beast/core/buffer_traits.hpp>
 #include <boost/beast/core/error.hpp>
 #include <cerrno>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <utility>
 
+#include <linux/sockios.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "wire/gate/streams/tls_stream.hpp"
@@ -66,6 +71,12 @@ class transport {
 
   template <class Buffers, class Handler>
   void async_write_some(const Buffers& from, Handler&& done) {
+    if (sent_ahead_ > 0) {
+      const std::size_t skipped = std::min(sent_ahead_, boost::asio::buffer_size(from));
+      sent_ahead_ -= skipped;
+      return boost::asio::post(get_executor(),
+                               boost::beast::bind_front_handler(std::forward<Handler>(done), error_code{}, skipped));
+    }
     if (!tls_) return socket_.async_write_some(from, std::forward<Handler>(done));
     move_bytes([this, from] { return write_record(from); }, tcp::socket::wait_write, std::forward<Handler>(done));
   }
@@ -86,6 +97,25 @@ class transport {
   bool is_ended() {
     pollfd one{socket_.native_handle(), POLLRDHUP, 0};
     return ::poll(&one, 1, 0) > 0;
+  }
+
+  enum class peer : std::uint8_t { unknown, listening, gone };
+  /// Whether a peer that sends no more has closed its socket, or only shut down its sending side. TCP tells that only
+  /// by what becomes of data: the first peer resets the connection, the second acknowledges. So this sends `next`
+  /// ahead, which must be how the next write begins. Call it again while the result is `unknown`.
+  peer probe(std::string_view next) {
+    int unacknowledged = 0;
+    ::ioctl(socket_.native_handle(), SIOCOUTQ, &unacknowledged);  // before the poll, since a reset may clear it
+    pollfd one{socket_.native_handle(), 0, 0};
+    if (!socket_.is_open() || ::poll(&one, 1, 0) > 0) return peer::gone;
+    if (unacknowledged > 0) return peer::unknown;
+    if (sent_ahead_ > 0) return peer::listening;
+    // The send buffer is empty, so a few bytes fit.
+    const bool is_sent = tls_ ? write_record(boost::asio::buffer(next)).bytes == next.size()
+                              : ::send(socket_.native_handle(), next.data(), next.size(),
+                                       MSG_DONTWAIT | MSG_NOSIGNAL) == static_cast<ssize_t>(next.size());
+    sent_ahead_ = next.size();
+    return is_sent ? peer::unknown : peer::gone;
   }
 
   /// Nothing more is written; false if the connection is gone.
@@ -143,6 +173,7 @@ class transport {
 
   tcp::socket socket_;
   std::optional<stream> tls_;
+  std::size_t sent_ahead_ = 0;  // by probe(): the next write skips so many bytes
 };
 
 }  // namespace hive::http
