@@ -7,6 +7,8 @@
 
 #include <google/protobuf/descriptor.h>
 
+#include "base/call_id.hpp"
+#include "client/calls/call_identity.hpp"
 #include "hive/v1/status.pb.h"
 #include "http_api/openapi/comments.hpp"
 #include "http_api/openapi/field_rules.hpp"
@@ -60,6 +62,15 @@ void add_common_parameters(const schema::operation& what, bool has_body, json& l
   if (has_body && subject.FindFieldByName("idempotency_key") != nullptr)
     list.push_back(
         describe_parameter("Idempotency-Key", "header", text, "Requests with the same key take effect only once"));
+  if (takes_call_identity(*what.request)) {
+    const json id{{"type", "string"},
+                  {"pattern", "^[A-Za-z0-9_-]*$"},
+                  {"minLength", call_id_bytes_min},
+                  {"maxLength", call_id_bytes_max}};
+    list.push_back(describe_parameter(call_id_header, "header", id,
+                                      "A random id that all tries of one call share. Only one of them takes effect, "
+                                      "and the others get its response"));
+  }
   if (subject.FindFieldByName("expected_revision") != nullptr)
     list.push_back(
         describe_parameter("If-Match", "header", text, "An ETag. Apply the change only if the resource is unchanged"));

@@ -6,7 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/ids.hpp"
+#include "client/calls/call_identity.hpp"
 #include "hive/v1/webhook.pb.h"
+#include "http_api/requests/call_header.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
 #include "http_api/requests/plan_file_body.hpp"
@@ -146,6 +148,13 @@ void api::call(const schema::operation& what, api_call asked) const {
   if (!request) return refuse_call(asked.exchange, what, request.failure());
   set_asker(*request->message, asked.who.subject());
   hide_secrets(*request->message, asked.who.roles);
+  auto identity = read_call_identity(what, asked);
+  if (!identity) return refuse(asked.exchange, identity.failure());
+  if (!identity->id().empty()) {
+    identity->set_sent_unix_ms(node_->connection().log_time().now_unix_ms());
+    set_call_identity(*request->message, *identity);
+  }
+  request->is_abandoned = [exchange = asked.exchange] { return exchange->is_gone(); };
   const auto& asked_node = what.rules.kind() == v1::Operation::NODE ? own_ : node_;
   response_callback done = [&what, pool = pool_, exchange = asked.exchange, is_list = request->is_list,
                             known = std::string(asked.request.header("If-None-Match"))](result<message_ptr> response) {
@@ -181,6 +190,8 @@ void api::find_worker(const schema::operation& what, api_call asked) const {
       [weak = weak_from_this(), &what, kept](const result<v1::GetWorkerResponse>& found) {
         const auto self = weak.lock();
         if (!self) return;  // the gateway has ended
+        if (!found && found.failure().code == errc::not_found)
+          return refuse_every_try(*self->node_, what, *kept, found.failure());
         if (!found) return refuse(kept->exchange, found.failure());
         *find_worker_name(*kept) = to_string(worker_id{found->worker().id()});
         self->call_again(what, std::move(*kept));

@@ -71,12 +71,14 @@ void send(const std::shared_ptr<channel>& owner, channel::call one, bool has_ite
 }  // namespace
 
 void call_operation(const std::shared_ptr<channel>& owner, const schema::operation& what, message_ptr request,
-                    std::chrono::milliseconds timeout, response_callback done) {
+                    std::chrono::milliseconds timeout, response_callback done, std::function<bool()> is_abandoned) {
   if (auto checked = check_texts(*request); !checked) return done(checked.failure());
   channel::call one;
   one.to = front_of(what.service);
-  one.content = pack_message(std::move(request));
   one.may_repeat = what.rules.is_repeatable() ? repeat::always : repeat::never;
+  owner->identify(*request, one.may_repeat);
+  one.content = pack_message(std::move(request));
+  one.is_abandoned = std::move(is_abandoned);
   one.needs_barrier = what.rules.kind() == v1::Operation::READ && owner->is_linearizable();
   one.deadline = timeout.count() > 0 ? std::chrono::steady_clock::now() + timeout : owner->total_deadline();
   // What is not sent again, or would only be begun anew, has all the time there is.

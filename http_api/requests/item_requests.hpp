@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -31,8 +32,9 @@ std::string_view body_of(const http::request& request);
 
 struct operation_request {
   message_ptr message;
-  bool is_list = false;                // the body was a list: the answer tells of each item
-  std::unique_ptr<packed_plan> steps;  // of a plan, whose message has none
+  bool is_list = false;                     // the body was a list: the answer tells of each item
+  std::unique_ptr<packed_plan> steps;       // of a plan, whose message has none
+  std::function<bool()> is_abandoned = {};  // as in channel::call
 };
 
 /// The request message from path, query and body. invalid_argument names the field.

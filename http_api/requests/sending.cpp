@@ -1,9 +1,11 @@
 #include "http_api/requests/sending.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "client/calls/call_identity.hpp"
 #include "client/calls/plan_upload.hpp"
 #include "client/calls/text_rules.hpp"
 #include "client/network/runtime.hpp"
@@ -19,11 +21,26 @@ using std::chrono::milliseconds;
 constexpr std::size_t part_bytes_max = 1'000'000;
 constexpr std::size_t item_overhead_bytes = 8;
 
+/// The idempotency key of an item that has none. Each try of the client's call gets the same one, at any node.
+std::string key_for(const v1::CallIdentity& call, int item) {
+  return call.id().empty() ? unique_key() : "call/" + call.id() + "/" + std::to_string(item);
+}
+
 /// A repeated request must create once.
 void set_keys(v1::CreateTasksRequest& request) {
-  for (auto& spec : *request.mutable_specs()) {
-    if (spec.idempotency_key().empty()) spec.set_idempotency_key(unique_key());
+  for (int i = 0; i < request.specs_size(); ++i) {
+    if (request.specs(i).idempotency_key().empty())
+      request.mutable_specs(i)->set_idempotency_key(key_for(request.call_identity(), i));
   }
+}
+
+/// The node remembers each part of a batch as a call of its own.
+void name_part(Message& part, int first_item) {
+  const v1::CallIdentity* const whole = find_call_identity(part);
+  if (first_item == 0 || whole == nullptr || whole->id().empty()) return;
+  v1::CallIdentity identity = *whole;
+  identity.mutable_id()->append("/" + std::to_string(first_item));
+  set_call_identity(part, identity);
 }
 
 /// The same connection with another total timeout.
@@ -40,7 +57,7 @@ void create_plan(const std::shared_ptr<channel>& owner, v1::CreatePlanRequest he
   if (!through) return done(through.failure());
   plan.head() = std::move(*head.mutable_document());
   head.clear_document();
-  if (head.idempotency_key().empty()) head.set_idempotency_key(unique_key());
+  if (head.idempotency_key().empty()) head.set_idempotency_key(key_for(head.call_identity(), 0));
   upload_plan(*through, std::move(head), std::move(plan),
               [through, done = std::move(done)](result<v1::CreatePlanResponse> reply) {
                 if (!reply) return done(reply.failure());
@@ -67,6 +84,7 @@ class split_batch : public std::enable_shared_from_this<split_batch> {
     const auto& reflection = *items_->GetReflection();
     message_ptr part(head_->New());
     part->CopyFrom(*head_);
+    name_part(*part, sent_);
     for (std::size_t bytes = 0; sent_ < item_count(); ++sent_) {
       Message& item = *reflection.MutableRepeatedMessage(items_.get(), &list_, sent_);
       const bool is_first = bytes == 0;
@@ -173,7 +191,8 @@ void send_request(const std::shared_ptr<channel>& node, const schema::operation&
     return create_plan(node, std::move(*plan), std::move(*request.steps), timeout, std::move(done));
   if (auto* const create = dynamic_cast<v1::CreateTasksRequest*>(request.message.get())) set_keys(*create);
   if (!request.is_list || request.message->ByteSizeLong() <= part_bytes_max)
-    return call_operation(node, what, std::move(request.message), timeout, std::move(done));
+    return call_operation(node, what, std::move(request.message), timeout, std::move(done),
+                          std::move(request.is_abandoned));
   std::make_shared<split_batch>(node, what, std::move(request.message), timeout, std::move(done))->send_next();
 }
 
