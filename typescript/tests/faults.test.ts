@@ -17,10 +17,11 @@ const logger = { warn() {} };
 const echo = task("echo", (value: number) => value);
 
 /** Forwards requests to a node, but loses the first response to each POST of a path. */
-async function lossyProxy(node: Server): Promise<string> {
+async function lossyProxy(node: Server, callIds: unknown[] = []): Promise<string> {
   const lost = new Set<string>();
   const proxy = createServer(async (request, response) => {
     const { method, url = "" } = request;
+    callIds.push(request.headers["hive-call-id"]);
     const body = (await text(request)) || undefined;
     const answer = await fetch(node.url + url, { method, body }).catch(() => undefined);
     const isLost = method === "POST" && !lost.has(url) && lost.add(url);
@@ -31,6 +32,15 @@ async function lossyProxy(node: Server): Promise<string> {
   onTestFinished(() => void proxy.close().closeAllConnections());
   return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
 }
+
+test("all tries of a change carry one call id, and the next call has another", async () => {
+  const callIds: unknown[] = [];
+  const client = new Client({ url: await lossyProxy(await ownNode(), callIds), token: "", logger });
+  await client.pauseQueue("payments");
+  await client.pauseQueue("payments");
+  expect(callIds).toEqual([expect.stringMatching(/^[\w-]{16,64}$/), callIds[0], expect.any(String)]);
+  expect(callIds[2]).not.toBe(callIds[0]);
+});
 
 test("after a lost response a create is repeated once, and an unsafe call is not", async () => {
   const node = await ownNode();

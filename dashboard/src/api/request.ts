@@ -24,11 +24,16 @@ export const setToken = (token: string) => {
   else sessionStorage.setItem(tokenKey, token);
 };
 
+/** Not `crypto.randomUUID`, which a page lacks unless it comes from localhost or over TLS. */
+const newCallId = () => crypto.getRandomValues(new Uint32Array(4)).reduce((id, word) => id + word.toString(16).padStart(8, "0"), "");
+
 /** A response whose status is good. */
 export async function send(method: string, path: string, options: { body?: unknown; headers?: Record<string, string>; signal?: AbortSignal } = {}): Promise<Response> {
   const headers: Record<string, string> = { ...options.headers };
   const token = readToken();
   if (token) headers.Authorization = `Bearer ${token}`;
+  // A browser sends a request again by itself if its connection breaks.
+  if (method !== "GET") headers["Hive-Call-Id"] = newCallId();
   let response: Response;
   try {
     response = await fetch("api/v1" + path, {

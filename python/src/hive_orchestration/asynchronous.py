@@ -13,7 +13,7 @@ from .credentials import Credentials
 from .errors import HiveError, UnavailableError
 from .event_models import Event
 from .event_stream import SILENCE_SECONDS, EventParser
-from .exchange import Reply, Request, Steps, reply_or_error
+from .exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
 
@@ -63,7 +63,7 @@ class AsyncConnections:
                 await asyncio.sleep(0)
         while True:
             try:
-                return await self.send_to(tries.url, request, tries.seconds())
+                return await self.send_to(tries.url, tries.request, tries.seconds())
             except HiveError as failure:
                 await asyncio.sleep(tries.pause_after(failure))
 
@@ -73,9 +73,10 @@ class AsyncConnections:
         target = URL(url + request.path, encoded=True)
         limit = aiohttp.ClientTimeout(total=timeout)
         credentials = self._settings.credentials.current()
+        shown = _shown(credentials, **({CALL_ID_HEADER: request.call_id} if request.call_id else {}))
         try:
             async with session.request(
-                request.method, target, data=request.body, timeout=limit, allow_redirects=False, **_shown(credentials)
+                request.method, target, data=request.body, timeout=limit, allow_redirects=False, **shown
             ) as response:
                 outcome = reply_or_error(response.status, response.headers, await response.read())
         except aiohttp.ClientConnectorCertificateError as failure:

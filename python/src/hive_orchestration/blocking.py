@@ -12,7 +12,7 @@ from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 from .credentials import Credentials
 from .errors import HiveError, UnavailableError
 from .event_stream import SILENCE_SECONDS, EventConnection
-from .exchange import Reply, Request, Steps, reply_or_error
+from .exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .http_connection import HttpConnection
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
@@ -57,7 +57,7 @@ class BlockingConnections:
         tries = Tries(self._nodes, request, self._settings.timeout)
         while True:
             try:
-                return self.send_to(tries.url, request, tries.seconds())
+                return self.send_to(tries.url, tries.request, tries.seconds())
             except HiveError as failure:
                 time.sleep(tries.pause_after(failure))
 
@@ -151,6 +151,8 @@ class BlockingConnections:
 def _text(url: str, request: Request, credentials: Credentials, more_headers: str = "") -> bytes:
     """Head and body as one, so that they travel together."""
     body = request.body or b""
+    if request.call_id:
+        more_headers += f"{CALL_ID_HEADER}: {request.call_id}\r\n"
     host, slash, prefix = url.partition("://")[2].partition("/")
     head = (
         f"{request.method} {slash}{prefix}{request.path} HTTP/1.1\r\nhost: {host}\r\n"

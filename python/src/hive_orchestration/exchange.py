@@ -13,6 +13,7 @@ from .errors import HiveError, InternalError, InvalidArgumentError, error_of
 from .files.references import Referable
 
 API = "/api/v1"
+CALL_ID_HEADER = "hive-call-id"
 
 T = TypeVar("T")
 
@@ -41,6 +42,8 @@ class Request:
     """Seconds for which the node may hold its answer back, on top of the usual time."""
     ends_at: float = math.inf
     """When the caller waits no longer, by ``time.monotonic()``, however long the client would try."""
+    call_id: str = ""
+    """Shared by all tries of a change, so that the node carries out only one of them."""
 
 
 @dataclass(frozen=True)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import dataclasses
 import logging
+import os
 import time
 from typing import Sequence
 
@@ -62,11 +64,14 @@ class Nodes:
 
 
 class Tries:
-    """The tries of one request within ``timeout`` seconds, and within the time of its caller."""
+    """The tries of one request within ``timeout`` seconds, and within the time of its caller. Each sends
+    ``self.request``, which has a call id if it is a change that may be repeated."""
 
     def __init__(self, nodes: Nodes, request: Request, timeout: float) -> None:
+        if request.is_repeatable and request.method != "GET":
+            request = dataclasses.replace(request, call_id=os.urandom(16).hex())
         self._nodes = nodes
-        self._request = request
+        self.request = request
         self._timeout = timeout + request.wait
         self._ends_at = min(time.monotonic() + self._timeout, request.ends_at + _LATE_SECONDS)
         self._failures = 0
@@ -77,7 +82,7 @@ class Tries:
     def seconds(self) -> float:
         """How long this try may take: never 0, and not all that is left if another node could be asked instead."""
         left = max(self._ends_at - time.monotonic(), 0.001)
-        return min(left, _TRY_TIMEOUT + self._request.wait) if self._request.is_repeatable else left
+        return min(left, _TRY_TIMEOUT + self.request.wait) if self.request.is_repeatable else left
 
     def pause_after(self, failure: HiveError) -> float:
         """Chooses the node for the next try and returns the seconds to wait before it.
@@ -96,7 +101,7 @@ class Tries:
         pause = min(_PAUSE_FIRST * 2.0 ** min(rounds - 1, 10), _PAUSE_MAX) if rounds else 0.0
         pause = max(pause, failure.retry_after)
         if time.monotonic() + pause >= self._ends_at:
-            if self._ends_at > self._request.ends_at:
+            if self._ends_at > self.request.ends_at:
                 raise DeadlineExceededError(f"not finished within the timeout: {failure}") from failure
             failure.next_step = failure.next_step or f"tried for {self._timeout:g} s; is a node running at HIVE_URL?"
             raise failure
@@ -111,4 +116,4 @@ class Tries:
         if isinstance(failure, (NotReachedError, NotLeaderError, ResourceExhaustedError)):
             return True  # nothing was done
         self._has_lost_answer = True
-        return self._request.is_repeatable and isinstance(failure, UnavailableError)
+        return self.request.is_repeatable and isinstance(failure, UnavailableError)

@@ -1,4 +1,5 @@
 // Requests to a cluster: which node gets them, and when they are repeated.
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startTimer } from "../duration.js";
 import { errorOf, HiveError, hasCode, invalid, type Refusal } from "../errors.js";
@@ -29,6 +30,8 @@ export interface Request extends RequestOptions {
   method: string;
   /** Below `/api/v1`. */
   path: string;
+  /** Shared by all tries of a change, so that the node carries out only one of them. */
+  callId?: string;
 }
 
 /** The request has not left this process. */
@@ -173,8 +176,9 @@ export class Connection {
     return jsonOf(await this.bytes({ method, path, ...options }));
   }
 
-  async bytes(request: Request): Promise<Buffer> {
-    const { waitMs = 0, isRepeatable = request.method === "GET" } = request;
+  async bytes(asked: Request): Promise<Buffer> {
+    const { waitMs = 0, isRepeatable = asked.method === "GET" } = asked;
+    const request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
     const body = this.#bodyOf(request);
     const endsAt = performance.now() + this.settings.timeoutMs + waitMs;
     let warnsAt = performance.now() + WARN_AFTER_MS + waitMs;
@@ -255,6 +259,7 @@ export class Connection {
     const headers: Record<string, string> = { accept };
     const token = this.#token();
     if (token) headers.authorization = `Bearer ${token}`;
+    if (request.callId) headers["hive-call-id"] = request.callId;
     if (body !== undefined)
       headers["content-type"] = `application/${typeof body === "string" ? "json" : "octet-stream"}`;
     const address = `${url}/api/v1${request.path}${queryText(request.query)}`;
