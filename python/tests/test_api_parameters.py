@@ -6,6 +6,7 @@ from contextlib import closing
 from api_document import API, Connection
 from api_files import do_files
 from journal_session import Session, entry_key
+from late_copy_scenarios import SCENARIOS
 from raw_http import event_stream, port_of
 from webhook_receiver import Receiver
 
@@ -396,6 +397,12 @@ def try_timeouts(trial, api):
         trial.prove(operation.name, "timeout")
 
 
+def try_call_ids(trial):
+    """test_late_copies.py shows the effect of the header on each of these operations."""
+    for operation in SCENARIOS:
+        trial.prove(operation, "Hive-Call-Id")
+
+
 def test_every_documented_parameter_has_an_effect():
     settings = ["--set", "webhooks.allow_private_addresses=true", "--set", "workers.grace_ms=120000"]
     with closing(Receiver()) as receiver, Server(settings) as server, closing(Connection(server.url)) as api:
@@ -408,6 +415,7 @@ def test_every_documented_parameter_has_an_effect():
         try_workers(trial)
         try_events(trial)
         try_conditions(trial)
+        try_call_ids(trial)
         try_waits(trial)
         try_journals(trial, api)
         trial.proven |= do_files(api)

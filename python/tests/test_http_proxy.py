@@ -104,3 +104,9 @@ def test_a_node_with_a_public_url_still_refuses_other_hosts():
         hosts = ("localhost", "HIVE.example:443", "other.example")
         statuses = [request(port_of(node.url), "GET", "/api/v1/whoami", None, {"Host": one}).status for one in hosts]
         assert statuses == [200, 200, 403]
+
+
+def test_the_call_id_reaches_the_node(proxy):
+    headers = {"Hive-Call-Id": "0123456789abcdef"}
+    assert proxy.request("POST", "/api/v1/queues/mail/pause", {}, headers).status == 200
+    assert proxy.request("POST", "/api/v1/queues/mail/resume", {}, headers).status == 409

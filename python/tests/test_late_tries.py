@@ -1,0 +1,108 @@
+"""Tries that a client has given up on, held back by a proxy or by a frozen follower."""
+
+import asyncio
+import os
+import signal
+import socket
+import uuid
+from contextlib import closing, contextmanager
+
+import pytest
+from cluster import Cluster
+from lossy_proxy import LossyProxy
+from raw_http import RawConnection, ask, port_of
+from waiting_for import eventually
+
+from hive_orchestration import Client
+
+
+def is_paused(node, name):
+    return next(
+        one["queue"]["is_paused"]
+        for one in ask(node, "GET", "/queues").json()["queues"]
+        if one["queue"]["name"] == name
+    )
+
+
+def resume_text(queue, call_id=""):
+    header = f"Hive-Call-Id: {call_id}\r\n" if call_id else ""
+    return f"POST /api/v1/queues/{queue}/resume HTTP/1.1\r\nHost: localhost\r\n{header}Content-Length: 0\r\n\r\n"
+
+
+@contextmanager
+def frozen(node):
+    process = node._process
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+    try:
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
+
+
+async def resume_in_a_loop(client):
+    await client.resume_queue("payments")
+
+
+@pytest.mark.parametrize(
+    "resume",
+    [lambda client: client.resume_queue("payments"), lambda client: asyncio.run(resume_in_a_loop(client))],
+    ids=["blocking", "async"],
+)
+def test_the_first_try_of_the_client_changes_nothing_after_its_call_has_returned(hive_server, resume):
+    hive_server.client.pause_queue("payments")
+    with LossyProxy(hive_server.url) as proxy, closing(Client(proxy.url, token="")) as client:
+        proxy.lose_answers(1)
+        resume(client)
+        tries = proxy.heard.decode()
+    first_try = tries[: len(tries) // 2]
+    assert tries == first_try * 2
+
+    hive_server.client.pause_queue("payments")
+    with RawConnection(port_of(hive_server.url), first_try) as late:
+        assert " 200 " in late.read_through("\r\n")
+    assert is_paused(hive_server, "payments")
+
+
+def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even_after_a_failover():
+    with Cluster() as cluster:
+        leader = cluster.leader()
+        follower, other = (node for node in cluster.nodes if node is not leader)
+        eventually(lambda: ask(leader, "GET", "/cluster").json()["rules_level"] >= 21, "the level is raised")
+        call_id = str(uuid.uuid4())
+        for queue in ("repeated", "abandoned", "half-closed"):
+            follower.client.pause_queue(queue)
+
+        with frozen(follower):
+            # The follower cannot see that this client has given up, as in a partition.
+            repeated = RawConnection(port_of(follower.url), resume_text("repeated", call_id))
+            with RawConnection(port_of(leader.url), resume_text("repeated", call_id)) as second_try:
+                assert " 200 " in second_try.read_through("\r\n")
+            leader.client.pause_queue("repeated")
+            # A client that knows no call ids gives up, and another one only ends its sending side.
+            RawConnection(port_of(follower.url), resume_text("abandoned")).socket.close()
+            half_closed = RawConnection(port_of(follower.url), resume_text("half-closed"))
+            half_closed.socket.shutdown(socket.SHUT_WR)
+            leader.kill()
+
+        with repeated, half_closed:
+            assert repeated.read_through("\r\n") == "HTTP/1.1 200 OK\r\n"
+            assert half_closed.read_through("\r\n") == "HTTP/1.1 200 OK\r\n"
+        assert [is_paused(other, queue) for queue in ("repeated", "abandoned", "half-closed")] == [True, True, False]
+
+
+def test_a_follower_without_a_leader_drops_a_request_when_its_client_leaves():
+    with Cluster() as cluster:
+        leader = cluster.leader()
+        follower, other = (node for node in cluster.nodes if node is not leader)
+        for queue in ("abandoned", "awaited"):
+            follower.client.pause_queue(queue)
+        leader.kill()
+        other.kill()
+        with RawConnection(port_of(follower.url), resume_text("abandoned")):
+            awaited = RawConnection(port_of(follower.url), resume_text("awaited"))
+            ask(follower, "GET", "/whoami")  # the node has read both requests
+        other.start()
+        with awaited:
+            assert " 200 " in awaited.read_through("\r\n")
+        assert [is_paused(follower, queue) for queue in ("abandoned", "awaited")] == [True, False]
