@@ -21,6 +21,7 @@ class status_exchange final : public http::exchange {
   void end() override {}
   void cut_off(http::answer) override {}
   void on_gone(std::function<void()>) override {}
+  [[nodiscard]] bool is_gone() const override { return false; }
   bool is_local() override { return true; }
   std::optional<uid_t> owner() override { return std::nullopt; }
   result<std::optional<gate::identity>> certificate() override { return std::optional<gate::identity>{}; }
