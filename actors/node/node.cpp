@@ -6,6 +6,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "core/checker/check.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/restore_hold.hpp"
 #include "core/queries/webhook_views.hpp"
 #include "core/records/file_rows.hpp"
 #include "metrics/activity.hpp"
@@ -77,6 +78,7 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   v1::StatusResponse status = core::summarize(*snapshot);
   core::add_limits(*snapshot, context.usage->report(), status);
   core::add_webhooks(*snapshot, status);
+  status.set_is_paused(core::is_paused_by_restore(*snapshot));
   if (snapshot->get(core::table::meta, core::file_ledger_key)) {
     *status.mutable_files() = core::read_file_ledger(*snapshot).totals();
     status.mutable_files()->set_bytes_max(context.file_bytes_max);

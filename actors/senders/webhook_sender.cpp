@@ -9,6 +9,7 @@
 #include "actors/front/front_actor.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/restore_hold.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive {
@@ -59,6 +60,7 @@ void webhook_sender_state::on_tick() {
   self->delayed_send(self, look_interval, caf::tick_atom::value);  // first: whatever is thrown here
   if (!context->poster || !leadership_of(*context).is_leader()) return;
   const auto tables = context->store->read();
+  if (core::is_paused_by_restore(*tables)) return;
   const std::int64_t now = log_now_unix_ms(*context);
   const auto webhooks = read_webhooks(*tables);
   if (looked_at.size() > webhooks.size()) {  // one was deleted

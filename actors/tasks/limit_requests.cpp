@@ -4,6 +4,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/tasks/change_one.hpp"
 #include "actors/tasks/task_manager.hpp"
+#include "core/records/limit_table.hpp"
 
 namespace hive {
 namespace {
@@ -94,6 +95,8 @@ caf::result<v1::DeleteQueueResponse> task_manager_state::on_delete_queue(const v
 }
 
 caf::result<v1::CreateHoldResponse> task_manager_state::on_create_hold(const v1::CreateHoldRequest& request) {
+  if (request.name() == core::restore_hold)
+    return refuse(*context, name, {errc::invalid_argument, "only hivectl restore --paused creates this hold", "name"});
   return hold_tasks<v1::CreateHoldResponse>(*this, request, true);
 }
 

@@ -8,6 +8,7 @@
 #include "actors/context/firing_weight.hpp"
 #include "actors/front/front_actor.hpp"
 #include "core/cron/firings.hpp"
+#include "core/queries/restore_hold.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/keys.hpp"
 
@@ -91,6 +92,7 @@ void scheduler_state::fire_due() {
   const auto tables = context->store->read();
   const std::int64_t now_unix_ms = log_now_unix_ms(*context);
   auto request = std::make_shared<ledger_request>();
+  if (core::is_paused_by_restore(*tables)) return propose(std::move(request));  // looks again after a pause
   std::size_t weight = 0;
   for (const std::uint64_t id : find_due(*tables, now_unix_ms)) {
     const auto schedule = core::views::read_record<v1::Schedule>(*tables, core::table::schedule, core::key{}.u64(id));

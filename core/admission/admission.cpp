@@ -329,12 +329,12 @@ void change_total(context& on, const std::string& limit, bool has_total) {
   if (total != nullptr) stand_plans_at_keys(on.state, on.tables);
 }
 
-void pause_type(context& on, const std::string& type, bool is_paused) {
+void pause_held_types(context& on, std::string_view type) {
   signature_table& signatures = on.state.signatures;
   for (std::uint32_t id = 1; id <= signatures.size(); ++id) {
     const entry& one = signatures.at(id);
-    if (one.has_limits() || one.record.type() != type) continue;
-    signatures.change(id).is_paused = is_paused;
+    if (one.has_limits() || (!type.empty() && one.record.type() != type)) continue;
+    signatures.change(id).is_paused = signatures.limits().hold_of_type(one.record.type()) != nullptr;
     look_for_room(on.state, signatures.change(id));
   }
 }

@@ -50,8 +50,8 @@ void reconsider(context& on, limited_key& key);
 /// The limit has got a total for all its keys, or has none any more.
 void change_total(context& on, const std::string& limit, bool has_total);
 
-/// Nothing of this type starts, or it does again.
-void pause_type(context& on, const std::string& type, bool is_paused);
+/// Call when a hold of this type has begun or ended; an empty type stands for all.
+void pause_held_types(context& on, std::string_view type);
 
 /// A hold of a type or a label has begun or ended: what is held waits for no turn of its key of fairness, which gets
 /// nothing for that later.

@@ -38,9 +38,8 @@ v1::Outcome hold_queue(context& on, const v1::HoldTasks& command, std::string_vi
 /// Whoever it keeps, or has kept, may not start, or may again.
 void close_or_open(context& on, const hold_name& what) {
   limit_table& limits = on.state.signatures.limits();
-  const bool is_held = limits.hold(what.text) != nullptr;
   look_at_holds(on);
-  if (what.kind == hold_kind::type) return pause_type(on, std::string{what.subject}, is_held);
+  if (what.kind == hold_kind::type) return pause_held_types(on, what.subject);
   limited_key* const known = limits.find(hold_row(what.text));
   if (known == nullptr) return;
   known->bounds = limits.bounds_of_row(known->row);
@@ -58,7 +57,9 @@ std::vector<std::string> label_holds_of(const context& on, const v1::TaskSpec& s
 }  // namespace
 
 v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command) {
-  const auto what = parse_hold_name(command.name(), on.state.limits);
+  const auto what = on.has_level_21() && command.name() == restore_hold
+                        ? result<hold_name>{hold_name{hold_kind::type, restore_hold, {}}}
+                        : parse_hold_name(command.name(), on.state.limits);
   if (!what) return refuse(what.failure());
   if (what->kind == hold_kind::queue) return hold_queue(on, command, what->subject);
   if (auto checked = check_text(command.message(), on.state.limits.reason_text_bytes_max, "message"); !checked)
@@ -129,7 +130,7 @@ bool stop_at_holds(context& on, task_id id, v1::TaskStatus& status) {
 
 const v1::Hold* find_hold(const context& on, task_id id, const std::string& type) {
   const limit_table& limits = on.state.signatures.limits();
-  const v1::Hold* hold = limits.hold(type_hold(type));
+  const v1::Hold* hold = limits.hold_of_type(type);
   if (hold != nullptr || !limits.has_label_holds()) return hold;
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
   for (const std::string& name : label_holds_of(on, spec)) {
@@ -150,7 +151,8 @@ std::optional<std::int64_t> waits_since(const context& on, const v1::TaskStatus&
     if (hold != nullptr) since = std::max(since, hold->released_unix_ms());
     return hold != nullptr && hold->released_unix_ms() == 0;
   };
-  if (is_held("queue:" + queue) || is_held(type_hold(asked.type()))) return std::nullopt;
+  if (is_held("queue:" + queue) || is_held(type_hold(asked.type())) || is_held(std::string{restore_hold}))
+    return std::nullopt;
   const std::vector<std::string> names = label_holds_of(on, spec);
   return std::any_of(names.begin(), names.end(), is_held) ? std::nullopt : std::optional{since};
 }

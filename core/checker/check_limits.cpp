@@ -18,7 +18,7 @@ bool is_held(const check_run& run, const std::string& hold) {
 
 /// People hold its type or a label, so that it takes no part in sharing a queue.
 bool is_kept(const check_run& run, const v1::Signature& one) {
-  return is_held(run, type_hold(one.type())) ||
+  return is_held(run, type_hold(one.type())) || is_held(run, std::string{restore_hold}) ||
          std::any_of(one.holds().begin(), one.holds().end(), [&](const auto& hold) { return is_held(run, hold); });
 }
 

@@ -261,7 +261,7 @@ std::optional<ready_head> signature_table::entry::find_head() const {
 }
 
 bool signature_table::entry::find_hold(const limit_table& limits) const {
-  return limits.hold(type_hold(record.type())) != nullptr ||
+  return limits.hold_of_type(record.type()) != nullptr ||
          std::any_of(record.holds().begin(), record.holds().end(),
                      [&](const std::string& name) { return limits.hold(name) != nullptr; });
 }
@@ -424,7 +424,7 @@ void signature_table::put(v1::Signature record, std::string canonical, counter_t
   added.record = std::move(record);
   if (!added.has_limits()) {
     ++without_limits_;
-    added.is_paused = limits_.hold(type_hold(added.record.type())) != nullptr;
+    added.is_paused = limits_.hold_of_type(added.record.type()) != nullptr;
   }
   if (added.fair != nullptr) added.is_kept = added.find_hold(limits_);
   std::string limit;

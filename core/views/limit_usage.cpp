@@ -155,7 +155,8 @@ bool limit_usage::has_room(const ask& one, bool is_exempt, bool is_waking) const
 
 std::uint64_t limit_usage::take_room(const v1::Signature& signature, std::uint64_t count) {
   const auto is_held = [this](const std::string& name) { return settings_.hold(name) != nullptr; };
-  if (is_held(type_hold(signature.type())) || std::any_of(signature.holds().begin(), signature.holds().end(), is_held))
+  if (settings_.hold_of_type(signature.type()) != nullptr ||
+      std::any_of(signature.holds().begin(), signature.holds().end(), is_held))
     return 0;
   const std::vector<ask> asks = asks_of(signature, /*is_plan=*/false);
   for (const ask& one : asks) {
@@ -242,6 +243,7 @@ std::vector<obstacle> limit_usage::obstacles(const v1::Signature& signature, con
                      {"Held since " + format_time(hold->created_unix_ms()) + by +
                       ". Release them with hivectl hold release " + name + "."}});
   };
+  look_for_hold(std::string{restore_hold}, "All tasks");
   look_for_hold(type_hold(signature.type()), "Tasks of type \"" + signature.type() + "\"");
   for (const auto& label : spec.labels())
     look_for_hold(label_hold(label), "Tasks with the label " + label.key() + "=" + label.value());

@@ -72,6 +72,7 @@ int show_status(session& context) {
   context.out.print_fields(
       {{"node", connection->endpoint() + "  hived " + status->version() + "  " + status->role()},
        {"up", format_duration_ms(status->uptime_ms())},
+       {"paused", status->is_paused() ? "nothing starts until you run hivectl hold release restore" : ""},
        {"workers", std::to_string(status->workers_active()) + " active, " + std::to_string(status->workers_draining()) +
                        " draining, " + std::to_string(status->workers_lost()) + " lost"},
        {"slots", is_follower

@@ -61,6 +61,26 @@ TEST_CASE("a held type starts nothing, with and without limits, and others go on
   hive.check_tables();
 }
 
+TEST_CASE("the hold of a paused restore keeps every type, and leaves other holds as they are") {
+  hold_fixture hive;
+  REQUIRE(is_ok(hive.set("api", 5).status()));
+  const auto limited = hive.created(limit_fixture::asking({"api"}));
+  hive.created(limit_fixture::spec("report"));
+  REQUIRE(is_ok(hive.hold("type:analysis").status()));
+  REQUIRE(is_ok(hive.hold("type:report").status()));
+  REQUIRE(is_ok(hive.hold("restore").status()));
+  REQUIRE(is_ok(hive.hold("type:analysis", false).status()));
+  const auto later = hive.created();
+  CHECK(hive.rules.startable() == 0);
+  CHECK(hive.lease_count() == 0);
+  CHECK(to_error(hive.update(limited, v1::TASK_STATE_RUNNING).status()).code == errc::failed_precondition);
+  CHECK(hive.explain(limited) == "All tasks are held: broken.");
+  hive.check_tables();
+  REQUIRE(is_ok(hive.hold("restore", false).status()));
+  CHECK(hive.leased(hive.worker, 10) == std::vector<std::uint64_t>{limited, later});
+  hive.check_tables();
+}
+
 TEST_CASE("tasks with a held label wait at the hold, hold up no others, and start with its release") {
   hold_fixture hive;
   REQUIRE(is_ok(hive.set("api", 1).status()));
@@ -100,7 +120,7 @@ TEST_CASE("a held array starts no more items, and goes on where it was") {
 }
 
 TEST_CASE("a queue timeout counts anew from the release of what held the task") {
-  for (const std::string name : {"type:analysis", "label:team=web", "queue:default"}) {
+  for (const std::string name : {"type:analysis", "label:team=web", "queue:default", "restore"}) {
     CAPTURE(name);
     hold_fixture hive;
     auto wanted = hold_fixture::of_team("web");
