@@ -61,38 +61,50 @@ caf::result<v1::PeerHelloResponse, caf::strong_actor_ptr> cluster_manager_state:
   return caf::delegated<v1::PeerHelloResponse, caf::strong_actor_ptr>{};
 }
 
-caf::result<v1::OpenBackupResponse> cluster_manager_state::on_open_backup() {
+caf::result<v1::OpenBackupResponse> cluster_manager_state::on_open_backup(bool with_files) {
   auto answer = self->make_response_promise<v1::OpenBackupResponse>();
   if (!member) {
-    copy_state(answer);
+    copy_state(answer, with_files);
     return answer;
   }
   when_answered(
       self, self->request(member, caf::infinite, v1::ReadBarrierRequest{}),
-      [this, answer](const v1::ReadBarrierResponse&) { copy_state(answer); },
+      [this, answer, with_files](const v1::ReadBarrierResponse&) { copy_state(answer, with_files); },
       [answer](caf::error& failure) mutable { answer.deliver(std::move(failure)); });
   return answer;
 }
 
-void cluster_manager_state::copy_state(caf::typed_response_promise<v1::OpenBackupResponse> answer) {
+void cluster_manager_state::copy_state(caf::typed_response_promise<v1::OpenBackupResponse> answer, bool with_files) {
   when_answered(
-      self, self->request(copies, caf::infinite, open_copy{}),
-      [answer](const copy_info& made) mutable {
+      self, self->request(copies, caf::infinite, open_copy{with_files}),
+      [answer, with_files](const copy_info& made) mutable {
         v1::OpenBackupResponse response;
         response.set_backup_id(made.id);
         response.set_bytes(made.bytes);
+        if (with_files) response.set_pieces(made.pieces);
+        if (with_files) response.set_piece_bytes(made.piece_bytes);
         answer.deliver(std::move(response));
       },
       [answer](caf::error& failure) mutable { answer.deliver(std::move(failure)); });
 }
 
-caf::result<v1::ReadBackupResponse> cluster_manager_state::on_read_backup(const v1::ReadBackupRequest& request) {
+caf::result<v1::ReadBackupResponse> cluster_manager_state::on_read_backup(v1::ReadBackupRequest& request) {
+  if (request.has_piece()) {
+    // Reading a byte of the copy keeps it open.
+    when_answered(
+        self, self->request(copies, caf::infinite, read_copy{request.backup_id(), 0, 1}), [](const copy_bytes&) {},
+        [](const caf::error&) {});
+    files->take(*self, request);
+    return caf::delegated<v1::ReadBackupResponse>{};
+  }
+  const read_copy wanted{request.backup_id(), request.offset(), request.bytes_max(), request.lists_pieces()};
   auto answer = self->make_response_promise<v1::ReadBackupResponse>();
   when_answered(
-      self, self->request(copies, caf::infinite, read_copy{request.backup_id(), request.offset(), request.bytes_max()}),
+      self, self->request(copies, caf::infinite, wanted),
       [answer](copy_bytes& piece) mutable {
         v1::ReadBackupResponse response;
         response.set_data(std::move(piece.data));
+        response.mutable_pieces()->Add(piece.pieces.begin(), piece.pieces.end());
         answer.deliver(std::move(response));
       },
       [answer](caf::error& failure) mutable { answer.deliver(std::move(failure)); });
@@ -152,8 +164,9 @@ cluster_manager_service::behavior_type cluster_manager(
       guarded(self, [&state](const v1::ClusterStatusRequest&) { return state.on_status(); }),
       guarded(self, [&state](const v1::ChangeClusterRequest& request) { return state.on_change(request); }),
       guarded(self, [&state](const v1::ReadBarrierRequest&) { return state.on_barrier(); }),
-      guarded(self, [&state](const v1::OpenBackupRequest&) { return state.on_open_backup(); }),
-      guarded(self, [&state](const v1::ReadBackupRequest& request) { return state.on_read_backup(request); }),
+      guarded(self,
+              [&state](const v1::OpenBackupRequest& request) { return state.on_open_backup(request.with_files()); }),
+      guarded(self, [&state](v1::ReadBackupRequest& request) { return state.on_read_backup(request); }),
       guarded(self, [&state](const v1::CloseBackupRequest& request) { return state.on_close_backup(request); }),
       guarded(self, [&state](const v1::CreateTokenRequest& request) { return state.on_create_token(request); }),
       guarded(self,

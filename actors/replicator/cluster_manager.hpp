@@ -20,12 +20,12 @@ struct cluster_manager_state {
   caf::result<v1::ReadBarrierResponse> on_barrier();
   caf::result<v1::PeerHelloResponse, caf::strong_actor_ptr> on_peer_hello(const v1::PeerHelloRequest& request);
   /// In a cluster behind a read barrier: the copy must hold what was acknowledged anywhere.
-  caf::result<v1::OpenBackupResponse> on_open_backup();
-  caf::result<v1::ReadBackupResponse> on_read_backup(const v1::ReadBackupRequest& request);
+  caf::result<v1::OpenBackupResponse> on_open_backup(bool with_files);
+  caf::result<v1::ReadBackupResponse> on_read_backup(v1::ReadBackupRequest& request);
   caf::result<v1::CloseBackupResponse> on_close_backup(const v1::CloseBackupRequest& request);
   caf::result<v1::CreateTokenResponse> on_create_token(const v1::CreateTokenRequest& request);
   caf::result<v1::RevokeTokenResponse> on_revoke_token(const v1::RevokeTokenRequest& request);
-  void copy_state(caf::typed_response_promise<v1::OpenBackupResponse> answer);
+  void copy_state(caf::typed_response_promise<v1::OpenBackupResponse> answer, bool with_files);
 
   pointer self = nullptr;
   service_context_ptr context;

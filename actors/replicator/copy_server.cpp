@@ -13,8 +13,21 @@
 
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "core/queries/backup_pieces.hpp"
 
 namespace hive {
+
+/// Keeps the node from removing pieces from the file store while it lives.
+class removal_pause {
+ public:
+  explicit removal_pause(service_context_ptr context) : context_(std::move(context)) { ++context_->backups_with_files; }
+  ~removal_pause() { --context_->backups_with_files; }
+  removal_pause(const removal_pause&) = delete;
+  removal_pause& operator=(const removal_pause&) = delete;
+
+ private:
+  service_context_ptr context_;
+};
 
 /// A finished copy; its folder goes with it. Reading needs no lock: the file never changes.
 class copy_file {
@@ -56,6 +69,10 @@ class copy_file {
     return data;
   }
 
+  /// Of a copy with files; set before the copy is shared.
+  std::vector<v1::BackupPiece> pieces;
+  std::unique_ptr<removal_pause> pause;
+
  private:
   explicit copy_file(std::filesystem::path folder) : folder_(std::move(folder)) {}
 
@@ -68,6 +85,7 @@ namespace {
 
 struct make_copy {
   std::filesystem::path folder;
+  bool with_files = false;
 };
 using copy_file_ptr = std::shared_ptr<copy_file>;
 
@@ -81,13 +99,14 @@ namespace hive {
 namespace {
 
 constexpr const char* log_component = "persistence";
+constexpr std::size_t listed_pieces_max = 1'000;
 constexpr auto tick_interval = std::chrono::seconds(10);
 /// What a copy must leave of the disk: the store itself grows meanwhile.
 constexpr std::uint64_t disk_reserve_bytes = 64ULL << 20;
 
 using copier_actor = caf::typed_actor<caf::replies_to<make_copy>::with<copy_file_ptr>>;
 
-result<copy_file_ptr> copy_store(const service_context& context, const std::filesystem::path& folder) {
+result<void> copy_store(const service_context& context, const std::filesystem::path& folder) {
   if (context.is_stopping) return node_is_stopping();
   std::error_code unknown;
   const std::filesystem::path disk = context.config.node.data_dir;
@@ -107,14 +126,39 @@ result<copy_file_ptr> copy_store(const service_context& context, const std::file
     if (why.code == errc::resource_exhausted) why.field = "storage";
     return why;
   }
-  return copy_file::open(folder);
+  return {};
+}
+
+result<std::vector<v1::BackupPiece>> list_pieces_of_copy(const service_context& context,
+                                                         const std::filesystem::path& folder) {
+  persistence::store_options options;
+  options.folder = folder;
+  options.map_bytes_max = context.store->figures().map_bytes;
+  const auto copy = persistence::store::open(options);
+  if (!copy) return copy.failure();
+  auto pieces = core::list_backup_pieces(*(*copy)->read());
+  if (auto closed = (*copy)->close(); !closed) return closed.failure();
+  return pieces;
+}
+
+result<copy_file_ptr> make_copy_file(const service_context_ptr& context, const make_copy& order) {
+  // The pause begins first, so that every piece that the copy names is still in the store.
+  auto pause = order.with_files ? std::make_unique<removal_pause>(context) : nullptr;
+  if (auto copied = copy_store(*context, order.folder); !copied) return copied.failure();
+  auto pieces = order.with_files ? list_pieces_of_copy(*context, order.folder) : std::vector<v1::BackupPiece>{};
+  auto file = copy_file::open(order.folder);
+  if (!file) return file;
+  if (!pieces) return pieces.failure();
+  (*file)->pieces = *std::move(pieces);
+  (*file)->pause = std::move(pause);
+  return file;
 }
 
 /// Makes one copy and ends.
 copier_actor::behavior_type copier(copier_actor::pointer self, service_context_ptr context) {
   return {guarded(self, [self, context = std::move(context)](const make_copy& order) -> caf::result<copy_file_ptr> {
     self->quit();
-    return to_caf(copy_store(*context, order.folder));
+    return to_caf(make_copy_file(context, order));
   })};
 }
 
@@ -126,7 +170,7 @@ std::size_t copy_server_state::files() const {
   return distinct.size() + (is_copying ? 1 : 0) + (waiting.empty() ? 0 : 1);
 }
 
-caf::result<copy_info> copy_server_state::on_open() {
+caf::result<copy_info> copy_server_state::on_open(open_copy request) {
   if (context->is_stopping) return refuse(*context, name, node_is_stopping());
   if (holders.size() + waiting.size() + served.size() >= copy_holders_max ||
       (waiting.empty() && files() >= copies_max)) {
@@ -136,6 +180,7 @@ caf::result<copy_info> copy_server_state::on_open() {
                    {}});
   }
   waiting.push_back(self->make_response_promise<copy_info>());
+  are_files_wanted = are_files_wanted || request.with_files;
   auto answer = waiting.back();
   if (!is_copying) start();
   return answer;
@@ -147,7 +192,7 @@ void copy_server_state::start() {
   const auto target = folder / std::to_string(next_folder++);
   const auto worker = is_threaded ? self->spawn<caf::detached>(copier, context) : self->spawn(copier, context);
   when_answered(
-      self, self->request(worker, caf::infinite, make_copy{target}),
+      self, self->request(worker, caf::infinite, make_copy{target, std::exchange(are_files_wanted, false)}),
       [this](const copy_file_ptr& file) { on_made(std::exchange(served, {}), file); },
       [this](const caf::error& failure) { on_failed(std::exchange(served, {}), failure); });
 }
@@ -155,10 +200,12 @@ void copy_server_state::start() {
 void copy_server_state::on_made(std::vector<promise> openers, const std::shared_ptr<copy_file>& file) {
   is_copying = false;
   config::logger(log_component)->debug("copied bytes={} for={}", file->bytes(), openers.size());
+  std::uint64_t piece_bytes = 0;
+  for (const v1::BackupPiece& piece : file->pieces) piece_bytes += piece.bytes();
   for (auto& opener : openers) {
     const std::uint64_t id = next_id++;
     holders[id] = {file, self->clock().now()};
-    opener.deliver(copy_info{id, file->bytes()});
+    opener.deliver(copy_info{id, file->bytes(), file->pieces.size(), piece_bytes});
   }
   if (!is_ticking) self->delayed_send(self, tick_interval, caf::tick_atom::value);
   is_ticking = true;
@@ -185,6 +232,12 @@ caf::result<copy_bytes> copy_server_state::on_read(const read_copy& request) {
   }
   found->second.read_at = self->clock().now();
   const auto& file = *found->second.file;
+  if (request.lists_pieces) {
+    copy_bytes page;
+    for (std::uint64_t i = request.offset; i < file.pieces.size() && page.pieces.size() < listed_pieces_max; ++i)
+      page.pieces.push_back(file.pieces[i]);
+    return page;
+  }
   if (request.offset > file.bytes()) {
     return make_error({errc::invalid_argument,
                        "offset " + std::to_string(request.offset) + " is beyond the copy's " +
@@ -232,7 +285,7 @@ copy_server_actor::behavior_type copy_server(copy_server_actor::stateful_pointer
   std::filesystem::remove_all(state.folder, ignored);
   self->set_exit_handler([&state](const caf::exit_msg& message) { state.on_exit(message); });
   return {
-      guarded(self, [&state](open_copy) { return state.on_open(); }),
+      guarded(self, [&state](open_copy request) { return state.on_open(request); }),
       guarded(self, [&state](const read_copy& request) { return state.on_read(request); }),
       guarded(self, [&state](drop_copy request) { state.on_drop(request); }),
       guarded(self, [&state](caf::tick_atom) { state.on_tick(); }),

@@ -28,7 +28,8 @@ class copy_file;
 /// Makes copies of the store in DATA_DIR/copies, one after the other on a thread of their own, and hands them out piece
 /// by piece. Every open_copy gets an id of its own and a state that is not older than the request: those who ask while
 /// a copy is being made share the next one. A copy goes with the last of its ids, which go by drop_copy or when they
-/// were not read for copy_idle_max.
+/// were not read for copy_idle_max. A copy with files also lists the pieces that it names, and keeps them in the file
+/// store.
 ///
 /// open_copy: resource_exhausted beyond the limits above or if the disk has no room, unavailable while the node stops.
 /// read_copy: not_found for an id that is gone; at the end `data` is empty.
@@ -37,7 +38,7 @@ struct copy_server_state {
   using pointer = copy_server_actor::stateful_pointer<copy_server_state>;
   using promise = caf::typed_response_promise<copy_info>;
 
-  caf::result<copy_info> on_open();
+  caf::result<copy_info> on_open(open_copy request);
   caf::result<copy_bytes> on_read(const read_copy& request);
   void on_drop(drop_copy request);
   void on_tick();
@@ -60,8 +61,9 @@ struct copy_server_state {
   std::filesystem::path folder;
   bool is_threaded = true;
   std::map<std::uint64_t, holder> holders;
-  std::vector<promise> waiting;  // for the next copy
-  std::vector<promise> served;   // by the copy that is being made
+  std::vector<promise> waiting;   // for the next copy
+  std::vector<promise> served;    // by the copy that is being made
+  bool are_files_wanted = false;  // by one of those who wait
   bool is_copying = false;
   bool is_ticking = false;
   std::uint64_t next_id = 1;

@@ -8,8 +8,10 @@
 #include <deque>
 #include <utility>
 
+#include "base/file_tree.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "client/calls/channel.hpp"
+#include "client/calls/newer_fields.hpp"
 #include "client/client.hpp"
 #include "wire/gate/access/sha256.hpp"
 
@@ -18,8 +20,9 @@ namespace {
 
 /// Copying a large store takes the node a while, and it may have to finish another copy first.
 constexpr milliseconds open_timeout{600'000};
-constexpr std::uint32_t piece_bytes = 512U << 10U;
-constexpr std::size_t pieces_ahead = 4;
+constexpr milliseconds close_patience{1'000};
+constexpr std::uint32_t chunk_bytes = 512U << 10U;
+constexpr std::size_t reads_ahead = 4;
 /// The copy is gone when the node was started anew, or another node has become the leader.
 constexpr int tries_max = 3;
 
@@ -122,65 +125,157 @@ class part_file {
   int descriptor_ = -1;
 };
 
-/// Reads the whole copy into the file, several pieces on their way at a time.
-result<void> fetch(channel& owner, const v1::OpenBackupResponse& copy, part_file& into,
-                   const backup_progress& on_progress) {
-  const std::uint64_t total = copy.bytes() + backup_seal_bytes;
-  std::deque<std::future<result<v1::ReadBackupResponse>>> under_way;
-  gate::sha256 digest;
-  std::uint64_t asked = 0;
-  std::uint64_t done = 0;
-  while (done < copy.bytes()) {
-    for (; under_way.size() < pieces_ahead && asked < copy.bytes(); asked += piece_bytes) {
-      v1::ReadBackupRequest request;
-      request.set_backup_id(copy.backup_id());
-      request.set_offset(asked);
-      request.set_bytes_max(piece_bytes);
-      under_way.push_back(ask<v1::ReadBackupResponse>(owner, std::move(request)));
-    }
-    const auto piece = under_way.front().get();
-    under_way.pop_front();
-    if (!piece) return piece.failure();
-    if (piece->data().size() != std::min<std::uint64_t>(piece_bytes, copy.bytes() - done)) {
-      return error{errc::data_loss,
-                   "the node sent " + std::to_string(piece->data().size()) + " bytes of the copy at offset " +
-                       std::to_string(done) + " of " + std::to_string(copy.bytes()),
-                   {}};
-    }
-    if (auto written = into.append(piece->data()); !written) return written;
-    digest.add(piece->data());
-    done += piece->data().size();
-    if (on_progress) on_progress(done, total);
-  }
-  if (auto written = into.append(to_text({done, digest.finish()})); !written) return written;
-  if (on_progress) on_progress(total, total);
-  return {};
-}
+/// Writes what the node sends into the file, with several requests on their way at a time, and seals it.
+class backup_download {
+ public:
+  backup_download(channel& owner, const v1::OpenBackupResponse& copy, part_file& into,
+                  const backup_progress& on_progress)
+      : owner_(owner),
+        copy_(copy),
+        into_(into),
+        on_progress_(on_progress),
+        total_(copy.bytes() + copy.pieces() * piece_header_bytes + copy.piece_bytes() + backup_seal_bytes) {}
 
-result<std::uint64_t> backup_once(channel& owner, const std::filesystem::path& file,
-                                  const backup_progress& on_progress) {
+  result<backup_summary> run() {
+    if (on_progress_) on_progress_(0, total_);
+    if (auto fetched = fetch_state(); !fetched) return fetched.failure();
+    while (summary_.pieces + summary_.pieces_missing < copy_.pieces()) {
+      if (auto fetched = fetch_page_of_pieces(); !fetched) return fetched.failure();
+    }
+    backup_seal seal{summary_.bytes, digest_.finish()};
+    if (copy_.has_pieces()) seal.state_bytes = copy_.bytes();
+    if (auto written = into_.append(to_text(seal)); !written) return written.failure();
+    summary_.bytes += backup_seal_bytes;
+    if (on_progress_) on_progress_(total_, total_);
+    return summary_;
+  }
+
+ private:
+  using answer = std::future<result<v1::ReadBackupResponse>>;
+
+  answer read(v1::ReadBackupRequest request) {
+    request.set_backup_id(copy_.backup_id());
+    return ask<v1::ReadBackupResponse>(owner_, std::move(request));
+  }
+
+  result<void> write(const std::string& data) {
+    if (auto written = into_.append(data); !written) return written;
+    digest_.add(data);
+    summary_.bytes += data.size();
+    if (on_progress_) on_progress_(summary_.bytes, total_);
+    return {};
+  }
+
+  result<void> fetch_state() {
+    std::deque<answer> under_way;
+    for (std::uint64_t asked = 0; summary_.bytes < copy_.bytes();) {
+      for (; under_way.size() < reads_ahead && asked < copy_.bytes(); asked += chunk_bytes) {
+        v1::ReadBackupRequest request;
+        request.set_offset(asked);
+        request.set_bytes_max(chunk_bytes);
+        under_way.push_back(read(std::move(request)));
+      }
+      const auto chunk = under_way.front().get();
+      under_way.pop_front();
+      if (!chunk) return chunk.failure();
+      if (chunk->data().size() != std::min<std::uint64_t>(chunk_bytes, copy_.bytes() - summary_.bytes)) {
+        return error{errc::data_loss,
+                     "the node sent " + std::to_string(chunk->data().size()) + " bytes of the copy at offset " +
+                         std::to_string(summary_.bytes) + " of " + std::to_string(copy_.bytes()),
+                     {}};
+      }
+      if (auto written = write(chunk->data()); !written) return written;
+    }
+    return {};
+  }
+
+  result<void> fetch_page_of_pieces() {
+    v1::ReadBackupRequest listing;
+    listing.set_lists_pieces(true);
+    listing.set_offset(summary_.pieces + summary_.pieces_missing);
+    const auto page = read(std::move(listing)).get();
+    if (!page) return page.failure();
+    if (page->pieces().empty()) return error{errc::data_loss, "the node's list of pieces ended early", {}};
+    std::deque<answer> under_way;
+    auto next = page->pieces().begin();
+    for (const v1::BackupPiece& piece : page->pieces()) {
+      for (; under_way.size() < reads_ahead && next != page->pieces().end(); ++next) {
+        v1::ReadBackupRequest request;
+        *request.mutable_piece() = *next;
+        under_way.push_back(read(std::move(request)));
+      }
+      const auto content = under_way.front().get();
+      under_way.pop_front();
+      if (!content) return content.failure();
+      if (auto written = write_piece(piece, content->data()); !written) return written;
+    }
+    return {};
+  }
+
+  result<void> write_piece(const v1::BackupPiece& piece, const std::string& data) {
+    if (data.empty()) {
+      ++summary_.pieces_missing;
+      return {};
+    }
+    if (sha256_hex(data) != piece.hash())
+      return error{errc::data_loss, "the node sent other bytes for piece " + piece.hash(), {}};
+    ++summary_.pieces;
+    summary_.piece_bytes += data.size();
+    if (auto written = write(piece_header(piece)); !written) return written;
+    return write(data);
+  }
+
+  channel& owner_;
+  const v1::OpenBackupResponse& copy_;
+  part_file& into_;
+  const backup_progress& on_progress_;
+  const std::uint64_t total_;
+  gate::sha256 digest_;
+  backup_summary summary_;
+};
+
+result<backup_summary> backup_once(channel& owner, const std::filesystem::path& file, bool with_files,
+                                   const backup_progress& on_progress) {
   part_file part(file);
   if (auto created = part.create(); !created) return created.failure();
-  const auto copy = ask<v1::OpenBackupResponse>(owner, v1::OpenBackupRequest{}, open_timeout).get();
+  v1::OpenBackupRequest opening;
+  opening.set_with_files(with_files);
+  const auto copy = ask<v1::OpenBackupResponse>(owner, std::move(opening), open_timeout).get();
   if (!copy) return copy.failure();
-  if (on_progress) on_progress(0, copy->bytes() + backup_seal_bytes);
-  const auto fetched = fetch(owner, *copy, part, on_progress);
+  const result<backup_summary> fetched = with_files && !copy->has_pieces()
+                                             ? result<backup_summary>{node_is_too_old()}
+                                             : backup_download{owner, *copy, part, on_progress}.run();
   v1::CloseBackupRequest closing;
   closing.set_backup_id(copy->backup_id());
   auto closed = ask<v1::CloseBackupResponse>(owner, std::move(closing));
-  if (!fetched) return fetched.failure();
+  if (!fetched) {
+    closed.wait_for(close_patience);  // an open backup keeps the node from removing unused files
+    return fetched;
+  }
   if (auto finished = part.finish(); !finished) return finished.failure();
   closed.wait();  // if it fails, the node drops the copy in five minutes
-  return copy->bytes() + backup_seal_bytes;
+  return fetched;
+}
+
+result<backup_summary> backup_with_retries(channel& owner, const std::filesystem::path& file, bool with_files,
+                                           const backup_progress& on_progress) {
+  for (int tries = 1;; ++tries) {
+    auto made = backup_once(owner, file, with_files, on_progress);
+    if (made || made.failure().code != errc::not_found || tries == tries_max) return made;
+  }
 }
 
 }  // namespace
 
 result<std::uint64_t> client::backup(const std::filesystem::path& file, const backup_progress& on_progress) {
-  for (int tries = 1;; ++tries) {
-    auto made = backup_once(*channel_, file, on_progress);
-    if (made || made.failure().code != errc::not_found || tries == tries_max) return made;
-  }
+  const auto made = backup_with_retries(*channel_, file, /*with_files=*/false, on_progress);
+  if (!made) return made.failure();
+  return made->bytes;
+}
+
+result<backup_summary> client::backup_with_files(const std::filesystem::path& file,
+                                                 const backup_progress& on_progress) {
+  return backup_with_retries(*channel_, file, /*with_files=*/true, on_progress);
 }
 
 }  // namespace hive

@@ -211,4 +211,37 @@ TEST_CASE_METHOD(copy_fixture, "a copy of a real store opens and holds its rows"
   stop();
 }
 
+TEST_CASE_METHOD(copy_fixture,
+                 "a copy with files lists the pieces of its own moment, and stops removals while it is open") {
+  const auto source = persistence::store::open(persistence::testing::options_for(folder.path() / "source"));
+  REQUIRE(source);
+  const std::string stored(64, 'a');
+  v1::PieceRecord piece;
+  piece.set_bytes(5);
+  piece.set_generation(7);
+  auto change = (*source)->write();
+  change->put(core::table::file_piece, std::string(64, 'b'), piece.SerializeAsString());  // only announced
+  piece.set_is_stored(true);
+  change->put(core::table::file_piece, stored, piece.SerializeAsString());
+  REQUIRE(change->commit());
+  context->store = source->get();
+
+  const auto made = ask<copy_info>(server, open_copy{true});
+  REQUIRE(made);
+  CHECK(made->pieces == 1);
+  CHECK(made->piece_bytes == 5);
+  CHECK(context->backups_with_files == 1);
+  change = (*source)->write();
+  change->erase(core::table::file_piece, stored);
+  REQUIRE(change->commit());
+  const auto page = ask<copy_bytes>(server, read_copy{made->id, 0, 0, true});
+  REQUIRE(page);
+  REQUIRE(page->pieces.size() == 1);
+  CHECK(page->pieces.front().hash() == stored);
+  CHECK(page->pieces.front().generation() == 7);
+  drop(made->id);
+  CHECK(context->backups_with_files == 0);
+  stop();
+}
+
 }  // namespace hive
