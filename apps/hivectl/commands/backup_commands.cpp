@@ -18,7 +18,10 @@ constexpr auto redraw_interval = std::chrono::milliseconds(100);
 struct backup_arguments {
   std::string file;
   std::string data_dir;
+  std::string files_dir;
   bool is_overwriting = false;
+  bool with_files = false;
+  bool is_paused = false;
 };
 
 /// One line on a terminal's stderr that is redrawn; nothing elsewhere.
@@ -45,6 +48,28 @@ class transfer_line {
   std::chrono::steady_clock::time_point drawn_at_;
 };
 
+std::string pieces_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " piece" : " pieces"); }
+
+result<backup_summary> download(client& connection, const backup_arguments& told) {
+  transfer_line line;
+  line.begin();
+  const auto draw = [&line](std::uint64_t done, std::uint64_t total) { line.draw(done, total); };
+  if (told.with_files) return connection.backup_with_files(told.file, draw);
+  const auto bytes = connection.backup(told.file, draw);
+  if (!bytes) return bytes.failure();
+  return backup_summary{.bytes = *bytes};
+}
+
+std::string files_left_out(const v1::StatusResponse& status) {
+  const std::string store =
+      status.role() == "standalone"
+          ? (std::filesystem::path{status.data_dir()} / "files").string() + ", or files.store if set"
+          : "files.store";
+  return "\nThe backup names " + byte_count(status.files().bytes()) +
+         " of files, but does not contain them. Back up with --with-files, or\ncopy the file store separately (" +
+         store + ").\nA restored node needs that copy in DIR/files, or wherever its files.store points.";
+}
+
 int back_up(session& context, const backup_arguments& told) {
   std::error_code ignored;
   const auto there = std::filesystem::symlink_status(told.file, ignored);  // a link is there, wherever it leads
@@ -54,29 +79,40 @@ int back_up(session& context, const backup_arguments& told) {
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   const auto begun_at = std::chrono::steady_clock::now();
-  const auto bytes = [&] {
-    transfer_line line;
-    line.begin();
-    return connection->backup(told.file, [&line](std::uint64_t done, std::uint64_t total) { line.draw(done, total); });
-  }();
-  if (!bytes && bytes.failure().field == "file")
-    return fail(bytes.failure(), bytes.failure().code == errc::resource_exhausted
-                                     ? "free some disk space on this machine, or choose a file on another disk"
-                                     : std::string{});
-  if (!bytes) return fail(context, bytes.failure());
+  const auto made = download(*connection, told);
+  if (!made && made.failure().field == "file")
+    return fail(made.failure(), made.failure().code == errc::resource_exhausted
+                                    ? "free some disk space on this machine, or choose a file on another disk"
+                                    : std::string{});
+  if (!made) return fail(context, made.failure());
   const auto took_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begun_at).count();
   const auto path = std::filesystem::absolute(told.file, ignored).string();
-  if (!context.out.is_table()) {
-    context.out.print_value({{"file", path}, {"bytes", *bytes}, {"took_ms", took_ms}});
-    return 0;
+  v1::StatusResponse status;
+  if (!told.with_files) {
+    if (auto asked = connection->status()) status = *std::move(asked);
   }
-  context.out.print_fields({{"backup", path}, {"size", byte_count(*bytes)}, {"took", std::to_string(took_ms) + " ms"}});
-  context.out.print_line("restore it with hivectl restore FILE --data-dir DIR, where DIR is a new folder");
-  if (const auto status = connection->status(); status && status->files().pieces() != 0)
-    context.out.print_line("the backup names " + byte_count(status->files().bytes()) +
-                           " of files, but does not contain them: copy the file store separately");
-  return 0;
+  if (!context.out.is_table()) {
+    context.out.print_value({{"file", path},
+                             {"bytes", made->bytes},
+                             {"took_ms", took_ms},
+                             {"has_files", told.with_files},
+                             {"file_bytes", made->piece_bytes},
+                             {"file_bytes_left_out", status.files().bytes()},
+                             {"pieces_missing", made->pieces_missing}});
+  } else {
+    context.out.print_fields({{"backup", path},
+                              {"size", byte_count(made->bytes)},
+                              {"files", told.with_files ? byte_count(made->piece_bytes) : ""},
+                              {"took", std::to_string(took_ms) + " ms"}});
+    context.out.print_line("restore it with hivectl restore FILE --data-dir DIR, where DIR is a new folder");
+    if (status.files().pieces() != 0) context.out.print_line(files_left_out(status));
+  }
+  if (made->pieces_missing == 0) return 0;
+  return fail({errc::data_loss,
+               "the backup was written, but the file store lacks " + pieces_text(made->pieces_missing) + " of files",
+               {}},
+              "hivectl file check lists the files that are affected");
 }
 
 /// "2026-12-25T18:00:00Z, entry 812 of term 3".
@@ -87,8 +123,37 @@ std::string describe_moment(const restored_store& restored) {
          std::to_string(restored.applied_term);
 }
 
+/// What the operator must know about the file store after a restore; empty if nothing.
+std::string store_advice(const restored_store& restored, const backup_arguments& told) {
+  if (restored.pieces_named == 0) return {};
+  if (restored.files_folder.empty()) {
+    return "The backup names " + byte_count(restored.piece_bytes_named) +
+           " of files, but does not contain them. Before you start the node, copy the file\nstore to " +
+           (std::filesystem::path{told.data_dir} / "files").string() +
+           ", or set files.store to where it is. If no other cluster uses that store, run\nhivectl file adopt once the "
+           "node is up.";
+  }
+  std::string advice = told.files_dir.empty() ? "If the node sets files.store, copy the content of " +
+                                                    restored.files_folder.string() + " there first. Overwrite nothing."
+                                              : "Set files.store to " + told.files_dir +
+                                                    ", or copy its content to the file store. Overwrite nothing.";
+  if (restored.is_store_foreign)
+    advice +=
+        "\nThat store was in use before. If no other cluster uses it, run hivectl file adopt once the node is up.";
+  if (restored.pieces_restored < restored.pieces_named)
+    advice += "\nThe store lacked " + pieces_text(restored.pieces_named - restored.pieces_restored) +
+              " when the backup was made. hivectl file check lists the files that are affected.";
+  return advice;
+}
+
+result<restored_store> restore_with_progress(const backup_arguments& told) {
+  transfer_line line;
+  return restore_store(told.file, {told.data_dir, told.files_dir, told.is_paused,
+                                   [&line](std::uint64_t done, std::uint64_t total) { line.draw(done, total); }});
+}
+
 int restore(const session& context, const backup_arguments& told) {
-  const auto restored = restore_store(told.file, told.data_dir);
+  const auto restored = restore_with_progress(told);
   if (!restored) return fail(context, restored.failure());
   if (!context.out.is_table()) {
     context.out.print_value({{"data_dir", told.data_dir},
@@ -101,7 +166,11 @@ int restore(const session& context, const backup_arguments& told) {
                              {"applied_index", restored->applied_index},
                              {"applied_term", restored->applied_term},
                              {"was_member", restored->was_member},
-                             {"log_entries_removed", restored->log_entries}});
+                             {"log_entries_removed", restored->log_entries},
+                             {"is_paused", restored->is_paused},
+                             {"files_dir", restored->files_folder.string()},
+                             {"pieces_restored", restored->pieces_restored},
+                             {"pieces_missing", restored->pieces_named - restored->pieces_restored}});
     return 0;
   }
   context.out.print_fields(
@@ -111,6 +180,9 @@ int restore(const session& context, const backup_arguments& told) {
        {"rules", "level " + std::to_string(restored->rules_level)},
        {"tasks", std::to_string(restored->tasks)},
        {"plans", std::to_string(restored->plans)},
+       {"files", restored->files_folder.empty()
+                     ? ""
+                     : pieces_text(restored->pieces_restored) + " in " + restored->files_folder.string()},
        {"check", restored->has_checksum ? "checksum matches, and the tables are consistent"
                                         : "the tables are consistent; the backup has no checksum"}});
   context.out.print_line("");
@@ -121,6 +193,10 @@ int restore(const session& context, const backup_arguments& told) {
         "cluster never used, run hivectl cluster init, and add nodes with empty data folders.\n"
         "If the old cluster still works, do not use this folder for one of its members: see hivectl cluster replace "
         "--help");
+  if (const std::string advice = store_advice(*restored, told); !advice.empty()) context.out.print_line(advice);
+  if (restored->is_paused)
+    context.out.print_line(
+        "The node will start no task, fire no schedule and send no webhook until you run hivectl hold release restore");
   context.out.print_line("next:  hived --data-dir " + told.data_dir);
   return 0;
 }
@@ -132,6 +208,7 @@ void add_backup_commands(CLI::App& app, session& context) {
   auto* backing = app.add_subcommand("backup", "Back up a running node's whole state to a file.");
   backing->add_option("FILE", told->file, "Backup file; written as FILE.part, then renamed")->required();
   backing->add_flag("--overwrite", told->is_overwriting, "Replace FILE if it exists, once the new one is complete");
+  backing->add_flag("--with-files", told->with_files, "Also back up the content of the file store");
   backing->footer(
       "The backup contains every write that was acknowledged before the command began. While it runs, the node needs\n"
       "free disk space for a copy of its data.");
@@ -142,6 +219,12 @@ void add_backup_commands(CLI::App& app, session& context) {
   restoring->add_option("--data-dir", told->data_dir, "Data folder for hived; created if missing")
       ->required()
       ->type_name("DIR");
+  restoring
+      ->add_option("--files-dir", told->files_dir,
+                   "Folder for the files in the backup; default: the data folder's files/")
+      ->type_name("DIR");
+  restoring->add_flag("--paused", told->is_paused,
+                      "Start no task, fire no schedule and send no webhook until hivectl hold release restore");
   restoring->footer(
       "Run this on the node's machine, as the node's user or as root (the files then get the folder's owner).\n"
       "The checksum and the tables are verified first. Tasks and plans resume from the time of the backup, so work "

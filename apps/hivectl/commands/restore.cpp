@@ -8,16 +8,21 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <limits>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "apps/hivectl/commands/restore_files.hpp"
+#include "base/file_tree.hpp"
+#include "base/random.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
+#include "core/machine/rules_level.hpp"
+#include "core/queries/backup_pieces.hpp"
+#include "core/queries/restore_hold.hpp"
 #include "core/records/file_rows.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/store.hpp"
@@ -33,13 +38,6 @@ constexpr const char* data_name = "data.mdb";
 constexpr const char* staging_name = "restoring";
 constexpr std::size_t erase_chunk = 10'000;
 constexpr int violations_shown_max = 5;
-
-error system_error(const std::string& what, const fs::path& path) {
-  const errc code = errno == ENOSPC || errno == EDQUOT ? errc::resource_exhausted
-                    : errno == ENOENT                  ? errc::not_found
-                                                       : errc::invalid_argument;
-  return {code, "cannot " + what + " " + path.string() + ": " + std::strerror(errno), {}};
-}
 
 /// Removes what was made in the data folder unless all went well.
 class staging_area {
@@ -82,21 +80,14 @@ class staging_area {
   result<void> publish() {
     const auto from = path() / data_name;
     const auto to = folder_ / data_name;
-    give_to_owner(from);
-    give_to_owner(folder_ / "LOCK");
-    if (::rename(from.c_str(), to.c_str()) != 0) return system_error("create", to);
+    give_to_owner_of(folder_, from);
+    give_to_owner_of(folder_, folder_ / "LOCK");
+    if (::rename(from.c_str(), to.c_str()) != 0) return restore_failure("create", to);
     is_kept_ = true;
     return persistence::sync_folder(folder_);
   }
 
  private:
-  /// A restore by root must leave files that the node's own user can open.
-  void give_to_owner(const fs::path& file) const {
-    struct stat owner {};
-    if (::geteuid() != 0 || ::stat(folder_.c_str(), &owner) != 0) return;
-    [[maybe_unused]] const int done = ::chown(file.c_str(), owner.st_uid, owner.st_gid);
-  }
-
   fs::path folder_;
   persistence::file_descriptor lock_;
   bool is_new_ = false;
@@ -110,45 +101,50 @@ result<std::optional<backup_seal>> read_seal(int file, std::uint64_t bytes, cons
   if (bytes < backup_seal_bytes) return std::optional<backup_seal>{};
   std::string last(backup_seal_bytes, '\0');
   const auto got = ::pread(file, last.data(), last.size(), static_cast<off_t>(bytes - last.size()));
-  if (got != static_cast<ssize_t>(last.size())) return system_error("read", path);
+  if (got != static_cast<ssize_t>(last.size())) return restore_failure("read", path);
   return parse_backup_seal(last);
 }
 
-/// The state in the file, and whether its checksum was there. data_loss: it was, and is not right.
-result<restored_store> copy_state(const fs::path& from, const fs::path& to) {
+struct copied_state {
+  std::uint64_t bytes = 0;
+  std::optional<backup_seal> seal;
+};
+
+/// Copies the state in the file, and checks the whole file against its checksum if it has one (data_loss).
+result<copied_state> copy_state(const fs::path& from, const fs::path& to, const restore_options& options) {
   const persistence::file_descriptor source{::open(from.c_str(), O_RDONLY | O_CLOEXEC)};
   struct stat facts {};
-  if (!source.is_open() || ::fstat(source.get(), &facts) != 0) return system_error("open", from);
+  if (!source.is_open() || ::fstat(source.get(), &facts) != 0) return restore_failure("open", from);
   if (!S_ISREG(facts.st_mode)) return error{errc::invalid_argument, from.string() + " is not a file", "FILE"};
   const persistence::file_descriptor target{::open(to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
-  if (!target.is_open()) return system_error("create", to);
+  if (!target.is_open()) return restore_failure("create", to);
   const auto seal = read_seal(source.get(), static_cast<std::uint64_t>(facts.st_size), from);
   if (!seal) return seal.failure();
   const std::uint64_t wanted =
       *seal ? static_cast<std::uint64_t>(facts.st_size) - backup_seal_bytes : std::numeric_limits<std::uint64_t>::max();
+  const std::uint64_t state_bytes = *seal ? (*seal)->state_bytes.value_or(wanted) : wanted;
+  // The pieces are read a second time.
+  const std::uint64_t total = static_cast<std::uint64_t>(facts.st_size) + wanted - std::min(wanted, state_bytes);
   std::vector<char> buffer(1U << 20U);
   std::uint64_t bytes = 0;
   gate::sha256 digest;
   while (bytes < wanted) {
     const auto got = ::read(source.get(), buffer.data(), std::min<std::uint64_t>(buffer.size(), wanted - bytes));
-    if (got < 0) return system_error("read", from);
+    if (got < 0) return restore_failure("read", from);
     if (got == 0) break;
     if (*seal) digest.add({buffer.data(), static_cast<std::size_t>(got)});
-    for (ssize_t done = 0; done < got;) {
-      const auto written = ::write(target.get(), buffer.data() + done, static_cast<std::size_t>(got - done));
-      if (written < 0) return system_error("write", to);
-      done += written;
-    }
+    const std::uint64_t of_state =
+        std::min(static_cast<std::uint64_t>(got), state_bytes - std::min(state_bytes, bytes));
+    errno = of_state == 0 ? 0 : persistence::write_all(target.get(), {{{buffer.data(), of_state}, {}}}, bytes);
+    if (errno != 0) return restore_failure("write", to);
     bytes += static_cast<std::uint64_t>(got);
+    if (options.on_progress) options.on_progress(bytes, total);
   }
   if (*seal && ((*seal)->bytes != bytes || (*seal)->sha256 != digest.finish()))
     return error{errc::data_loss,
                  from.string() + " is damaged: its SHA-256 checksum does not match; use another backup", "FILE"};
-  if (::fsync(target.get()) != 0) return system_error("write", to);
-  restored_store copied;
-  copied.bytes = bytes;
-  copied.has_checksum = seal->has_value();
-  return copied;
+  if (::fsync(target.get()) != 0) return restore_failure("write", to);
+  return copied_state{std::min(bytes, state_bytes), *seal};
 }
 
 /// The keys are taken in chunks: a long log would not fit into memory twice.
@@ -184,10 +180,45 @@ result<restored_store> check_tables(const core::table_reader& tables) {
   const replication::state_point applied = replication::read_applied(tables);
   facts.applied_index = applied.index;
   facts.applied_term = applied.term;
+  for (const v1::BackupPiece& piece : core::list_backup_pieces(tables)) {
+    ++facts.pieces_named;
+    facts.piece_bytes_named += piece.bytes();
+  }
   return facts;
 }
 
-result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes) {
+/// The commands that give the file store its mark and pause the data, as far as these are wanted.
+std::vector<v1::Command> restore_commands(const restored_store& facts, const std::string& mark, bool is_paused) {
+  std::vector<v1::Command> commands;
+  if (facts.pieces_named != 0 && !mark.empty()) commands.emplace_back().mutable_change_files()->set_set_mark(mark);
+  if (!is_paused) return commands;
+  // The hold needs this level, which also makes an older node refuse the folder instead of ignoring the pause.
+  if (facts.rules_level < core::level_21) commands.emplace_back().mutable_raise_rules()->set_level(core::level_21);
+  v1::HoldTasks& hold = *commands.emplace_back().mutable_hold_tasks();
+  hold.set_name(std::string{core::restore_hold});
+  hold.set_is_held(true);
+  hold.set_message("the data was restored with --paused");
+  return commands;
+}
+
+result<void> apply_to(persistence::store& store, const std::vector<v1::Command>& commands, restored_store& facts) {
+  if (commands.empty()) return {};
+  const auto change = store.write();
+  core::machine rules;
+  rules.skip_digest();
+  if (auto loaded = rules.load(*change); !loaded) return loaded;
+  core::effects unused;
+  for (const v1::Command& command : commands) {
+    const v1::Outcome outcome = rules.apply(command, *change, unused);
+    if (!is_ok(outcome.status())) return to_error(outcome.status());
+  }
+  rules.flush(*change);
+  facts.rules_level = rules.rules_level();
+  return change->commit();
+}
+
+/// `mark`: that of the file store, if the store is this copy's own.
+result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, const std::string& mark, bool is_paused) {
   persistence::store_options options;
   options.folder = folder;
   options.map_bytes_max = std::max(options.map_bytes_max, 4 * bytes);
@@ -209,6 +240,8 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes) {
       change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
       done = change->commit();
     }
+    if (done) done = apply_to(**store, restore_commands(*facts, mark, is_paused), *facts);
+    facts->is_paused = core::is_paused_by_restore(*(*store)->read());
     if (done) done = (*store)->close();  // only data.mdb is taken from it
     if (!done) return done.failure();
     return facts;
@@ -219,18 +252,39 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes) {
 
 }  // namespace
 
-result<restored_store> restore_store(const fs::path& file, const fs::path& folder) {
+result<restored_store> restore_store(const fs::path& file, const restore_options& options) {
   std::error_code unknown;
   if (!fs::exists(file, unknown)) return error{errc::not_found, "there is no file " + file.string(), "FILE"};
-  staging_area staging(folder);
+  staging_area staging(options.folder);
   if (auto done = staging.prepare(); !done) return done.failure();
-  const auto copied = copy_state(file, staging.path() / data_name);
+  const auto copied = copy_state(file, staging.path() / data_name, options);
   if (!copied) return copied.failure();
-  auto facts = prepare(staging.path(), copied->bytes);
+  const bool has_files = copied->seal && copied->seal->state_bytes;
+  if (!has_files && !options.files_folder.empty())
+    return error{errc::invalid_argument, file.string() + " was made without --with-files", "--files-dir"};
+
+  const fs::path files_folder = options.files_folder.empty() ? options.folder / "files" : options.files_folder;
+  store_restorer files(files_folder, options.folder);
+  const bool is_own_store = has_files && !files.is_marked();
+  const std::string mark =
+      is_own_store ? sha256_hex(std::to_string(system_random()) + "," + std::to_string(system_random())) : "";
+  auto facts = prepare(staging.path(), copied->bytes, mark, options.is_paused);
   if (!facts) return facts;
   facts->bytes = copied->bytes;
-  facts->has_checksum = copied->has_checksum;
+  facts->has_checksum = copied->seal.has_value();
+  if (has_files && facts->pieces_named != 0) {
+    const std::uint64_t end = copied->seal->bytes;
+    const std::uint64_t read_twice = end - copied->bytes;
+    const auto pieces = files.restore(file, copied->bytes, end, mark, [&](std::uint64_t offset) {
+      if (options.on_progress) options.on_progress(offset + read_twice, end + read_twice);
+    });
+    if (!pieces) return pieces.failure();
+    facts->pieces_restored = *pieces;
+    facts->files_folder = files_folder;
+    facts->is_store_foreign = !is_own_store;
+  }
   if (auto done = staging.publish(); !done) return done.failure();
+  files.keep();
   return facts;
 }
 
