@@ -1,14 +1,22 @@
 #include "actors/workers/registration.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 #include <utility>
 
+#include "base/call_id.hpp"
 #include "core/queries/queries.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/workers/attempts_max.hpp"
 
 namespace hive {
+namespace {
+
+/// How far a sender's estimate of the log's time may lag. A worker waits longer before it gives a registration up.
+constexpr std::int64_t sent_time_error_ms_max = 2'000;
+
+}  // namespace
 
 result<void> prepare_registration(const service_context& context, v1::RegisterWorkerRequest& request) {
   v1::WorkerSpec& spec = *request.mutable_spec();
@@ -16,10 +24,15 @@ result<void> prepare_registration(const service_context& context, v1::RegisterWo
   if (static_cast<std::uint32_t>(request.running_size()) > core::held_attempts_max(spec, context.limits)) {
     return error{errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"};
   }
-  if (request.continues_session() == 0) return {};
+  const std::int64_t sent_unix_ms = request.is_executor() ? request.call_identity().sent_unix_ms() : 0;
+  if (request.continues_session() == 0 && sent_unix_ms == 0) return {};
   // A node that lags behind may know only an earlier session.
   const auto known = core::get_worker_by_name(*context.store->read(), spec.name());
-  if (!known || known->session() <= request.continues_session()) return {};
+  if (!known) return {};
+  // A late copy would displace the session that the worker has opened since, and requeue its tasks.
+  if (sent_unix_ms != 0 && known->registered_unix_ms() - sent_time_error_ms_max > sent_unix_ms)
+    return error{errc::unavailable, "the worker has registered again since this request was sent", call_id_header};
+  if (request.continues_session() == 0 || known->session() <= request.continues_session()) return {};
   return error{errc::failed_precondition,
                "the worker has opened session " + std::to_string(known->session()) + " since", "continues_session"};
 }

@@ -160,6 +160,7 @@ void worker_session::register_now() {
   }
   *request.mutable_spec() = make_spec();
   request.set_is_executor(true);
+  request.mutable_call_identity()->set_sent_unix_ms(link_->log_time().now_unix_ms());
   if (is_release_1_0(session->hello) && uses_level_20(request.spec())) {
     return on_registered(session, node_is_too_old());
   }

@@ -1,5 +1,6 @@
 // The side of remote_worker that faces the node.
 #include "http_api/workers/remote_worker.hpp"
+#include "base/call_id.hpp"
 
 #include <algorithm>
 #include <set>
@@ -35,6 +36,7 @@ bool needs_another_end(const v1::Status& answer) {
 /// Whether the worker must see this refusal of its registration. Others are retried here.
 bool is_for_worker(const error& refusal) {
   const errc code = refusal.code;
+  if (refusal.field == call_id_header) return true;
   if (code == errc::resource_exhausted) return refusal.field == "quota";  // otherwise the node is only busy or full
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
 }
@@ -60,6 +62,7 @@ remote_worker::remote_worker(std::shared_ptr<channel> node, v1::RegisterWorkerRe
   for (const auto& one : registration_.running()) held_[{one.task_id(), one.attempt()}].is_delivered = true;
   registration_.clear_running();
   registration_.set_is_executor(true);
+  registration_.mutable_call_identity()->set_sent_unix_ms(node_->connection().log_time().now_unix_ms());
 }
 
 std::function<void()> remote_worker::posting(std::function<void()> step) {
@@ -163,6 +166,7 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
   unanswered_since_.reset();
   worker_id_ = reply->worker().id();
   session_ = reply->worker().session();
+  registration_.clear_call_identity();  // from now on, continues_session tells a late registration
   heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 60'000));
   grace_ = milliseconds(std::max<std::int64_t>(reply->grace_ms(), 100));
   if (reply->worker().state() == v1::WORKER_STATE_DRAINING) set_draining(true);

@@ -23,7 +23,7 @@ WITHOUT_CALL_ID = {
     "Heartbeat": "only keeps a worker alive",
     "ChangeCluster": "no client repeats it",
     "TestWebhook": "no client repeats it",
-    "OpenSession": "a worker that loses its session registers again",
+    "OpenSession": "refused if the worker has opened a newer session",
     "ClaimTasks": "belongs to one session",
     "ReportOverHttp": "a report names its attempt",
     "HeartbeatOfSession": "belongs to one session",

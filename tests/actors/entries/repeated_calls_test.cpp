@@ -56,6 +56,22 @@ TEST_CASE_METHOD(repeated_call_fixture, "a try is refused if its call may have b
   CHECK(pause("slow", sent_unix_ms + 1));
 }
 
+TEST_CASE_METHOD(repeated_call_fixture, "a late registration does not displace the worker's newer session") {
+  v1::RegisterWorkerRequest request;
+  request.mutable_spec()->set_name("w");
+  request.mutable_spec()->set_slots(1);
+  request.set_is_executor(true);
+  const v1::RegisterWorkerRequest given_up = as_try({}, request, now_unix_ms());
+  advance(std::chrono::seconds{5});
+  const auto worker = connect_worker("w", 1);
+
+  const auto late = ask<v1::RegisterWorkerResponse>(registry(), given_up);
+  REQUIRE_FALSE(late);
+  CHECK(late.failure().field == call_id_header);
+  CHECK(worker.inbox->endings == 0);
+  CHECK(ask<v1::RegisterWorkerResponse>(registry(), as_try({}, request, now_unix_ms())));
+}
+
 TEST_CASE("an answer that cannot be replicated is left out, but its call is remembered") {
   pending_write write{std::make_shared<ledger_request>(), {}};
   write.request->commands.emplace_back().mutable_pause_queue();
