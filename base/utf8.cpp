@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 
 namespace hive {
 namespace {
@@ -41,6 +42,12 @@ std::size_t character_bytes(std::string_view text) {
 }  // namespace
 
 bool is_utf8(std::string_view text) {
+  // Most text is ASCII, and the paths of one folder can have megabytes of it.
+  constexpr std::uint64_t high_bits = 0x8080808080808080U;
+  for (std::uint64_t word = 0; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
+    std::memcpy(&word, text.data(), sizeof word);
+    if ((word & high_bits) != 0) break;
+  }
   while (!text.empty()) {
     const std::size_t bytes = static_cast<std::uint8_t>(text.front()) < 0x80 ? 1 : character_bytes(text);
     if (bytes == 0) return false;

@@ -21,6 +21,13 @@ TEST_CASE("what is cut off, longer than needed, a surrogate or too large is no U
     CHECK_FALSE(is_utf8(text));
 }
 
+TEST_CASE("a character is checked wherever it stands in a long text") {
+  for (std::size_t before = 0; before < 20; ++before) {
+    CHECK(is_utf8(std::string(before, 'a') + "\xC3\xBC" + std::string(20, 'a')));
+    CHECK_FALSE(is_utf8(std::string(before, 'a') + "\xBC" + std::string(20, 'a')));
+  }
+}
+
 TEST_CASE("the first argument that is no UTF-8 is told by its position, the program's name aside") {
   const std::array<const char*, 4> arguments{"\xFF", "fine", "\xC3\xBC", "not\xC3"};
   CHECK(find_argument_not_utf8(3, arguments.data()) == 0);
