@@ -31,6 +31,13 @@ TEST_CASE("below rules level 20 a worker registers without the modules of its ty
   CHECK(command.register_worker().spec().type_modules().empty());
 }
 
+TEST_CASE("a listing that is too large for members of release 1.1.0 stays out of their log") {
+  v1::Command command;
+  command.mutable_change_files()->mutable_add_tree()->add_entries()->set_path(std::string(4 << 20, 'a'));
+  CHECK(fit_to_level(command, core::level_20).value_or(error{}).code == errc::failed_precondition);
+  CHECK_FALSE(fit_to_level(command, core::level_21).has_value());
+}
+
 TEST_CASE("below rules level 20 an event's metadata is refused by name") {
   v1::Command command;
   command.mutable_publish_event()->mutable_task()->set_metadata("{}");

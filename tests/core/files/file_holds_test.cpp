@@ -1,4 +1,5 @@
 // Stored values hold the files that they name. The checker compares holds with values after every command.
+#include <algorithm>
 #include <string>
 #include <vector>
 

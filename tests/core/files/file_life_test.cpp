@@ -120,6 +120,18 @@ TEST_CASE_METHOD(file_fixture, "a completion is refused if a piece of its file i
   CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
 }
 
+TEST_CASE("the limit of a listing has room for the longest paths and targets, and for the hashes of 100 GiB") {
+  v1::TreeListing listing;
+  v1::TreeEntry& link = *listing.add_entries();
+  link.set_kind(v1::TreeEntry::LINK);
+  link.set_path(std::string(tree_path_bytes_max, 'p'));
+  link.set_target(link.path());
+  const std::size_t link_bytes = listing.ByteSizeLong();
+  link.add_pieces(sha256_hex(""));
+  const std::size_t hash_bytes = listing.ByteSizeLong() - link_bytes;
+  CHECK(tree_paths_max * link_bytes + tree_bytes_max / piece_bytes_max * hash_bytes <= listing_bytes_max);
+}
+
 TEST_CASE_METHOD(file_fixture, "an upload that nothing uses goes after a day, whether it was finished or not") {
   upload("whole");
   want("broken");
