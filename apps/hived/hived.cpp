@@ -40,6 +40,7 @@
 #include "config/config.hpp"
 #include "config/logging.hpp"
 #include "core/queries/resource_figures.hpp"
+#include "core/records/failed_timers.hpp"
 #include "metrics/activity_file.hpp"
 #include "metrics/node_probe.hpp"
 #include "persistence/store.hpp"
@@ -192,7 +193,7 @@ void collect_on_scrape(metrics::node_probe& probe, const service_context_ptr& co
     metrics::node_probe::snapshot snapshot;
     snapshot.status = describe_node(*context, started_at);
     snapshot.resources = core::read_resource_figures(*context->store->read());
-    snapshot.timers_set_aside = context->store->read()->size(core::table::failed_timer);
+    snapshot.timers_set_aside = core::count_failed_timers(*context->store->read());
     const auto figures = context->store->figures();
     snapshot.storage = {figures.map_bytes,
                         figures.used_bytes,

@@ -22,11 +22,6 @@ bool is_within(const table_reader& tables, task_id inner, task_id outer) {
   return false;
 }
 
-bool has_not_ended(const table_reader& tables, task_id id) {
-  const auto status = read_status(tables, id.value);
-  return status && !is_final_state(status->state());
-}
-
 std::string advice_for_failed_timer(const table_reader& tables) {
   if (read_u64(tables.get(table::meta, "rules_level").value_or(""), 0) >= recovery_level)
     return "Cancel the task if it does not end by itself.";
@@ -44,7 +39,7 @@ void explain_failed_rules(const table_reader& tables, task_id id, v1::ExplainTas
   tables.scan(table::failed_timer, {}, [&](std::string_view row, std::string_view value) {
     has_shared = has_shared || is_shared_timer(row);
     const task_id owner = owner_of_timer(tables, row, value);
-    if (has_not_ended(tables, owner) && (is_within(tables, owner, id) || owner == container_of(tables, id)))
+    if (is_unfinished(tables, owner) && (is_within(tables, owner, id) || owner == container_of(tables, id)))
       stuck = owner;
     return !stuck.is_set() && ++read < failed_timers_read_max;
   });

@@ -166,7 +166,8 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   } catch (const std::bad_alloc&) {
     throw;  // other nodes may have the memory
   } catch (const std::exception& broken) {
-    const std::string why = broken.what();
+    std::string why = broken.what();
+    if (state_->task_at_work.is_set()) why += " (while working on " + to_string(state_->task_at_work) + ")";
     out.cut(sizes);
     state_->undo.take_back(tables);
     state_->counters.take_back();

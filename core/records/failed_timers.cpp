@@ -67,6 +67,21 @@ bool is_shared_timer(std::string_view row) {
          kind == timer_kind::queue_sort || kind == timer_kind::files;
 }
 
+std::uint64_t count_failed_timers(const table_reader& tables) {
+  constexpr std::uint64_t count_max = 1'000;
+  std::uint64_t count = 0;
+  tables.scan(table::failed_timer, {}, [&](std::string_view row, std::string_view) {
+    if (kind_of_timer(row) != timer_kind::recovery || is_unfinished(tables, {read_u64(row, 9)})) ++count;
+    return count < count_max;
+  });
+  return count;
+}
+
+bool is_unfinished(const table_reader& tables, task_id id) {
+  const auto status = views::read_status(tables, id.value);
+  return status && !views::is_final_state(status->state());
+}
+
 task_id container_of(const table_reader& tables, task_id id) {
   const auto status = views::read_status(tables, id.value);
   if (!status) return {};

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "base/ids.hpp"
@@ -17,6 +18,12 @@ task_id owner_of_timer(const table_reader& tables, std::string_view row, std::st
 
 /// Whether tasks may wait for this timer although it has no owner.
 bool is_shared_timer(std::string_view row);
+
+/// The number of timers that were set aside, up to 1,000. A task that could not be failed counts until it has ended.
+std::uint64_t count_failed_timers(const table_reader& tables);
+
+/// Whether the task exists and has not ended.
+bool is_unfinished(const table_reader& tables, task_id id);
 
 /// The array of an item, or the plan of a step. Unset for other tasks. Never throws broken_invariant.
 task_id container_of(const table_reader& tables, task_id id);

@@ -53,11 +53,6 @@ void arm_recovery(context& on, task_id task, const recovery& next) {
 /// Stands in table::failed_timer for a task that made a command other than a tick fail.
 key failed_task_row(task_id task) { return timer_key(0, timer_kind::recovery, task.value); }
 
-bool is_unfinished(const context& on, task_id task) {
-  const auto status = task.is_set() ? load_status(on, task) : std::nullopt;
-  return status && !is_final(status->state());
-}
-
 void set_timer_aside(context& on, std::string_view timer) {
   if (on.has_level_20() && kind_of_timer(timer) == timer_kind::retention) {
     // The key names one task. The others of its row stay armed.
@@ -108,7 +103,7 @@ task_id task_of_command(const context& on, const v1::Command& command) {
 /// The following three return the task that will fail, if any.
 task_id recover_from_command(context& on, const v1::Command& command, task_id at_work) {
   const task_id task = at_work.is_set() ? at_work : task_of_command(on, command);
-  if (!is_unfinished(on, task)) return {};
+  if (!is_unfinished(on.tables, task)) return {};
   const key row = failed_task_row(task);
   // Every tick leads to new offers, so a task that cannot be ended would keep the leader busy.
   if (command.has_offer_slots() && on.tables.get(table::failed_timer, row)) return task;
@@ -134,22 +129,23 @@ task_id recover_from_recovery(context& on, std::string_view timer) {
 task_id recover_from_timer(context& on, std::string_view timer, task_id at_work) {
   if (kind_of_timer(timer) == timer_kind::recovery) return recover_from_recovery(on, timer);
   const std::string value{on.tables.get(table::timer, timer).value_or("")};
-  const task_id task = is_unfinished(on, at_work) ? at_work : owner_of_timer(on.tables, timer, value);
+  const task_id task = is_unfinished(on.tables, at_work) ? at_work : owner_of_timer(on.tables, timer, value);
   set_timer_aside(on, timer);
-  if (!is_unfinished(on, task)) return {};
+  if (!is_unfinished(on.tables, task)) return {};
   arm_recovery(on, task, {recovery_stage::orderly, timer});
   return task;
 }
 
 void recover_in_order(context& on, task_id task, std::string_view failed_row) {
   // A task that was failing already has thrown on its way, so the same attempt would not help.
-  const bool is_ending = !is_unfinished(on, task) || (!is_failing_internally(on, task) && fail_in_order(on, task));
+  const bool is_ending =
+      !is_unfinished(on.tables, task) || (!is_failing_internally(on, task) && fail_in_order(on, task));
   if (is_ending) return release_failed_row(on, task, failed_row);
   arm_recovery(on, task, {recovery_stage::alone, failed_row});
 }
 
 void recover_container(context& on, task_id task, std::string_view failed_row) {
-  if (const task_id container = container_of(on.tables, task); is_unfinished(on, container))
+  if (const task_id container = container_of(on.tables, task); is_unfinished(on.tables, container))
     arm_recovery(on, container, {recovery_stage::alone});
   const auto status = load_status(on, task);
   if (status && !is_final(status->state())) return;  // every stage has thrown
@@ -164,7 +160,7 @@ void recover_steps(context& on, plan_id id, std::uint32_t first) {
     if (index > first && is_budget_spent(on)) return arm_recovery(on, id, {recovery_stage::steps, {}, index});
     on.state.undo.count_row();
     const task_id step = step_task(*plan, index);
-    if (is_unfinished(on, step)) arm_recovery(on, step, {recovery_stage::alone});
+    if (is_unfinished(on.tables, step)) arm_recovery(on, step, {recovery_stage::alone});
   }
 }
 
@@ -206,7 +202,7 @@ void on_recovery_timer(context& on, task_id task, std::string_view value) {
       if (const plan_id sub_plan = fail_alone(on, task); sub_plan.is_set()) arm_recovery(on, sub_plan, {});
       return arm_recovery(on, task, {recovery_stage::container, now.failed_row});
     case recovery_stage::bare:
-      if (const task_id caller = fail_status_only(on, task); is_unfinished(on, caller))
+      if (const task_id caller = fail_status_only(on, task); is_unfinished(on.tables, caller))
         arm_recovery(on, caller, {recovery_stage::alone});
       return arm_recovery(on, task, {recovery_stage::container, now.failed_row});
     case recovery_stage::container:

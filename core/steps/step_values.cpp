@@ -8,6 +8,7 @@
 #include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
+#include "core/arrays/item_depth.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
@@ -293,6 +294,7 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   if (filled) filled = fill_json(*made.mutable_include(), "include");
   if (!filled) return filled.failure();
   auto items = list_items(made, cost_, array_owner::step);
+  if (on_.has_level_21()) items = with_readable_depth(std::move(items));
   if (items) return items;
   const std::string& field = items.failure().field;
   const bool is_whole = field.empty() || field == "items";

@@ -33,7 +33,7 @@ def submit_plan(cluster: Cluster, nodes: tuple[int | str, ...]) -> str:
 
 
 def get_members_stuck(cluster: Cluster) -> str:
-    cluster.environment["HIVE_FILES_STORE"] = str(cluster.folder / "store")
+    cluster.has_http_and_files = True
     (cluster.folder / "store").mkdir()
     cluster.start(cluster.old, *NODES)
     return submit_plan(cluster, NODES)

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "core/machine/rules_level.hpp"
+#include "core/records/failed_timers.hpp"
 #include "tests/core/plans/current_plan_fixture.hpp"
 #include "tests/core/recovery/faulty_tables.hpp"
 
@@ -213,9 +214,41 @@ TEST_CASE_METHOD(buggy_fixture, "a task that cannot be ended at all stops being 
   CHECK_THAT(explanation(ids["broken"]), Catch::Contains("internal error"));
   offer_with_bug();
   CHECK(rules.next_due_unix_ms(tables) > now);
+  CHECK(count_failed_timers(tables.inner) == 1);
 
   REQUIRE(is_ok(cancel_step("broken").status()));
   CHECK(state("broken") == v1::TASK_STATE_CANCELED);
+  CHECK(count_failed_timers(tables.inner) == 0);
+}
+
+TEST_CASE("a matrix item that is too deep to be read back is refused, and fails its array if level 20 stored it") {
+  const auto matrix = [](std::size_t depth) {
+    v1::Command command;
+    v1::TaskSpec& spec = *command.mutable_create_task()->mutable_spec();
+    spec.set_type("t");
+    v1::FanOut::Axis& axis = *spec.mutable_fan_out()->add_axes();
+    axis.set_name("x");
+    axis.set_values(std::string(depth, '[') + "1" + std::string(depth, ']'));
+    return command;
+  };
+  buggy_fixture hive{level_20};
+  const std::uint64_t stored = hive.applied(matrix(64)).id();
+  CHECK_THAT(hive.offer_with_bug().status().message(), Catch::Contains(to_string(task_id{stored})));
+  v1::Command raise;
+  raise.mutable_raise_rules()->set_level(level_21);
+  hive.applied(raise);
+  hive.offer_with_bug();
+  hive.tick_with_bug();
+  CHECK(hive.has_failed_internally(stored));
+
+  CHECK(hive.apply(matrix(64)).status().field() == "spec.fan_out.items");
+  hive.applied(matrix(63));
+  CHECK(hive.lease().size() == 1);
+
+  v1::PlanDocument made = buggy_fixture::document({{"each"}});
+  *made.mutable_steps(0)->mutable_task()->mutable_fan_out() = matrix(64).create_task().spec().fan_out();
+  hive.create(made);
+  CHECK_THAT(hive.status("each").reason_text(), Catch::StartsWith("foreach: an item has lists and maps"));
 }
 
 TEST_CASE_METHOD(buggy_fixture, "a row that cannot be decoded is not taken for a broken rule") {
