@@ -112,6 +112,14 @@ def without_differences(answer):
     return {name: value for name, value in answer.items() if name != "is_replay" and set(answer) != {"state"}}
 
 
+def test_two_calls_with_one_idempotency_key_are_still_the_same_request(scene, description):
+    for operation in description.operations():
+        if any(field["name"] == "Idempotency-Key" for field in operation.parameters):
+            call = next(SCENARIOS[operation.name](scene))
+            replays = [call(headers={**new_call(), "Idempotency-Key": operation.name})["is_replay"] for _ in range(2)]
+            assert replays == [False, True], operation.name
+
+
 def test_a_refused_create_stays_refused(scene):
     scene.ask("SetQueue", {"name": "small", "max_queued": 1})
     spec, headers = {**TASK, "queue": "small", "idempotency_key": "second"}, new_call()

@@ -1,14 +1,13 @@
 """Tries that a client has given up on, held back by a proxy or by a frozen follower."""
 
 import asyncio
-import os
-import signal
 import socket
 import uuid
-from contextlib import closing, contextmanager
+from contextlib import closing
 
 import pytest
 from cluster import Cluster
+from frozen_node import frozen
 from lossy_proxy import LossyProxy
 from raw_http import RawConnection, ask, port_of
 from waiting_for import eventually
@@ -27,17 +26,6 @@ def is_paused(node, name):
 def resume_text(queue, call_id=""):
     header = f"Hive-Call-Id: {call_id}\r\n" if call_id else ""
     return f"POST /api/v1/queues/{queue}/resume HTTP/1.1\r\nHost: localhost\r\n{header}Content-Length: 0\r\n\r\n"
-
-
-@contextmanager
-def frozen(node):
-    process = node._process
-    process.send_signal(signal.SIGSTOP)
-    os.waitid(os.P_PID, process.pid, os.WSTOPPED)
-    try:
-        yield
-    finally:
-        process.send_signal(signal.SIGCONT)
 
 
 async def resume_in_a_loop(client):

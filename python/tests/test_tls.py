@@ -2,11 +2,15 @@
 
 import asyncio
 import gc
+import socket
+import ssl
 import subprocess
+from contextlib import closing
 from pathlib import Path
 from typing import Any, Iterator
 
 import pytest
+from frozen_node import frozen
 
 from hive_orchestration import Client, InvalidArgumentError, PermissionDeniedError, Worker, set_client, task
 from hive_orchestration.testing import Server, find_program
@@ -91,3 +95,31 @@ def test_files_that_cannot_be_used_are_named(server: Server, monkeypatch: pytest
             Client(server.url)
         monkeypatch.undo()
         monkeypatch.setenv("HIVE_CLIENT_TLS_AUTHORITY", "")
+
+
+def test_a_change_is_dropped_on_a_closed_connection_and_served_on_a_half_closed_one(
+    folder: Path, server: Server
+) -> None:
+    tls = ssl.create_default_context(cafile=folder / "authority.crt")
+    tls.load_cert_chain(folder / "me.crt", folder / "me.key")
+    address = ("127.0.0.1", int(server.url.rpartition(":")[2]))
+    closed, half_closed = (
+        tls.wrap_socket(socket.create_connection(address, 30), server_hostname=NODE_NAME) for _ in "12"
+    )
+    head = "{} /api/v1/{} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n"
+    for connection in (closed, half_closed):
+        connection.sendall(head.format("GET", "whoami").encode())
+        assert connection.recv(4096).startswith(b"HTTP/1.1 200")
+    with frozen(server):
+        closed.sendall(head.format("POST", "queues/closed/pause").encode())
+        closed.close()
+        half_closed.sendall(head.format("POST", "queues/half-closed/pause").encode())
+        half_closed.settimeout(0)
+        with pytest.raises(ssl.SSLWantReadError):
+            half_closed.unwrap()  # sends close_notify
+        half_closed.settimeout(30)
+        socket.socket.shutdown(half_closed, socket.SHUT_WR)  # the method of an SSLSocket would end TLS for reading too
+    with half_closed, half_closed.makefile("rb") as response:
+        assert response.readline() == b"HTTP/1.1 200 OK\r\n"
+    with closing(Client()) as client:
+        assert [one.name for one in client.list_queues() if one.is_paused] == ["half-closed"]
