@@ -156,6 +156,7 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
   row.set_is_held_up(true);
   row.set_takes_places(policy.takes_places);
   row.set_are_items_queued(policy.queues_items);
+  if (status.has_family()) *row.mutable_family() = status.family();
   put_items(on.tables, array.id, spec, items);
   store_array(on, array);
   status.set_array_id(array.id);

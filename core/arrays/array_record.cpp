@@ -2,6 +2,7 @@
 
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
+#include "core/children/family_load.hpp"
 
 namespace hive::core {
 
@@ -25,6 +26,10 @@ void store_array(context& on, array_record& array) {
   if (offered == 0 && array.offered != 0) erase_ready(on, row.signature_id(), row.priority(), id);
   count_items(on, row.signature_id(), array.offered, offered);
   array.offered = offered;
+  if (const bool is_pending = startable_items(row) != 0; row.has_family() && is_pending != row.family().is_pending()) {
+    array.row.mutable_family()->set_is_pending(is_pending);
+    count_pending(on, row.family(), tier_of(row), is_pending ? 1 : -1);
+  }
   if (row.are_items_queued() ? startable_items(row) != 0 : has_waking_item(on.tables, array.id, row))
     arm_timer(on, on.now, timer_kind::array_sweep, array.id);
   put_message(on, table::array, array_key(array.id), row);

@@ -118,6 +118,7 @@ class item_source {
   item_reader values_{on_.tables, array_.id, array_.row};
   v1::TaskAssignment common_;
   v1::PlanStep step_;
+  v1::FamilyPlace family_;          // of its items; depth 0 if they need none
   bool has_attempt_rules_ = false;  // what becomes of an item is asked of its step
 };
 

@@ -3,10 +3,12 @@
 
 #include "core/arrays/arrays.hpp"
 #include "core/cache/step_cache.hpp"
+#include "core/children/start_gate.hpp"
 #include "core/expr/json.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/family_rows.hpp"
 #include "core/steps/places.hpp"
 #include "core/steps/step_values.hpp"
 #include "core/steps/waits.hpp"
@@ -106,6 +108,9 @@ void begin_item_round(context& on, task_id id, v1::TaskStatus& status) {
 item_source::item_source(context& on, const v1::TaskStatus& head)
     : on_(on), head_(head), array_(require_array(on, head.array_id())) {
   *common_.mutable_spec() = require_shared_spec(on, array_.id);
+  // A nested array that an earlier level stored has no place, but its items count from now on.
+  if (head.has_family() || (on.has_level_21() && array_.row.are_items_queued()))
+    family_ = find_family_place(on.tables, array_.row.task_id(), head);
   if (head.plan_id() == 0) return;
   step_ = require_plan_step(on, plan_id{head.plan_id()}, head.step_index());
   has_attempt_rules_ = !step_.on_exit().empty() || step_.has_repeat() || !step_.retry_condition().empty() ||
@@ -142,6 +147,7 @@ std::optional<started_item> item_source::start_next() {
 
     started_item started{id, was ? require_step(on_, id) : new_item(on_, array_.id, head_, has_attempt_rules_),
                          common_};
+    if (!was && family_.depth() != 0) *started.status.mutable_family() = family_;
     if (was == item_kind::bad) forget_attempts(on_, id, started.status);
     if (step_.sub_plan() != 0) started.status.mutable_sub_plan();
     const expr::value item = values_.at(index);
@@ -182,9 +188,11 @@ void item_source::reload() { array_ = require_array(on_, array_.id); }
 void queue_items(context& on, const array_record& array) {
   const v1::TaskStatus head = require_step(on, task_id{array.row.task_id()});
   if (startable_items(array.row) == 0 || !admit_array(on, task_id{array.row.task_id()}, head)) return;
+  const std::uint32_t count_max = start_gate{on}.admit_items(task_id{array.row.task_id()}, head, queued_at_once_max);
+  if (count_max == 0) return;
   item_source items{on, head};
   const std::uint64_t work_max = on.work_done + queueing_work_max;
-  for (std::uint32_t count = 0; count < queued_at_once_max && on.work_done < work_max; ++count) {
+  for (std::uint32_t count = 0; count < count_max && on.work_done < work_max; ++count) {
     if (!array.row.are_items_queued() && !items.has_waking_next()) break;
     auto item = items.start_next();
     if (!item) break;

@@ -4,6 +4,7 @@
 #include "core/queries/queries.hpp"
 #include "core/records/event_rows.hpp"
 #include "core/records/retention_rows.hpp"
+#include "core/records/timer_rows.hpp"
 
 namespace hive::core {
 namespace views {
@@ -19,10 +20,23 @@ std::string check_run::row_name(table where, std::string_view at) {
   return text;
 }
 
+void collect_backlog(check_run& run) {
+  const key cursors = lane_cursors_key();
+  run.tables.scan(table::timer_backlog, "", [&](std::string_view at, std::string_view) {
+    if (at == cursors.view()) return true;
+    const std::string_view row = at.substr(std::min(at.size(), timer_lane_bytes));
+    const bool is_served = row.size() == timer_row_bytes && kind_of_timer(row) != timer_kind::retention &&
+                           due_of_timer(row) <= run.applied_time && run.has(table::timer_backlog, cursors);
+    run.expect(is_served, check_run::row_name(table::timer_backlog, at), "is not a due timer that a tick will fire");
+    run.backlog.emplace(row);
+    return !run.is_full();
+  });
+}
+
 void collect_timers(check_run& run) {
-  constexpr std::size_t timer_key_bytes = 17;
-  run.tables.scan(table::timer, "", [&](std::string_view at, std::string_view value) {
-    const auto kind = static_cast<timer_kind>(at.size() == timer_key_bytes ? at[8] : 0);
+  collect_backlog(run);
+  scan_timers(run.tables, [&](std::string_view at, std::string_view value) {
+    const auto kind = static_cast<timer_kind>(at.size() == timer_row_bytes ? at[8] : 0);
     switch (kind) {
       case timer_kind::total_timeout:  // of a step: counts from the start of its plan
       case timer_kind::plan_sweep:
@@ -36,6 +50,8 @@ void collect_timers(check_run& run) {
       case timer_kind::array_sweep:
       case timer_kind::journal_due:  // continues a cancel or a retry
       case timer_kind::journal_purge:
+      case timer_kind::ancestor_check:
+      case timer_kind::family_turn:
       case timer_kind::child_sweep:
       case timer_kind::child_end:
       case timer_kind::schedule_start:
@@ -193,11 +209,13 @@ v1::CheckResponse check(const table_reader& tables) {
   run.are_signatures_counted = tables.get(table::meta, "signatures_counted").has_value();
   try {
     collect_timers(run);
+    collect_throttled(run);
     check_plans(run);
     check_sub_plans(run);
     check_tasks(run);
     check_task_rows(run);
     check_arrays(run);
+    check_families(run);
     check_journals(run);
     check_limits(run);
     check_workers(run);

@@ -6,6 +6,7 @@
 #include "core/checker/check_run.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
+#include "core/records/timer_rows.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -29,11 +30,12 @@ struct file_walk {
 };
 
 void collect_file_timers(file_walk& on) {
-  on.for_each_row(table::timer, [&](std::string_view at, std::string_view value) {
-    if (static_cast<timer_kind>(read_number(at, 8, 1)) != timer_kind::files) return;
+  scan_timers(on.run.tables, [&](std::string_view at, std::string_view value) {
+    if (static_cast<timer_kind>(read_number(at, 8, 1)) != timer_kind::files) return true;
     if (value.size() == 1) on.timers.emplace(value);
     for (std::size_t from = 1; from < value.size(); from += hash_digits)
       on.timers.insert(joined(value.substr(0, 1), value.substr(from, hash_digits)));
+    return true;
   });
 }
 

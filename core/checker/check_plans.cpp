@@ -200,7 +200,10 @@ void check_counts(const plan_walk& on) {
         counts[v1::TASK_STATE_BLOCKED] + counts[v1::TASK_STATE_QUEUED] + counts[v1::TASK_STATE_SCHEDULED] == on.undoing,
         "is failing or canceling, but steps are still waiting to start");
   }
-  on.expect(on.status.state() == v1::PLAN_STATE_PAUSED || on.parked == 0, "steps are parked, but it is not paused");
+  const bool waits_for_ancestor =
+      on.status.state() == v1::PLAN_STATE_RUNNING && on.run.has_timer_of(timer_kind::ancestor_check, on.id);
+  on.expect(on.status.state() == v1::PLAN_STATE_PAUSED || waits_for_ancestor || on.parked == 0,
+            "steps are parked, but it is not paused");
   // While a release is under way the plan cannot end yet, even if all its steps have completed.
   const bool is_whole = counts[v1::TASK_STATE_COMPLETED] + harmless == on.spec.step_count();
   const bool is_completed = on.status.state() == v1::PLAN_STATE_COMPLETED;

@@ -26,6 +26,10 @@ struct check_run {
   std::map<std::pair<timer_kind, std::uint64_t>, std::string> timers = {};
   // Of limits: when it fires, and the row of table::limit_key that it looks at.
   std::set<std::pair<std::int64_t, std::string>> key_timers = {};
+  // The keys of the timers in table::timer_backlog, without their lanes.
+  std::set<std::string, std::less<>> backlog = {};
+  // Tasks that have a row in table::family_throttled.
+  std::set<std::uint64_t> throttled = {};
   // Plans that are staged or being dropped: their steps are not counted yet.
   std::set<std::uint64_t> staged_plans = {};
 
@@ -38,7 +42,8 @@ struct check_run {
   }
   [[nodiscard]] bool has(table where, std::string_view at) const { return tables.get(where, at).has_value(); }
   [[nodiscard]] bool has_timer(std::int64_t due, timer_kind kind, std::uint64_t id) const {
-    return has(table::timer, timer_key(due, kind, id));
+    const key row = timer_key(due, kind, id);
+    return has(table::timer, row) || backlog.contains(row.view());
   }
   [[nodiscard]] bool has_timer_of(timer_kind kind, std::uint64_t id) const { return timers.count({kind, id}) != 0; }
 
@@ -60,6 +65,8 @@ struct check_run {
 };
 
 void collect_timers(check_run& run);
+void collect_throttled(check_run& run);
+void check_families(check_run& run);
 void check_tasks(check_run& run);
 void check_task_rows(check_run& run);
 void check_plans(check_run& run);

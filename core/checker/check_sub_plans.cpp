@@ -66,7 +66,9 @@ void check_running_step(check_run& run, std::uint64_t id, const v1::TaskStatus& 
   const auto plan = read_plan_status(run.tables, status.sub_plan().plan_id());
   const bool is_stopping = status.sub_plan().stop_reason() != v1::REASON_UNSPECIFIED;
   if (!plan || status.sub_plan().attempt() != status.attempt()) {
-    run.expect(outer->state() == v1::PLAN_STATE_PAUSED && !is_stopping, name, "has no timer that starts its sub-plan");
+    const bool waits = outer->state() == v1::PLAN_STATE_PAUSED || run.throttled.contains(id) ||
+                       run.has_timer_of(timer_kind::ancestor_check, status.plan_id());
+    run.expect(waits && !is_stopping, name, "has no timer that starts its sub-plan");
     return;
   }
   run.expect(!is_final_state(plan->state()), name, "is still running, but its sub-plan has ended");

@@ -50,7 +50,8 @@ bool is_reason_of(v1::TaskState state, v1::Reason reason) {
     case v1::TASK_STATE_SCHEDULED:
       return reason == v1::REASON_NOT_BEFORE || reason == v1::REASON_RETRY_BACKOFF ||
              reason == v1::REASON_LEASE_RETURNED || reason == v1::REASON_WAITS_FOR_TIME ||
-             reason == v1::REASON_REPEATING || reason == v1::REASON_WAITS_TO_RUN_ALONE;
+             reason == v1::REASON_REPEATING || reason == v1::REASON_WAITS_TO_RUN_ALONE ||
+             reason == v1::REASON_THROTTLED || reason == v1::REASON_PARENT_CANCELING;
     case v1::TASK_STATE_BLOCKED:
       return reason == v1::REASON_DEPENDENCIES || reason == v1::REASON_PLAN_PAUSED ||
              reason == v1::REASON_WAITS_FOR_APPROVAL || reason == v1::REASON_PLAN_PARALLEL ||
@@ -169,13 +170,16 @@ void check_times(const task_subject& on) {
   const auto state = status.state();
   const auto& timeouts = on.spec.timeouts();
   const bool is_stopping = status.cancel_requested() || status.reason() == v1::REASON_TIMED_OUT;
-  const bool has_due = state == v1::TASK_STATE_SCHEDULED || is_stopping;
+  // A throttled task has a due time only if a client has delayed it since.
+  const bool is_timed =
+      state == v1::TASK_STATE_SCHEDULED && (status.reason() != v1::REASON_THROTTLED || status.due_unix_ms() != 0);
+  const bool has_due = is_timed || is_stopping;
   const bool may_have_due =
       has_due || status.reason() == v1::REASON_WAITS_FOR_APPROVAL || status.reason() == v1::REASON_WAITS_FOR_SIGNAL;
   on.expect(status.due_unix_ms() != 0 ? may_have_due : !has_due, "the due time and the state contradict each other");
   on.expect(status.due_unix_ms() == 0 || has_due || on.run.has_timer(status.due_unix_ms(), timer_kind::ready, on.id),
             "waits for an answer without the timer that ends it");
-  if (state == v1::TASK_STATE_SCHEDULED) {
+  if (is_timed) {
     on.expect(on.run.has_timer(status.due_unix_ms(), timer_kind::ready, on.id), "is scheduled without a timer");
   }
   if (is_stopping) {

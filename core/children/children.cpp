@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "core/children/family_load.hpp"
+#include "core/children/throttling.hpp"
 #include "core/journal/calls.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
@@ -84,6 +86,7 @@ result<task_id> start_child(context& on, const child_order& order) {
   as_creator.by = creator;
   as_creator.made_for = nullptr;
   if (order.link.has_called_by()) as_creator.called_by = &order.link.called_by();
+  const creating_below below{as_creator, parent, before};
   const v1::Outcome created = create_child(as_creator, order);
   on.work_done = as_creator.work_done;
   if (!is_ok(created.status())) return to_error(created.status());
@@ -91,6 +94,7 @@ result<task_id> start_child(context& on, const child_order& order) {
   if (created.is_replay())
     return error{errc::already_exists, "task " + to_string(child) + " holds the unique key", "unique.key"};
 
+  if (as_creator.family != nullptr) note_call(on, before, *as_creator.family);
   v1::TaskStatus status = load_status(on, child).value();
   link_child(on, child, status, order.link);
   store_status(on, child, status);

@@ -3,6 +3,7 @@
 #include "base/time_text.hpp"
 #include "core/explain/explain_expressions.hpp"
 #include "core/explain/explain_failed_rules.hpp"
+#include "core/explain/explain_families.hpp"
 #include "core/explain/explain_files.hpp"
 #include "core/explain/explain_journal.hpp"
 #include "core/explain/explain_resources.hpp"
@@ -425,6 +426,7 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
   }
   if (status->has_journal() || status->has_parent()) explain_journal(tables, id, *status, now_unix_ms, answer);
   explain_sub_plans(tables, id, *status, now_unix_ms, answer);
+  explain_family(tables, id, *status, answer);
   if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))
     explain_expressions(tables, id, *status, now_unix_ms, answer);
   explain_files(tables, id, *status, answer);

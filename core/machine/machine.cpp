@@ -16,6 +16,7 @@
 #include "core/machine/rules.hpp"
 #include "core/recovery/failed_rules.hpp"
 #include "core/tables/noted_transaction.hpp"
+#include "core/time/timer_lanes.hpp"
 
 namespace hive::core {
 namespace {
@@ -193,7 +194,7 @@ void machine::skip(const v1::Command& command, std::string_view timer, table_tra
                    task_id task) {
   context on{*state_, tables, out, std::max(command.time_unix_ms(), state_->meta.applied_time), command.by()};
   const meta_values before = state_->meta;
-  note_failed_rule(on, command, timer, task);
+  note_failed_rule(on, command, restore_timer(on, timer), task);
   state_->store_events(before, out, tables, nullptr);
 }
 
@@ -236,14 +237,7 @@ bool machine::has_queue_defaults() const { return state_->signatures.limits().ha
 
 std::uint64_t machine::startable() const { return state_->startable; }
 
-std::int64_t machine::next_due_unix_ms(const table_reader& tables) const {
-  std::int64_t due = -1;
-  tables.scan(table::timer, {}, [&](std::string_view row, std::string_view) {
-    due = static_cast<std::int64_t>(read_u64(row, 0));
-    return false;
-  });
-  return due;
-}
+std::int64_t machine::next_due_unix_ms(const table_reader& tables) const { return next_timer_due(tables).value_or(-1); }
 
 std::int64_t machine::next_schedule_unix_ms(const table_reader& tables) const {
   if (!state_->next_schedule) {

@@ -58,7 +58,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command);
 /// many, beside the hourly timer.
 void on_event_retention(context& on, bool is_extra);
 
-// core/time/timer_rules.cpp
+// core/time/tick.cpp
 v1::Outcome apply_tick(context& on, const v1::Tick& command);
 
 // core/machine/token_rules.cpp

@@ -287,6 +287,10 @@ v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {
   const bool is_cancel = action == v1::ControlPlan::ACTION_CANCEL || action == v1::ControlPlan::ACTION_CANCEL_ALL;
   if (plan->spec.parent_step_id() != 0 && (is_cancel || action == v1::ControlPlan::ACTION_RETRY))
     return refuse(belongs_to_step(on, plan->id, is_cancel ? "canceled" : "retried"));
+  // Below a paused plan, it goes on only with that one.
+  if (on.has_level_21() && plan->spec.parent_step_id() != 0 && action == v1::ControlPlan::ACTION_RESUME &&
+      plan->status.state() == v1::PLAN_STATE_PAUSED)
+    arm_timer(on, on.now, timer_kind::sub_plan, plan->spec.parent_step_id());
   return control_plan(on, *plan, action, user_text(command.message()));
 }
 

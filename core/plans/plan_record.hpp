@@ -30,7 +30,8 @@ struct plan_record {
   v1::PlanStatus status;
   // Of the command under way; not stored.
   std::optional<plan_strike> strike = {};
-  std::uint64_t work_counted = 0;  // of context::work_done, as rows of releases and sweeps
+  std::uint64_t work_counted = 0;       // of context::work_done, as rows of releases and sweeps
+  mutable bool is_clear_above = false;  // stop_above() has found no cancel or pause on its way
 };
 
 /// nullopt if there is none; broken_invariant if one of its rows is missing.

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/wording.hpp"
+#include "core/children/ancestor_holds.hpp"
 #include "core/journal/journal.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/plans/plan_record.hpp"
@@ -198,6 +199,12 @@ bool admit_step(context& on, task_id id, v1::TaskStatus& status) {
 std::optional<error> check_step_may_start(const context& on, const v1::TaskStatus& status) {
   const auto plan = load_plan(on, plan_id{status.plan_id()});
   if (!plan) throw broken_invariant{"a step of " + to_string(plan_id{status.plan_id()}) + " has no plan"};
+  if (const ancestor_stop stop = stop_above(on, *plan, status); stop != ancestor_stop::none) {
+    return error{errc::failed_precondition,
+                 stop == ancestor_stop::pause ? "a plan above its plan is paused: resume that one first"
+                                              : "a task or plan above its plan is being stopped",
+                 {}};
+  }
   const bool is_held_up = plan->status.state() == v1::PLAN_STATE_PAUSED;
   if (!is_held_up && !is_final(plan->status.state()) && may_still_run(*plan, status)) return std::nullopt;
   return error{errc::failed_precondition,

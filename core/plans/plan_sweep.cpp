@@ -4,6 +4,7 @@
 
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
+#include "core/children/ancestor_holds.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
@@ -268,6 +269,10 @@ void walk(context& on, plan_record& plan, std::uint64_t& budget) {
 }
 
 void resume(context& on, plan_record& plan, std::uint64_t budget) {
+  if (stop_above(on, plan) != ancestor_stop::none) {  // the steps would only be parked again
+    plan.status.set_sweep(v1::PlanStatus::SWEEP_UNSPECIFIED);
+    return arm_ancestor_check(on, plan.id);
+  }
   std::deque<ended_step> ended;
   for (const std::uint32_t index : read_held_back(on, plan, table::plan_parked, budget)) {
     on.tables.erase(table::plan_parked, step_key(plan.id, index));

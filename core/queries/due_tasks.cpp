@@ -8,6 +8,7 @@
 #include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/schedule_runs.hpp"
+#include "core/records/timer_rows.hpp"
 
 namespace hive::core {
 namespace {
@@ -46,7 +47,7 @@ class due_search {
     std::uint64_t count = 0;
     std::uint32_t rows_left = due_timers_max;
     reads_left_ = due_reads_max;
-    tables_.scan(table::timer, {}, [&](std::string_view at, std::string_view) {
+    scan_timers(tables_, [&](std::string_view at, std::string_view) {
       if (!is_soon(at)) return false;
       const auto kind = static_cast<timer_kind>(read_number(at, 8, 1));
       if (kind != timer_kind::ready && kind != timer_kind::journal_due) return --rows_left > 0;

@@ -4,13 +4,12 @@
 #include <string_view>
 
 #include "base/ids.hpp"
+#include "core/records/timer_rows.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
 
 /// Reads table::failed_timer, which has the timers that were set aside because their rule threw.
 namespace hive::core {
-
-inline timer_kind kind_of_timer(std::string_view row) { return static_cast<timer_kind>(read_number(row, 8, 1)); }
 
 /// The task, array or plan that cannot continue without this timer. Unset for a timer that only cleans up, or that
 /// serves tasks which have nothing else in common. Never throws broken_invariant.

@@ -5,6 +5,7 @@
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
 #include "core/cache/step_cache.hpp"
+#include "core/children/ancestor_holds.hpp"
 #include "core/files/declared_files.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
@@ -245,6 +246,11 @@ void begin_round(context& on, plan_record& plan, v1::TaskStatus& status, std::de
 void begin_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status,
                 std::deque<ended_step>& ended) {
   if (plan.status.state() == v1::PLAN_STATE_PAUSED) {
+    return hold_back(on, plan, index, status, v1::REASON_PLAN_PAUSED, table::plan_parked);
+  }
+  // A step without rules only joins its queue, and start_gate looks at it there.
+  if (status.has_rules() && stop_above(on, plan, status) != ancestor_stop::none) {
+    arm_ancestor_check(on, plan.id);
     return hold_back(on, plan, index, status, v1::REASON_PLAN_PAUSED, table::plan_parked);
   }
   if (status.has_rules() && !status.is_array()) {

@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "core/children/family_load.hpp"
 #include "core/expr/json.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plan_documents/document_rows.hpp"
@@ -148,6 +149,7 @@ result<bool> append_next_part(context& on, const plan_record& outer, const plan_
 /// [stores] The sub-plan runs from now on, and so does the step's attempt.
 void note_started(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec) {
   status.mutable_sub_plan()->set_attempt(status.attempt());
+  count_sub_plan_start(on, id, status, false);
   status.set_leased_unix_ms(on.now);
   if (status.has_timeouts()) {
     arm_run_timeout(on, id, status, spec);
@@ -159,9 +161,11 @@ void note_started(context& on, task_id id, v1::TaskStatus& status, const v1::Tas
 result<void> stage_sub_plan(context& on, const plan_record& outer, task_id id, v1::TaskStatus& status,
                             const v1::TaskSpec& spec) {
   const plan_record plan = load_plan(on, plan_id{status.sub_plan().plan_id()}).value();
+  const creating_below below{on, id, status};
   const result<bool> is_whole = append_next_part(on, outer, plan, spec);
   if (!is_whole) return is_whole.failure();
   if (!*is_whole) {
+    count_sub_plan_start(on, id, status, true, plan.spec.step_count());
     store_status(on, id, status);
     arm_timer(on, on.now, timer_kind::sub_plan, id.value);
     return {};

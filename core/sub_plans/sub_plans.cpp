@@ -5,6 +5,9 @@
 #include <vector>
 
 #include "core/arrays/arrays.hpp"
+#include "core/children/ancestor_holds.hpp"
+#include "core/children/family_load.hpp"
+#include "core/children/throttling.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -40,6 +43,7 @@ bool is_still_wanted(const context& on, const plan_record& outer, const v1::Task
 /// The step is about to leave the state `running`. Returns why it was being stopped, if it was.
 v1::Reason leave_running(context& on, task_id id, v1::TaskStatus& status) {
   on.tables.erase(table::sub_plan, running_key(status, id));
+  count_sub_plan_start(on, id, status, false);
   const v1::Reason reason = status.sub_plan().stop_reason();
   status.mutable_sub_plan()->clear_stop_reason();
   return reason;
@@ -71,8 +75,23 @@ void end_attempt_with(context& on, task_id id, v1::TaskStatus& status, const pla
   fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, text, may_retry(on, id, status, true), false});
 }
 
-/// The attempt has no running sub-plan yet.
-void begin_or_give_up(context& on, task_id id, v1::TaskStatus& status, const plan_record& outer, bool is_staged) {
+/// Whether a cancel or a pause that has not reached the step yet keeps it from creating its sub-plan.
+bool meets_early_stop(context& on, task_id id, v1::TaskStatus& status, const plan_record& outer, bool is_staged) {
+  if (!on.has_level_21()) return false;
+  if (const v1::Array array = is_item(status) ? read_array(on.tables, status.array_id()) : v1::Array{};
+      array.sweep() == v1::Array::SWEEP_CANCEL) {
+    stop_sub_plan(on, id, status, array.ending().reason(), {});  // as the sweep is about to
+    return true;
+  }
+  const ancestor_stop stop = stop_above(on, outer, status);
+  if (stop == ancestor_stop::none || (stop == ancestor_stop::pause && is_staged)) return false;
+  arm_ancestor_check(on, outer.id);
+  return true;
+}
+
+/// The attempt has no running sub-plan yet. `has_turn`: its family has throttled it, and now lets it go on.
+void begin_or_give_up(context& on, task_id id, v1::TaskStatus& status, const plan_record& outer, bool is_staged,
+                      bool has_turn) {
   if (status.sub_plan().stop_reason() != v1::REASON_UNSPECIFIED || !is_still_wanted(on, outer, status)) {
     if (is_staged) drop_sub_plan(on, status);
     const v1::Reason stop = leave_running(on, id, status);
@@ -81,6 +100,8 @@ void begin_or_give_up(context& on, task_id id, v1::TaskStatus& status, const pla
     return end_stopped(on, id, status, is_canceled ? cancel_reason_of(outer) : v1::REASON_PLAN_FAILED);
   }
   if (outer.status.state() == v1::PLAN_STATE_PAUSED && !is_staged) return;
+  if (meets_early_stop(on, id, status, outer, is_staged)) return;
+  if (!is_staged && !has_turn && throttle_sub_plan(on, id, status)) return;
   const result<void> started = start_sub_plan(on, outer, id, status);
   if (started) return;
   leave_running(on, id, status);
@@ -124,14 +145,14 @@ void steer(context& on, const v1::TaskStatus& status, const plan_record& outer, 
 }
 
 /// Compares a step with its sub-plan and with the plan above, and does what is due. Harmless at any time.
-void reconcile(context& on, task_id id) {
+void reconcile(context& on, task_id id, bool has_turn = false) {
   auto status = load_status(on, id);
   if (!status || status->reason() != v1::REASON_SUB_PLAN) return;
   const working_on step{on, id};
   const plan_record outer = load_plan(on, plan_id{status->plan_id()}).value();
   auto plan = load_plan(on, plan_id{status->sub_plan().plan_id()});
   if (!plan || status->sub_plan().attempt() != status->attempt())
-    return begin_or_give_up(on, id, *status, outer, plan && plan->status.state() == v1::PLAN_STATE_STAGED);
+    return begin_or_give_up(on, id, *status, outer, plan && plan->status.state() == v1::PLAN_STATE_STAGED, has_turn);
   if (is_final(plan->status.state())) return end_attempt_with(on, id, *status, *plan);
   steer(on, *status, outer, *plan);
 }
@@ -165,6 +186,7 @@ void open_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
   status.set_started_unix_ms(on.now);
   status.clear_ran_ms();
   on.tables.put(table::sub_plan, running_key(status, id), {});
+  count_sub_plan_start(on, id, status, true);
   look_again(on, id.value);
 }
 
@@ -194,6 +216,8 @@ void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
 }
 
 void on_sub_plan_ended(context& on, task_id step) { reconcile(on, step); }
+
+void resume_sub_plan(context& on, task_id step) { reconcile(on, step, /*has_turn=*/true); }
 
 void tell_sub_plans(context& on, const plan_record& plan) {
   // A sub-plan that starts must learn whether the plan above is paused.

@@ -28,6 +28,9 @@ void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status);
 /// Timer child_end: the sub-plan of this step or item has ended.
 void on_sub_plan_ended(context& on, task_id step);
 
+/// A step or item that throttle_sub_plan() has made wait starts its sub-plan. No plan may be held.
+void resume_sub_plan(context& on, task_id step);
+
 /// failed_precondition: a sub-plan can be `done` ("canceled") only through the step that runs it.
 error belongs_to_step(const context& on, plan_id sub_plan, std::string_view done);
 

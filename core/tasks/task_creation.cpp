@@ -174,6 +174,7 @@ v1::TaskStatus new_status(context& on, const v1::TaskSpec& spec) {
   status.set_plan_id(spec.plan_id());
   if (spec.plan_id() == 0) status.set_created_by(std::string{on.by});  // of a step its plan tells
   status.set_step_index(spec.step_index());
+  if (on.family != nullptr) *status.mutable_family() = *on.family;
   if (on.has_level_19() && spec.has_made_for() && spec.plan_id() == 0) {  // a step ends with its plan
     status.set_schedule_id(spec.made_for().schedule_id());
     status.set_fire_unix_ms(spec.made_for().fire_unix_ms());

@@ -10,6 +10,7 @@
 #include "core/admission/resource_offer.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/children/children.hpp"
+#include "core/children/family_load.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
@@ -63,6 +64,7 @@ void put_index(context& on, task_id id, const v1::TaskStatus& status) {
   if (status.state() == v1::TASK_STATE_QUEUED) {
     put_ready(on, status.signature_id(), line_priority(status), id);
     count_ready(on, status.signature_id(), 1);
+    if (status.has_family()) count_pending(on, status.family(), task_tier(status.family().depth()), 1);
   } else if (is_held(status.state())) {
     on.tables.put(table::lease, key{}.u64(status.worker_id()).u64(id.value), {});
     count_lease(on, status, 1);
@@ -77,6 +79,7 @@ void erase_index(context& on, task_id id, const v1::TaskStatus& status) {
   if (status.state() == v1::TASK_STATE_QUEUED) {
     is_there = erase_ready(on, status.signature_id(), line_priority(status), id);
     count_ready(on, status.signature_id(), -1);
+    if (status.has_family()) count_pending(on, status.family(), task_tier(status.family().depth()), -1);
   } else if (is_held(status.state())) {
     is_there = on.tables.erase(table::lease, key{}.u64(status.worker_id()).u64(id.value));
     count_lease(on, status, -1);

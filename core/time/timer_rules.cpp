@@ -1,3 +1,5 @@
+#include "core/time/timer_rules.hpp"
+
 #include <algorithm>
 
 #include "base/wording.hpp"
@@ -8,14 +10,14 @@
 #include "core/arrays/arrays.hpp"
 #include "core/bulk/bulk_changes.hpp"
 #include "core/calls/remembered_calls.hpp"
+#include "core/children/ancestor_holds.hpp"
+#include "core/children/throttling.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/journal/journal.hpp"
-#include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/journal_reader.hpp"
-#include "core/records/retention_rows.hpp"
 #include "core/recovery/failed_rules.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/steps/repetition.hpp"
@@ -27,24 +29,6 @@
 
 namespace hive::core {
 namespace {
-
-constexpr std::uint32_t timers_max = 10'000;
-constexpr std::uint64_t tick_work_max = 1'000'000;  // of expressions; what is over waits for the next tick
-
-struct due_timer {
-  std::string row;
-  std::string value;
-};
-
-std::vector<due_timer> collect_due(const context& on, std::uint32_t count_max) {
-  std::vector<due_timer> due;
-  on.tables.scan(table::timer, {}, [&](std::string_view row, std::string_view value) {
-    if (read_u64(row, 0) > static_cast<std::uint64_t>(on.now)) return false;
-    due.push_back({std::string{row}, std::string{value}});
-    return due.size() < count_max;
-  });
-  return due;
-}
 
 // The task's timeouts, or none if it has no such timer for now; read from the spec, so only when a timer fires.
 bool is_over(const context& on, task_id id, std::int64_t since, std::int64_t (v1::Timeouts::*length)() const) {
@@ -146,7 +130,9 @@ void on_task_timer(context& on, timer_kind kind, task_id id) {
   }
 }
 
-void fire(context& on, const due_timer& timer) {
+}  // namespace
+
+void fire_timer(context& on, const due_timer& timer) {
   const auto kind = static_cast<timer_kind>(read_number(timer.row, 8, 1));
   const std::uint64_t id = read_u64(timer.row, 9);
   switch (kind) {
@@ -195,8 +181,9 @@ void fire(context& on, const due_timer& timer) {
     case timer_kind::schedule_start:
       return on_schedule_start(on, id);
     case timer_kind::ancestor_check:
+      return on_ancestor_check(on, task_id{id});
     case timer_kind::family_turn:
-      break;  // nothing arms them yet
+      return on_family_turn(on, id);
     case timer_kind::call_expiry:
       return on_call_timer(on);
     case timer_kind::recovery:
@@ -206,60 +193,6 @@ void fire(context& on, const due_timer& timer) {
   }
   throw table_error(errc::data_loss, "a timer has an unknown kind");
 }
-
-/// Fires the tasks of a row of timer_kind::retention as timers of their own, so that the budget can end between two.
-std::size_t fire_retention(context& on, const due_timer& timer, std::size_t count_max) {
-  std::size_t fired = 0;
-  const auto value = on.tables.get(table::timer, timer.row);  // an earlier timer may have changed it
-  if (!value) return 0;
-  const std::vector<std::uint64_t> ids = retained_tasks(timer.row, *value);
-  // A task that this tick has added waits for the next one: if its purge threw, the undo would hide it from its row.
-  const std::vector<std::uint64_t> collected = retained_tasks(timer.row, timer.value);
-  const auto due = static_cast<std::int64_t>(read_u64(timer.row, 0));
-  on.tables.erase(table::timer, timer.row);
-  for (const std::uint64_t id : ids) {
-    const bool is_added = !std::binary_search(collected.begin(), collected.end(), id);
-    if (is_added || fired == count_max || (fired > 0 && is_budget_spent(on))) {
-      arm_retention(on, due, task_id{id});
-    } else {
-      on.state.timer_at_work = timer_key(due, timer_kind::retention, id).view();
-      on_task_timer(on, timer_kind::retention, task_id{id});
-      ++fired;
-    }
-  }
-  return fired;
-}
-
-/// Fires timers until the command's budget is spent; the others stay in the table. Returns how many it has popped.
-std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due, std::size_t count_max) {
-  std::size_t popped = 0;
-  for (const due_timer& timer : due) {
-    if (popped >= count_max || on.work_done >= tick_work_max || is_budget_spent(on)) break;
-    if (static_cast<timer_kind>(read_number(timer.row, 8, 1)) == timer_kind::retention) {
-      popped += fire_retention(on, timer, count_max - popped);
-      continue;
-    }
-    ++popped;
-    if (!on.tables.erase(table::timer, timer.row)) continue;  // it went with what an earlier timer purged
-    on.state.timer_at_work = timer.row;
-    fire(on, timer);
-  }
-  return popped;
-}
-
-/// The same below level 20, where only the work of expressions is bounded.
-std::size_t fire_all(context& on, const std::vector<due_timer>& due) {
-  for (const due_timer& timer : due) on.tables.erase(table::timer, timer.row);
-  std::size_t fired = 0;
-  for (; fired < due.size() && on.work_done < tick_work_max; ++fired) {
-    on.state.timer_at_work = due[fired].row;
-    fire(on, due[fired]);
-  }
-  for (std::size_t i = fired; i < due.size(); ++i) on.tables.put(table::timer, due[i].row, due[i].value);
-  return fired;
-}
-
-}  // namespace
 
 run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
   run_limit limit;
@@ -287,17 +220,6 @@ void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_re
               hive_text(on, reworded("the task did not finish within timeouts.total_ms",
                                      "it was not done within timeouts.total_ms")),
               is_revoked);
-}
-
-v1::Outcome apply_tick(context& on, const v1::Tick& command) {
-  if (command.limit() == 0) return refuse(errc::invalid_argument, "must be at least 1", "limit");
-  // Collected first: what they arm for now waits for the next tick, so that one tick stays bounded.
-  const std::uint32_t count_max = std::min(command.limit(), timers_max);
-  const auto due = collect_due(on, count_max);
-  v1::Outcome outcome;
-  outcome.set_count(
-      static_cast<std::uint32_t>(on.has_level_20() ? fire_within_budget(on, due, count_max) : fire_all(on, due)));
-  return outcome;
 }
 
 }  // namespace hive::core

@@ -5,7 +5,9 @@
 #include "core/admission/offer_order.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/children/start_gate.hpp"
 #include "core/journal/journal.hpp"
+#include "core/machine/row_budget.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/recovery/task_at_work.hpp"
@@ -85,6 +87,11 @@ std::uint32_t lease_items(context& on, task_id id, v1::TaskStatus& array, receiv
   return count;
 }
 
+/// An entry has many offers, so from level 21 the tasks that they move away also count against its budget.
+void note_held_back(const context& on, std::uint32_t& held_back_left) {
+  held_back_left = on.has_level_21() && is_budget_spent(on) ? 0 : held_back_left - 1;
+}
+
 }  // namespace
 
 void arm_run_timeout(context& on, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& spec) {
@@ -120,6 +127,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
   std::uint32_t holds_left = holds_met_max;
   const std::size_t made_before = on.out.assignments.size();
   receiver to{worker, resources};
+  start_gate gate{on};
   while (outcome.count() < slots && to.takes_more(on) && held_back_left > 0 && holds_left > 0 &&
          !is_isolated(found->second) && !resources.is_done()) {
     auto task = ready.next();
@@ -132,7 +140,11 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
       continue;
     }
     if (status && status->is_array() && status->state() == v1::TASK_STATE_RUNNING) {
-      const std::uint32_t portion = ready.portion(slots - outcome.count());
+      const std::uint32_t portion = gate.admit_items(*task, *status, ready.portion(slots - outcome.count()));
+      if (portion == 0) {
+        note_held_back(on, held_back_left);
+        continue;
+      }
       const std::uint32_t count = lease_items(on, *task, *status, to, portion);
       if (count == 0) --held_back_left;
       if (count == 0 || on.work_done >= expression_work_max) {
@@ -148,9 +160,9 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
       --held_back_left;
       continue;
     }
-    if (!resources.admit(*task, *status) || !admit_task(on, *task, *status) ||
+    if (!resources.admit(*task, *status) || !admit_task(on, *task, *status) || !gate.admits_task(*task, *status) ||
         !admit_suspect(on, found->second, *task, *status)) {
-      --held_back_left;
+      note_held_back(on, held_back_left);
       continue;
     }
     resources.grant(*status);

@@ -155,6 +155,36 @@ void task_model::cancel_children(std::uint64_t id) {
   arm(now_, core::timer_kind::child_sweep, id);
 }
 
+bool task_model::is_cancel_coming(std::uint64_t id) const {
+  const model_parent& link = tasks_.at(id).parent;
+  if (rules_level_ < 21 || link.task == 0 || link.is_detached) return false;
+  const auto unwanted = unwanted_children_.find(link.task);
+  if (unwanted != unwanted_children_.end() && std::count(unwanted->second.begin(), unwanted->second.end(), id) != 0)
+    return true;
+  const auto found = tasks_.find(link.task);
+  if (found == tasks_.end() || is_final(found->second.state)) return false;
+  const model_task& caller = found->second;
+  if (caller.is_cancel_requested || caller.journal.is_cancel_pending()) return true;
+  if (caller.journal.stop) return false;  // the child is part of the cleanup
+  if (caller.plan == 0) return is_cancel_coming(link.task);
+  return plans_.at(caller.plan).state == v1::PLAN_STATE_CANCELING || is_cancel_coming(caller.plan);
+}
+
+bool task_model::hold_for_cancel(std::uint64_t id) {
+  model_task& task = tasks_.at(id);
+  if (task.journal.is_active || !is_cancel_coming(task.plan != 0 ? task.plan : id)) return false;
+  if (task.plan != 0) {
+    task.state = v1::TASK_STATE_BLOCKED;
+    task.reason = v1::REASON_PLAN_PAUSED;
+    return true;
+  }
+  task.state = v1::TASK_STATE_SCHEDULED;
+  task.reason = v1::REASON_PARENT_CANCELING;
+  task.due = now_ + 10'000;
+  arm(task.due, core::timer_kind::ready, id);
+  return true;
+}
+
 void task_model::fire_child_timer(std::uint64_t id) {
   const std::vector<std::uint64_t> unwanted = std::exchange(unwanted_children_[id], {});
   for (const auto child : unwanted) {

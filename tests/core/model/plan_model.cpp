@@ -206,6 +206,7 @@ expectation task_model::control_plan(const v1::ControlPlan& command) {
       if (state == v1::PLAN_STATE_RUNNING) return accept(id, true);
       if (state != v1::PLAN_STATE_PAUSED) return refuse(errc::failed_precondition);
       plan.state = v1::PLAN_STATE_RUNNING;
+      if (is_cancel_coming(id)) return accept(id);
       for (const auto step : steps_of(id)) {
         const auto& task = tasks_.at(step);
         if (task.state == v1::TASK_STATE_BLOCKED && task.reason == v1::REASON_PLAN_PAUSED) {

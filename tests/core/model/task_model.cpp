@@ -190,7 +190,9 @@ expectation task_model::update_task(const v1::UpdateTaskStatus& update) {
   if (!is_allowed || task->is_parent) return refuse(errc::failed_precondition);
   const bool is_with_worker = is_held(from) && task->worker != 0;
   if (is_with_worker && (!is_attempt_named || !ends)) return refuse(errc::failed_precondition);
-  if (to == v1::TASK_STATE_RUNNING && task->plan != 0 && plans_.at(task->plan).state != v1::PLAN_STATE_RUNNING) {
+  if (to == v1::TASK_STATE_RUNNING && task->plan != 0 &&
+      (plans_.at(task->plan).state != v1::PLAN_STATE_RUNNING ||
+       (!task->journal.is_active && is_cancel_coming(task->plan)))) {
     return refuse(errc::failed_precondition);
   }
   if (to == v1::TASK_STATE_RUNNING && !limits_and_queues_.has_room(task->spec, used(), task->journal.is_waking)) {

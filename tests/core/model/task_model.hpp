@@ -196,6 +196,10 @@ class task_model {
   /// Those that have not ended and are not detached.
   [[nodiscard]] std::vector<std::uint64_t> children_of(std::uint64_t id) const;
   void cancel_children(std::uint64_t id);
+  /// Whether a cancel of an ancestor is on its way to this child, which from level 21 then starts nothing.
+  [[nodiscard]] bool is_cancel_coming(std::uint64_t id) const;
+  /// Takes a queued task out of the queue for that reason. False: it may start.
+  bool hold_for_cancel(std::uint64_t id);
   /// What the end of a task means for its journal, its children and its parent.
   void end_function(std::uint64_t id);
   void renew_journal(std::uint64_t id);

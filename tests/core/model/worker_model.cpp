@@ -252,7 +252,7 @@ expectation task_model::offer_slots(const v1::OfferSlots& command) {
     }
     if (best == 0) break;
     auto& task = tasks_.at(best);
-    if ((task.plan != 0 && !admit(best)) || !admit_suspect(command.worker_id(), best)) {
+    if ((task.plan != 0 && !admit(best)) || hold_for_cancel(best) || !admit_suspect(command.worker_id(), best)) {
       --held_back_left;
       continue;
     }

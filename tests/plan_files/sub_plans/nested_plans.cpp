@@ -23,9 +23,11 @@ result<v1::PlanDocument> read_document(const std::string& yaml, const std::map<s
 
 }  // namespace
 
-nested_plans::nested_plans(core_limits limits) : plan_fixture(limits) {
+nested_plans::nested_plans(core_limits limits, std::uint32_t level) : plan_fixture(limits) { raise_rules(level); }
+
+void nested_plans::raise_rules(std::uint32_t level) {
   v1::Command command;
-  command.mutable_raise_rules()->set_level(rules_level_max);
+  command.mutable_raise_rules()->set_level(level);
   applied(std::move(command));
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "core/machine/rules_level.hpp"
 #include "core/rerun/reuse_choice.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
@@ -16,7 +17,9 @@ using step_paths = std::vector<std::string>;
 /// "each[2]/test" for a step of that item's sub-plan. A step that completes returns its payload.
 class nested_plans : public plan_fixture {
  public:
-  explicit nested_plans(core_limits limits = {});
+  explicit nested_plans(core_limits limits = {}, std::uint32_t level = rules_level_max);
+
+  void raise_rules(std::uint32_t level);
 
   /// The command that creates the plan, or why the file or the validator refuses it.
   [[nodiscard]] result<v1::Command> prepare(const std::string& yaml, const std::string& arguments = {}) const;
