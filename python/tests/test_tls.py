@@ -122,4 +122,4 @@ def test_a_change_is_dropped_on_a_closed_connection_and_served_on_a_half_closed_
     with half_closed, half_closed.makefile("rb") as response:
         assert response.readline() == b"HTTP/1.1 200 OK\r\n"
     with closing(Client()) as client:
-        assert [one.name for one in client.list_queues() if one.is_paused] == ["half-closed"]
+        assert [one.queue["name"] for one in client.list_queues() if one.queue["is_paused"]] == ["half-closed"]
