@@ -6,7 +6,7 @@
 
 #include "core/arrays/arrays.hpp"
 #include "core/children/family_load.hpp"
-#include "core/journal/journal.hpp"
+#include "core/journal/journal_rows.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/recovery/task_at_work.hpp"
 #include "core/sub_plans/sub_plans.hpp"
@@ -87,7 +87,13 @@ std::uint64_t resume_throttled(context& on, const std::string& row, bool has_tur
   if (status->reason() == v1::REASON_SUB_PLAN) resume_sub_plan(on, id);
   if (status->reason() != v1::REASON_THROTTLED) return 0;
   status->mutable_family()->set_has_turn(has_turn);
-  requeue_task(on, id, *status, status->journal().is_waking() ? v1::REASON_RESUMED : v1::REASON_WAITS_FOR_WORKER);
+  if (status->journal().is_waking()) {
+    queue_waking({on, id, *status});
+    store_status(on, id, *status);
+    admit_task(on, id, *status);
+  } else {
+    requeue_task(on, id, *status, v1::REASON_WAITS_FOR_WORKER);
+  }
   return function_start_cost;
 }
 

@@ -167,9 +167,13 @@ void count_arrival(const open_journal& journal) {
 }
 
 void wake(const open_journal& journal) {
-  v1::TaskStatus& status = journal.status;
   journal.summary().set_wakings(journal.summary().wakings() + 1);
   journal.summary().set_is_waking(true);
+  queue_waking(journal);
+}
+
+void queue_waking(const open_journal& journal) {
+  v1::TaskStatus& status = journal.status;
   const std::uint32_t progress_ppm = status.progress_ppm();
   const std::string progress_message = status.progress_message();
   enter_ready(journal.on, journal.id, status, v1::REASON_RESUMED, {}, nullptr);

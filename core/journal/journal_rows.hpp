@@ -59,6 +59,8 @@ bool is_awaited(const open_journal& journal, const v1::JournalKey& entry);
 void count_arrival(const open_journal& journal);
 /// Queues a task that is waiting, with the reason `resumed`. A plan may be held.
 void wake(const open_journal& journal);
+/// The part of wake() that queues the task, with its progress. Does not store.
+void queue_waking(const open_journal& journal);
 
 /// Removes and returns the position of the sweep `await`, `cancel` or `retry`, if that is under way.
 std::optional<std::string> take_cursor(const open_journal& journal, journal_part sweep);

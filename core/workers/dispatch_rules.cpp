@@ -87,9 +87,9 @@ std::uint32_t lease_items(context& on, task_id id, v1::TaskStatus& array, receiv
   return count;
 }
 
-/// An entry has many offers, so from level 21 the tasks that they move away also count against its budget.
-void note_held_back(const context& on, std::uint32_t& held_back_left) {
-  held_back_left = on.has_level_21() && is_budget_spent(on) ? 0 : held_back_left - 1;
+/// An entry has many offers, so the tasks that the start_gate takes out of their queues count against its budget.
+void note_held_by_gate(const context& on, std::uint32_t& held_back_left) {
+  held_back_left = is_budget_spent(on) ? 0 : held_back_left - 1;
 }
 
 }  // namespace
@@ -142,7 +142,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
     if (status && status->is_array() && status->state() == v1::TASK_STATE_RUNNING) {
       const std::uint32_t portion = gate.admit_items(*task, *status, ready.portion(slots - outcome.count()));
       if (portion == 0) {
-        note_held_back(on, held_back_left);
+        note_held_by_gate(on, held_back_left);
         continue;
       }
       const std::uint32_t count = lease_items(on, *task, *status, to, portion);
@@ -160,9 +160,13 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
       --held_back_left;
       continue;
     }
-    if (!resources.admit(*task, *status) || !admit_task(on, *task, *status) || !gate.admits_task(*task, *status) ||
-        !admit_suspect(on, found->second, *task, *status)) {
-      note_held_back(on, held_back_left);
+    const bool is_admitted = resources.admit(*task, *status) && admit_task(on, *task, *status);
+    if (is_admitted && !gate.admits_task(*task, *status)) {
+      note_held_by_gate(on, held_back_left);
+      continue;
+    }
+    if (!is_admitted || !admit_suspect(on, found->second, *task, *status)) {
+      --held_back_left;
       continue;
     }
     resources.grant(*status);

@@ -53,6 +53,14 @@ struct call_tree : journal_fixture {
     suspend(id, calls, /*needs_all=*/true);
   }
 
+  /// The function calls as many children as the bound allows, and no worker takes them.
+  void fill_family(std::uint64_t caller) {
+    is_checking = false;
+    v1::TaskSpec stuck = of_type("stuck");
+    stuck.add_required_capabilities("gpu");
+    for (std::uint32_t count = 1; count <= family_pending_max; ++count) call(caller, stuck, count);
+  }
+
   std::uint64_t queued_max = 0;
   std::uint64_t throttled_max = 0;
 };
@@ -124,13 +132,10 @@ TEST_CASE_METHOD(call_tree, "a tree in which every parent waits for its children
 }
 
 TEST_CASE_METHOD(call_tree, "a throttled function gets a turn although no worker takes the queued tasks") {
-  is_checking = false;
   const std::uint64_t root = run();
   const std::uint64_t first = call(root, of_type("caller"), 1).child_task_id();
   take();
-  v1::TaskSpec stuck = of_type("stuck");
-  stuck.add_required_capabilities("gpu");
-  for (std::uint32_t count = 1; count <= family_pending_max; ++count) call(first, stuck, count);
+  fill_family(first);
 
   const std::uint64_t second = call(root, of_type("caller"), 2).child_task_id();
   const std::uint64_t third = call(root, of_type("caller"), 3).child_task_id();
@@ -143,4 +148,28 @@ TEST_CASE_METHOD(call_tree, "a throttled function gets a turn although no worker
   CHECK(task(third).reason() == v1::REASON_THROTTLED);
   pass(1'000);
   CHECK(take_types() == task_types{"caller"});
+}
+
+TEST_CASE_METHOD(call_tree, "a function that is throttled when it resumes keeps its progress, and can be canceled") {
+  const std::uint64_t root = run();
+  const std::uint64_t caller = descend(root, "caller");
+  fill_family(caller);
+  v1::TaskReport half;
+  half.mutable_progress()->set_ppm(500'000);
+  sent(caller, half);
+  for (const std::uint32_t count : {1U, 2U}) {
+    suspend(caller, {signal_named("go", count)});
+    signal(caller, "go");
+    CHECK(take_types().empty());
+    CHECK(task(caller).reason() == v1::REASON_THROTTLED);
+    if (count == 1) {
+      expect_consistent();
+      pass(100);
+    } else {
+      cancel_task(caller);  // its cleanup does not wait for a turn
+    }
+    CHECK(task(caller).progress_ppm() == 500'000);
+    CHECK(take_types() == task_types{"caller"});
+  }
+  expect_consistent();
 }
