@@ -97,7 +97,6 @@ class lane_tick {
     serve(timer_class::deadline, {(count_max_ + 1) / 2, half_rows});
     serve(timer_class::background, {count_max_, command_budget_rows});
     if (!is_tick_spent(on_)) serve(timer_class::deadline, {count_max_, command_budget_rows});
-    on_.state.timer_at_work.clear();
     store_lane_cursors(on_, cursors_);
     return popped_;
   }

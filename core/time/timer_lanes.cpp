@@ -115,6 +115,7 @@ std::vector<due_timer> read_oldest_due(const context& on, std::string& from) {
 
 void move_to_lanes(context& on, const std::vector<due_timer>& timers, timer_owners& owners) {
   for (const due_timer& timer : timers) {
+    on.state.timer_at_work = timer.row;  // a tick that throws must set a timer aside, or every later one throws too
     const auto of = static_cast<std::uint8_t>(class_of_timer(kind_of_timer(timer.row)));
     const key in_lane = key{}.u8(of).u64(owners.of(timer)).bytes(timer.row);
     // The key was armed again, for something else, in the millisecond in which it first moved. This one moves later.
