@@ -207,7 +207,8 @@ void check_counts(const plan_walk& on) {
   // While a release is under way the plan cannot end yet, even if all its steps have completed.
   const bool is_whole = counts[v1::TASK_STATE_COMPLETED] + harmless == on.spec.step_count();
   const bool is_completed = on.status.state() == v1::PLAN_STATE_COMPLETED;
-  const bool has_bad_result = is_whole && on.status.reason() == v1::REASON_BAD_EXPRESSION;
+  const bool has_bad_result =
+      is_whole && (on.status.reason() == v1::REASON_BAD_EXPRESSION || on.status.reason() == v1::REASON_INTERNAL_ERROR);
   on.expect(on.status.releases_open() != 0 || on.status.early_end() != v1::PLAN_END_UNSPECIFIED || has_bad_result ||
                 is_completed == is_whole,
             "its state and the number of completed steps contradict each other");

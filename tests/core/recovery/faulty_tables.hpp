@@ -1,5 +1,6 @@
 #pragma once
 
+#include <exception>
 #include <functional>
 #include <string_view>
 #include <utility>
@@ -8,7 +9,7 @@
 
 namespace hive::core {
 
-/// Imitates a bug in a rule: throws instead of the first write that `is_faulty` selects. Make one for each command.
+/// Imitates a bug in a rule: throws instead of a write that `is_faulty` selects.
 class faulty_tables final : public forwarding_tables {
  public:
   using selector = std::function<bool(table where, std::string_view at)>;
@@ -17,18 +18,15 @@ class faulty_tables final : public forwarding_tables {
       : forwarding_tables(inner), is_faulty_(std::move(is_faulty)) {}
 
   void put(table where, std::string_view at, std::string_view value) override {
-    // The machine writes these three after the rule has returned.
-    const bool is_by_rule = where != table::event && where != table::meta && where != table::counter;
-    if (is_by_rule && !has_thrown_ && is_faulty_(where, at)) {
-      has_thrown_ = true;
-      throw broken_invariant{"thrown by the test"};
-    }
+    // The machine writes these three after the rule has returned, and any table while it handles the exception.
+    const bool is_by_rule =
+        where != table::event && where != table::meta && where != table::counter && !std::current_exception();
+    if (is_by_rule && is_faulty_(where, at)) throw broken_invariant{"thrown by the test"};
     forwarding_tables::put(where, at, value);
   }
 
  private:
   selector is_faulty_;
-  bool has_thrown_ = false;
 };
 
 }  // namespace hive::core
