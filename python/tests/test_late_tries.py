@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+import time
 import uuid
 from contextlib import closing
 
@@ -72,6 +73,8 @@ def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even
             half_closed = RawConnection(port_of(follower.url), resume_text("half-closed"))
             half_closed.socket.shutdown(socket.SHUT_WR)
             leader.kill()
+            stale_at = time.monotonic() + 1.1  # without a call id, only a request that has waited is dropped
+            eventually(lambda: time.monotonic() > stale_at, "the requests are stale")
 
         with repeated, half_closed:
             assert repeated.read_through("\r\n") == "HTTP/1.1 200 OK\r\n"
@@ -79,18 +82,28 @@ def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even
         assert [is_paused(other, queue) for queue in ("repeated", "abandoned", "half-closed")] == [True, True, False]
 
 
-def test_a_follower_without_a_leader_drops_a_request_when_its_client_leaves():
+def test_a_change_is_carried_out_if_its_sender_closes_at_once_without_a_call_id(hive_server):
+    hive_server.client.pause_queue("forgotten")
+    with frozen(hive_server):  # so that the node finds the connection closed
+        RawConnection(port_of(hive_server.url), resume_text("forgotten")).socket.close()
+    eventually(lambda: not is_paused(hive_server, "forgotten"), "the queue is resumed")
+
+
+def test_a_follower_without_a_leader_drops_a_call_whose_client_has_given_up():
+    queues = ("abandoned", "forgotten", "awaited")
     with Cluster() as cluster:
         leader = cluster.leader()
         follower, other = (node for node in cluster.nodes if node is not leader)
-        for queue in ("abandoned", "awaited"):
+        for queue in queues:
             follower.client.pause_queue(queue)
         leader.kill()
         other.kill()
-        with RawConnection(port_of(follower.url), resume_text("abandoned")):
+        with RawConnection(port_of(follower.url), resume_text("abandoned", str(uuid.uuid4()))):
+            RawConnection(port_of(follower.url), resume_text("forgotten")).socket.close()
             awaited = RawConnection(port_of(follower.url), resume_text("awaited"))
-            ask(follower, "GET", "/whoami")  # the node has read both requests
+            ask(follower, "GET", "/whoami")  # the node has read the requests
         other.start()
         with awaited:
             assert " 200 " in awaited.read_through("\r\n")
-        assert [is_paused(follower, queue) for queue in ("abandoned", "awaited")] == [True, False]
+        eventually(lambda: not is_paused(follower, "forgotten"), "the request of the client that left is forwarded")
+        assert [is_paused(follower, queue) for queue in queues] == [True, False, False]

@@ -106,14 +106,14 @@ def test_a_change_is_dropped_on_a_closed_connection_and_served_on_a_half_closed_
     closed, half_closed = (
         tls.wrap_socket(socket.create_connection(address, 30), server_hostname=NODE_NAME) for _ in "12"
     )
-    head = "{} /api/v1/{} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n"
+    head = "{} /api/v1/{} HTTP/1.1\r\nHost: localhost\r\nHive-Call-Id: {}\r\nContent-Length: 0\r\n\r\n"
     for connection in (closed, half_closed):
-        connection.sendall(head.format("GET", "whoami").encode())
+        connection.sendall(head.format("GET", "whoami", "").encode())
         assert connection.recv(4096).startswith(b"HTTP/1.1 200")
     with frozen(server):
-        closed.sendall(head.format("POST", "queues/closed/pause").encode())
+        closed.sendall(head.format("POST", "queues/closed/pause", "a" * 16).encode())
         closed.close()
-        half_closed.sendall(head.format("POST", "queues/half-closed/pause").encode())
+        half_closed.sendall(head.format("POST", "queues/half-closed/pause", "b" * 16).encode())
         half_closed.settimeout(0)
         with pytest.raises(ssl.SSLWantReadError):
             half_closed.unwrap()  # sends close_notify

@@ -79,7 +79,7 @@ class exchange {
   /// Called once, on the server's thread, when the client is gone before the answer has ended; at once if it is
   /// already.
   virtual void on_gone(std::function<void()> callback) = 0;
-  /// Whether the client has gone. One that has only shut down its sending side has not.
+  /// Whether the client has given up: not if it only half-closed, or sent a change without a call id and left at once.
   [[nodiscard]] virtual bool is_gone() const = 0;
 
   // Who is at the other end. Only to be called while the handler runs.

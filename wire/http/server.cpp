@@ -1,5 +1,6 @@
 // The only source that includes Boost: its templates take long to compile.
 #include "wire/http/server.hpp"
+#include "base/call_id.hpp"
 
 #include <algorithm>
 #include <array>
@@ -21,6 +22,13 @@
 #include "wire/http/session.hpp"
 
 namespace hive::http {
+
+/// What the end of a connection means for its request.
+struct request_intent {
+  bool may_change = false;  // the method is neither GET nor HEAD
+  bool has_call_id = false;
+  std::atomic<bool> needs_no_answer{false};  // the client sent a change and left at once
+};
 
 namespace {
 
@@ -95,8 +103,12 @@ void turn_away(tcp::socket& socket) {
 class answering final : public exchange, public std::enable_shared_from_this<answering> {
  public:
   answering(std::shared_ptr<server_core> core, const session_ptr& from, std::uint64_t number,
-            std::shared_ptr<stream_buffer> state)
-      : core_(std::move(core)), session_(from), number_(number), buffer_(std::move(state)) {}
+            std::shared_ptr<stream_buffer> state, std::shared_ptr<const request_intent> intent)
+      : core_(std::move(core)),
+        session_(from),
+        number_(number),
+        buffer_(std::move(state)),
+        intent_(std::move(intent)) {}
   ~answering() override {
     if (!is_ended_) cut_off(problem_answer(500, {errc::internal, "the request was dropped", {}}));
   }
@@ -146,7 +158,7 @@ class answering final : public exchange, public std::enable_shared_from_this<ans
     answer(std::move(refusal));
   }
   void on_gone(std::function<void()> callback) override { buffer_->on_gone(std::move(callback)); }
-  [[nodiscard]] bool is_gone() const override { return buffer_->is_gone(); }
+  [[nodiscard]] bool is_gone() const override { return buffer_->is_gone() && !intent_->needs_no_answer; }
   std::optional<uid_t> owner() override {
     const auto at = session_.lock();
     return at ? at->owner() : std::nullopt;
@@ -172,6 +184,7 @@ class answering final : public exchange, public std::enable_shared_from_this<ans
   const std::weak_ptr<session> session_;
   const std::uint64_t number_;
   const std::shared_ptr<stream_buffer> buffer_;
+  const std::shared_ptr<const request_intent> intent_;
   std::atomic<bool> is_begun_{false};
   std::atomic<bool> is_ended_{false};
 };
@@ -223,10 +236,11 @@ const std::string& session::date_now() {
 exchange_ptr session::begin_exchange() {
   is_begun_ = false;
   current_ = std::make_shared<stream_buffer>(core_.limits.waiting_bytes_max, core_.limits.streams);
-  return std::make_shared<answering>(core_.shared_from_this(), shared_from_this(), number_, current_);
+  return std::make_shared<answering>(core_.shared_from_this(), shared_from_this(), number_, current_, intent_);
 }
 
 bool session::may_send_body() {
+  intent_ = std::make_shared<request_intent>();
   const auto length = parser_->content_length_remaining();
   const bool is_here = parser_->is_done() || (length && *length <= buffer_.size());
   if (is_here || !core_.peers.may_send_body) return true;
@@ -239,10 +253,25 @@ bool session::may_send_body() {
 void session::handle() {
   if (!stream_.socket().is_open()) return;  // the request had been read when the session was closed
   expect_nothing();
-  const auto method = parser_->get().method();
-  may_change_ = method != wire::verb::get && method != wire::verb::head;
-  if (may_change_ && stream_.is_ended()) return probe_client(clock::now());
+  const auto& head = parser_->get();
+  intent_->may_change = head.method() != wire::verb::get && head.method() != wire::verb::head;
+  intent_->has_call_id = intent_->may_change && head.count(call_id_header) > 0;
+  if (intent_->may_change && stream_.is_ended() && may_have_given_up()) return probe_client(clock::now());
   pass_on();
+}
+
+/// Asked when the client has ended its side. A script may send a change and close at once, without reading the
+/// response. A client that sends a call id, or that may have waited, has more likely given up and will try elsewhere.
+bool session::may_have_given_up() {
+  constexpr std::uint32_t fresh_ms_max = 1000;
+  if (!intent_->may_change || intent_->needs_no_answer) return false;
+  if (intent_->has_call_id) return true;
+  tcp_info connection{};
+  socklen_t size = sizeof connection;
+  ::getsockopt(stream_.socket().native_handle(), IPPROTO_TCP, TCP_INFO, &connection, &size);
+  // The kernel's clock also counts the time in which this process stood still.
+  intent_->needs_no_answer = connection.tcpi_last_data_recv <= fresh_ms_max;
+  return !intent_->needs_no_answer;
 }
 
 void session::probe_client(clock::time_point since) {

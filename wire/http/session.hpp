@@ -38,6 +38,7 @@ using asio::ip::tcp;
 using beast::error_code;
 
 class session;
+struct request_intent;
 using session_ptr = std::shared_ptr<session>;
 
 /// What all connections share; belongs to the thread that runs `io`. Outlives the server as long as answers are on
@@ -363,6 +364,7 @@ class session : public std::enable_shared_from_this<session> {
   /// For a change whose client has ended its side of the connection. Closes the session if the client has given up.
   /// If it still reads, as `nc` does, the request goes on.
   void probe_client(clock::time_point since);
+  [[nodiscard]] bool may_have_given_up();
   void pass_on();
 
   /// A client may end the connection while its answer is being made. What it sends meanwhile is the next request,
@@ -391,7 +393,7 @@ class session : public std::enable_shared_from_this<session> {
     is_next_here_ = true;
     if (is_begun_) return;
     expect_within(core_.limits.header);
-    if (may_change_) probe_client(clock::now());
+    if (may_have_given_up()) probe_client(clock::now());
   }
 
   /// A value may be what somebody else has said. RFC 9110: what would end its line becomes a space.
@@ -486,11 +488,11 @@ class session : public std::enable_shared_from_this<session> {
   bool has_skipped_line_ = false;
   bool is_kept_ = false;
   bool is_head_ = false;
-  bool may_change_ = false;  // the method is neither GET nor HEAD
-  bool is_old_ = false;      // HTTP/1.0
-  bool is_agreed_ = false;   // the TLS handshake is done
-  bool is_misled_ = false;   // speaks no TLS where it must
-  bool is_late_ = false;     // the time for its request is over
+  bool is_old_ = false;                     // HTTP/1.0
+  bool is_agreed_ = false;                  // the TLS handshake is done
+  bool is_misled_ = false;                  // speaks no TLS where it must
+  bool is_late_ = false;                    // the time for its request is over
+  std::shared_ptr<request_intent> intent_;  // of the request that is being answered
   std::optional<std::optional<uid_t>> owner_;
   result<std::optional<gate::identity>> certificate_ = std::optional<gate::identity>{};
 };
