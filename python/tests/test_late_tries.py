@@ -24,8 +24,14 @@ def is_paused(node, name):
     )
 
 
-def resume_text(queue, call_id=""):
+def new_token(node):
+    """A closed socket has no Unix user any more, so without a token the node would refuse its request anyway."""
+    return ask(node, "POST", "/tokens", {"role": "admin"}).json()["secret"]
+
+
+def resume_text(queue, call_id="", token=""):
     header = f"Hive-Call-Id: {call_id}\r\n" if call_id else ""
+    header += f"Authorization: Bearer {token}\r\n" if token else ""
     return f"POST /api/v1/queues/{queue}/resume HTTP/1.1\r\nHost: localhost\r\n{header}Content-Length: 0\r\n\r\n"
 
 
@@ -58,7 +64,7 @@ def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even
         leader = cluster.leader()
         follower, other = (node for node in cluster.nodes if node is not leader)
         eventually(lambda: ask(leader, "GET", "/cluster").json()["rules_level"] >= 21, "the level is raised")
-        call_id = str(uuid.uuid4())
+        call_id, token = str(uuid.uuid4()), new_token(leader)
         for queue in ("repeated", "abandoned", "half-closed"):
             follower.client.pause_queue(queue)
 
@@ -69,7 +75,7 @@ def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even
                 assert " 200 " in second_try.read_through("\r\n")
             leader.client.pause_queue("repeated")
             # A client that knows no call ids gives up, and another one only ends its sending side.
-            RawConnection(port_of(follower.url), resume_text("abandoned")).socket.close()
+            RawConnection(port_of(follower.url), resume_text("abandoned", token=token)).socket.close()
             half_closed = RawConnection(port_of(follower.url), resume_text("half-closed"))
             half_closed.socket.shutdown(socket.SHUT_WR)
             leader.kill()
@@ -83,9 +89,10 @@ def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even
 
 
 def test_a_change_is_carried_out_if_its_sender_closes_at_once_without_a_call_id(hive_server):
+    token = new_token(hive_server)
     hive_server.client.pause_queue("forgotten")
     with frozen(hive_server):  # so that the node finds the connection closed
-        RawConnection(port_of(hive_server.url), resume_text("forgotten")).socket.close()
+        RawConnection(port_of(hive_server.url), resume_text("forgotten", token=token)).socket.close()
     eventually(lambda: not is_paused(hive_server, "forgotten"), "the queue is resumed")
 
 
@@ -94,12 +101,13 @@ def test_a_follower_without_a_leader_drops_a_call_whose_client_has_given_up():
     with Cluster() as cluster:
         leader = cluster.leader()
         follower, other = (node for node in cluster.nodes if node is not leader)
+        token = new_token(leader)
         for queue in queues:
             follower.client.pause_queue(queue)
         leader.kill()
         other.kill()
-        with RawConnection(port_of(follower.url), resume_text("abandoned", str(uuid.uuid4()))):
-            RawConnection(port_of(follower.url), resume_text("forgotten")).socket.close()
+        with RawConnection(port_of(follower.url), resume_text("abandoned", str(uuid.uuid4()), token)):
+            RawConnection(port_of(follower.url), resume_text("forgotten", token=token)).socket.close()
             awaited = RawConnection(port_of(follower.url), resume_text("awaited"))
             ask(follower, "GET", "/whoami")  # the node has read the requests
         other.start()
