@@ -207,7 +207,7 @@ bool stop_array(context& on, const v1::TaskStatus& status, const array_stop& sto
   // Who has ended the plan by an exit code has canceled its other items already.
   const bool is_more =
       stop.is_canceling && row.sweep() != v1::Array::SWEEP_CANCEL && row.ending().reason() != v1::REASON_EXIT_RULE;
-  if (is_first || is_more) {
+  if (is_first || is_more || stop.how.reason == v1::REASON_INTERNAL_ERROR) {
     set_ending(on, row, status, stop.how);
     row.set_cancel_grace_ms(stop.grace_ms);
     if (has_items_left(row)) {

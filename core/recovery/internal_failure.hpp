@@ -10,8 +10,8 @@ namespace hive::core {
 bool is_failing_internally(const context& on, task_id id);
 
 /// Fails the task with all usual consequences: running work is stopped first, `finally` steps run, and the task's plan
-/// or array follows its failure policy. Returns is_failing_internally(), which is false if the task was already
-/// stopping for another reason.
+/// or array follows its failure policy. An internal error replaces any other reason for which the task was stopping.
+/// Returns is_failing_internally().
 bool fail_in_order(context& on, task_id id);
 
 /// Ends the task at once. Does not tell its array, release its dependents, or stop the steps of its own plan. Returns

@@ -192,9 +192,10 @@ void open_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
 
 void stop_sub_plan(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
   look_again(on, id.value);
-  // The first reason stands, unless it would allow another attempt.
+  // The first reason stands, unless it would allow another attempt or an internal error follows it.
   const v1::Reason earlier = status.sub_plan().stop_reason();
-  if (earlier == reason || (earlier != v1::REASON_UNSPECIFIED && earlier != v1::REASON_RUN_TIMEOUT)) return;
+  const bool stands = earlier != v1::REASON_UNSPECIFIED && earlier != v1::REASON_RUN_TIMEOUT;
+  if (earlier == reason || (stands && reason != v1::REASON_INTERNAL_ERROR)) return;
   status.mutable_sub_plan()->set_stop_reason(reason);
   set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
   store_status(on, id, status);

@@ -168,6 +168,21 @@ TEST_CASE_METHOD(buggy_fixture, "a task that throws when its worker is lost does
   expect_consistent();
 }
 
+TEST_CASE_METHOD(buggy_fixture, "an array that was being canceled still fails in order, and its plan cleans up") {
+  v1::PlanDocument made = document({{"each"}, {"cleanup"}});
+  fan_out(*made.mutable_steps(0)->mutable_task(), 1, 0);
+  made.mutable_steps(1)->set_is_finally(true);
+  create(made);
+  lease();
+  REQUIRE(is_ok(cancel_step("each").status()));
+  bug = [&](table where, std::string_view) { return where == table::array && failures == 0; };
+  tick_with_bug();
+  REQUIRE(failures == 1);
+  confirm_cancel("each[0]");
+  CHECK(has_failed_internally(ids["each"]));
+  CHECK(run_all() == step_names{"cleanup"});
+}
+
 TEST_CASE_METHOD(buggy_fixture, "a plan that cannot fail in order fails at once, with all its steps") {
   create(document({{"a"}, {"running"}, {"lost", {"a"}}, {"last", {"lost", "running"}}}));
   lease();

@@ -61,6 +61,7 @@ class faulty_branch {
 bool is_ending(const table_reader& tables, task_id id) {
   const auto status = views::read_status(tables, id.value);
   if (!status || views::is_final_state(status->state())) return true;
+  if (status->reason() == v1::REASON_RETRIED_BY_CLIENT) return true;  // it has failed, and a bulk change has retried it
   if (status->is_plan_parent()) return views::read_plan_status(tables, id.value)->reason() == v1::REASON_INTERNAL_ERROR;
   if (!status->is_array()) return status->sub_plan().stop_reason() == v1::REASON_INTERNAL_ERROR;
   const auto array = views::read_record<v1::Array>(tables, table::array, key{}.u64(status->array_id()));
