@@ -15,8 +15,9 @@
 /// yet to be created. It is counted by tier, and work creates new work only at higher tiers than its own.
 namespace hive::core {
 
-/// With so much pending work at higher tiers, a tier is throttled. Part of the rules.
-inline constexpr std::uint64_t family_pending_max = 10'000;
+/// With so much pending work at higher tiers, a tier is throttled. Part of the rules. Defined in a file of its own, so
+/// that a test can link a smaller bound.
+extern const std::uint64_t family_pending_max;
 
 /// The tier of an array that has yet to turn its items into tasks.
 constexpr std::uint32_t array_tier(std::uint32_t depth) { return 2 * depth; }
