@@ -9,7 +9,7 @@ target_include_directories(hive_test_main PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_options(hive_test_main PRIVATE -O0)
 
 foreach(folder IN ITEMS power_cut base core/expr core/cron wire/http wire/schema core persistence replication metrics config wire/gate
-                        wire/messages actors client plan_files http_api apps layering docs scripts install releases integration
+                        wire/messages actors client plan_files mixed_plans http_api apps layering docs scripts install releases integration
                         releases/recorded)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
