@@ -144,7 +144,7 @@ def test_a_paused_restore_does_nothing_until_it_is_released(tmp_path):
             node.kill()
             node.start()
             rig, client = Rig([node], tmp_path), node.client
-            before = rig.json("schedule", "show", "often")["status"]
+            before = rig.json("schedule", "show", "often")["schedule"]["status"]
             with Worker(tasks=[pay], url=node.url, token=""):
                 api(node, "POST", "/events", [{"task": {"name": "my.event"}}])
                 client.cancel_task(paid)
@@ -152,7 +152,7 @@ def test_a_paused_restore_does_nothing_until_it_is_released(tmp_path):
                 canary = client.create_task("pay", {"who": "canary"}, delay=1.5)
                 eventually(lambda: client.get_task(canary).status == "queued", "the delay has ended")
                 assert (ran, peer.posts) == ([], [])
-                assert rig.json("schedule", "show", "often")["status"] == before
+                assert rig.json("schedule", "show", "often")["schedule"]["status"] == before
                 assert "hivectl hold release restore" in rig.ctl("task", "explain", unpaid)
                 assert "hivectl hold release restore" in rig.ctl("status")
                 rig.check_tables()
@@ -162,5 +162,5 @@ def test_a_paused_restore_does_nothing_until_it_is_released(tmp_path):
                     assert client.get_task(one, wait=SECONDS).status == "completed"
             assert sorted(ran) == ["canary", "unpaid"]
             eventually(lambda: peer.posts, "the webhook is sent")
-            eventually(lambda: rig.json("schedule", "show", "often")["status"] != before, "the schedule fires")
+            eventually(lambda: rig.json("schedule", "show", "often")["schedule"]["status"] != before, "the schedule fires")
             assert not rig.json("status").get("is_paused")
