@@ -34,6 +34,14 @@ bool has_idempotency_keys(const ledger_request& request) {
          std::ranges::all_of(request.commands, [](const v1::Command& one) { return has_idempotency_key(one); });
 }
 
+/// A create that was answered with the holder of its unique key stored nothing, not even its idempotency key.
+bool was_deduplicated(const pending_write& write) {
+  for (std::size_t i = 0; i < write.outcomes.size(); ++i) {
+    if (write.outcomes[i].is_replay() && write.request->commands[i].create_task().spec().has_unique()) return true;
+  }
+  return false;
+}
+
 error call_id_is_taken() {
   return {errc::already_exists, "was already used for another request: use a new random id for each call",
           call_id_header};
@@ -93,7 +101,8 @@ std::optional<v1::Command> remember_answer(const pending_write& write, std::uint
   const ledger_request& request = *write.request;
   if (!request.call) return std::nullopt;
   const auto is_applied = [](const v1::Outcome& outcome) { return is_ok(outcome.status()); };
-  if (has_idempotency_keys(request) && std::ranges::all_of(write.outcomes, is_applied)) return std::nullopt;
+  if (has_idempotency_keys(request) && std::ranges::all_of(write.outcomes, is_applied) && !was_deduplicated(write))
+    return std::nullopt;
   v1::Command command;
   command.set_by(request.commands.front().by());
   command.mutable_remember_call()->set_id(request.call->id());

@@ -42,6 +42,20 @@ TEST_CASE_METHOD(repeated_call_fixture, "a create with keys stores nothing of it
   CHECK(remembered() == 1);
 }
 
+TEST_CASE_METHOD(repeated_call_fixture, "a late copy of a deduplicated create makes no task after the holder's end") {
+  v1::CreateTasksRequest request;
+  request.add_specs()->set_type("noop");
+  request.mutable_specs(0)->mutable_unique()->set_key("report");
+  const std::uint64_t holder = ask<v1::CreateTasksResponse>(tasks(), request)->items(0).task_id();
+  request.mutable_specs(0)->set_idempotency_key("once");
+  REQUIRE(ask<v1::CreateTasksResponse>(tasks(), as_try("call", request))->items(0).task_id() == holder);
+  v1::CancelTasksRequest cancel;
+  cancel.add_task_ids(holder);
+  REQUIRE(is_ok(ask<v1::CancelTasksResponse>(tasks(), cancel)->items(0).status()));
+
+  CHECK(ask<v1::CreateTasksResponse>(tasks(), as_try("call", request))->items(0).task_id() == holder);
+}
+
 TEST_CASE_METHOD(repeated_call_fixture, "a try is refused if its call may have been forgotten") {
   const std::int64_t sent_unix_ms = now_unix_ms();
   REQUIRE(pause("early", sent_unix_ms));
