@@ -26,11 +26,10 @@ void add_created_plan(plan_supervisor_state&, const v1::CreatePlanResponse& plan
   }
 }
 
-/// A replayed plan may run an older version than the one that was read.
+/// The plan of a repeated request may run an older version than the one that was read.
 void add_created_plan(plan_supervisor_state& state, const v1::CreatePlanResponse& plan,
                       v1::RunDefinitionResponse& response) {
   *response.mutable_warnings() = plan.warnings();
-  if (!plan.is_replay()) return;
   if (const auto spec = core::views::read_plan(*state.context->store->read(), plan.plan_id()))
     response.set_version(spec->definition_version());
 }

@@ -206,6 +206,7 @@ def _(scene):
 def _(scene):
     scene.ask("DefinePlan", definition("idle"))
     yield scene.call("RunDefinition", {}, name="ship")
+    scene.ask("DefinePlan", definition("newer"))
 
 
 # ---- schedules
