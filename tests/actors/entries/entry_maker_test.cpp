@@ -181,7 +181,9 @@ TEST_CASE_METHOD(entry_fixture, "a leader at rules level 20 lets no tick delete 
     now_ms += context->config.files.hold_ms;
     v1::Command tick;
     tick.mutable_tick()->set_limit(1'000);
-    while (leader.rules().next_due_unix_ms(store.tables()) <= now_ms) write(tick);
+    for (int i = 0; i < 3; ++i) write(tick);
+    const std::int64_t due = leader.rules().next_due_unix_ms(store.tables());
+    CHECK((due < 0 || due > now_ms));
   };
   pass_hold();
   pass_hold();

@@ -193,8 +193,8 @@ TEST_CASE("the raise to level 21 protects what level 20 stored, and deletes noth
   const std::uint64_t last =
       on.create_task("last", holds_fixture::with_payload(on.upload("last payload") + std::string(1'000, ' ')));
   on.upload("unnamed");
-  on.take();
-  on.now += upload_hold_ms;  // the timers of all uploads are due before that of the sweep
+  while (on.is_queued(last)) on.take();
+  on.now += upload_hold_ms + 1;  // the timers of all uploads are due before that of the sweep
 
   on.raise();
   REQUIRE(are_holds_incomplete(on.tables.inner));
