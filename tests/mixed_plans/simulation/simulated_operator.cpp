@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/machine/rules_level.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive::test::mixed {
@@ -16,6 +17,11 @@ bool has_ended_badly(const v1::TaskStatus& status) {
   return status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
 }
 bool is_outermost_plan(const v1::TaskStatus& status) { return status.is_plan_parent() && !status.is_sub_plan(); }
+
+bool is_in_completed_sub_plan(const core::table_reader& tables, std::uint64_t task) {
+  const auto plan = core::views::read_status(tables, core::views::read_status(tables, task).value().plan_id());
+  return plan && plan->is_sub_plan() && plan->state() == v1::TASK_STATE_COMPLETED;
+}
 
 }  // namespace
 
@@ -269,11 +275,15 @@ void simulated_operator::interfere_with_task() {
                   --reruns_left_;
               });
   } else {
-    with_task([](const auto& one) { return has_ended_badly(one) && !one.is_plan_parent(); },
-              [&](std::uint64_t task) {
-                command.mutable_retry_task()->set_task_id(task);
-                send("retry task", command, id_text(task));
-              });
+    with_task(
+        [](const auto& one) { return has_ended_badly(one) && !one.is_plan_parent(); },
+        [&](std::uint64_t task) {
+          // Level 20 reopens a completed sub-plan without its step, and released rules cannot change.
+          if (on_.node.rules().rules_level() < core::level_21 && is_in_completed_sub_plan(on_.node.tables(), task))
+            return;
+          command.mutable_retry_task()->set_task_id(task);
+          send("retry task", command, id_text(task));
+        });
   }
 }
 
