@@ -33,6 +33,7 @@ TEST_CASE("the log of each release replays to the same bytes") {
 
   node_fixture node;
   node.context->config.node.data_dir = folder.path().string();
+  node.context->config.cluster.name = "recorded";  // from level 20, only a member keeps the digest
   entry_machine follower{node.context};
   REQUIRE(follower.load());
   const auto member = open_recorded_store(folder.path() / "member");
