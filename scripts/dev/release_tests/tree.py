@@ -84,7 +84,9 @@ def check_versions(tree: Path, programs: Path, python: str) -> list[str]:
     ask_node = """const require = (await import("node:module")).createRequire(process.cwd() + "/");
         console.log(require("hive-orchestration/package.json").version, require.resolve("hive-orchestration"))"""
     questions: dict[str, tuple[Path, list[str | Path]]] = {
-        name: (tree, [programs / name, "--version"]) for name in ("hived", "hivectl", "hive-worker")
+        "hived": (tree, [programs / "hived", "--version"]),
+        "hivectl": (tree, [programs / "hivectl", "version"]),
+        "hive-worker": (tree, [programs / "hive-worker", "--version"]),
     }
     questions["Python package"] = (tree / "python/src", [python, "-B", "-c", ask_python])
     questions["TypeScript package"] = (tree / "typescript/tests", ["node", "--input-type=module", "-e", ask_node])
