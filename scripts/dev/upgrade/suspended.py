@@ -136,7 +136,8 @@ class SuspendedWork:
             if (found := self._result(plan.plan_id)) != plan.key:
                 raise CheckError(f"{plan} has read {found!r} from its file")
             copy = self.cluster.folder / f"{plan.key}.copy"
-            self.cluster.ask("file", "get", plan.attachment, str(copy))
+            if (done := self.cluster.attempt("file", "get", plan.attachment, str(copy))).returncode != 0:
+                raise CheckError(f"cannot read the uploaded file of {plan}: {done.stderr}{done.stdout}")
             if copy.read_bytes() != (self.cluster.folder / plan.key).read_bytes():
                 raise CheckError(f"the uploaded file of {plan} has changed")
         self.cluster.ask("file", "check")
