@@ -54,6 +54,11 @@ test = "a.py::test_wrong"
 wrong_result = "It gave 1."
 failure = "2 != 1"
 
+[[outgrown]]
+test = "c.py::test_all"
+addition = "A new header."
+failure = "untested"
+
 [[not_public]]
 test = "b.py"
 reason = "It reads the source."
@@ -96,10 +101,11 @@ class VerdictTest(unittest.TestCase):
             ("a.py::test_right", "passed"),
             ("a.py::test_as_root", "skipped", "needs root"),
             ("b.py::test_layout", "failed"),
+            ("c.py::test_all", "failed", "untested: header"),
             whole_paths=[""],
         )
         assert (verdict.passed, verdict.errors) == (1, [])
-        assert verdict.expected_failures == ["a.py::test_wrong[case]: It gave 1."]
+        assert verdict.expected_failures == ["a.py::test_wrong[case]: It gave 1.", "c.py::test_all: A new header."]
         assert verdict.skipped == ["a.py::test_as_root: needs root"]
         assert verdict.not_public == ["b.py::test_layout: It reads the source."]
 

@@ -19,6 +19,7 @@ FROM_RELEASE = (
     "python/README.md",
     "python/tests",
     "tests/docs",
+    "tests/generated_clients",
     "tests/releases",
     "typescript/tests",
     "typescript/vitest.config.ts",
@@ -26,6 +27,7 @@ FROM_RELEASE = (
 FROM_TODAY = (
     "LICENSE",
     "deploy",
+    "python/LICENSE",
     "python/pyproject.toml",
     "python/src",
     "scripts",

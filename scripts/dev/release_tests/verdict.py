@@ -26,16 +26,21 @@ class Listed:
 @dataclasses.dataclass(frozen=True)
 class Exceptions:
     corrected: list[Listed]
+    outgrown: list[Listed]  # tests that check their own coverage of a product that has grown since
     not_public: list[Listed]
 
 
 def read_exceptions(text: str) -> Exceptions:
     """Raises ValueError for an entry that lacks a key or has an unknown one."""
-    keys = {"corrected": ("test", "wrong_result", "failure"), "not_public": ("test", "reason")}
+    keys = {
+        "corrected": ("test", "wrong_result", "failure"),
+        "outgrown": ("test", "addition", "failure"),
+        "not_public": ("test", "reason"),
+    }
     listed: dict[str, list[Listed]] = {kind: [] for kind in keys}
     for kind, entries in tomllib.loads(text).items():
         if kind not in keys:
-            raise ValueError(f"unknown table '{kind}'; use [[corrected]] or [[not_public]]")
+            raise ValueError(f"unknown table '{kind}'; use one of {', '.join(keys)}")
         for entry in entries:
             if set(entry) != set(keys[kind]) or not all(isinstance(one, str) and one for one in entry.values()):
                 raise ValueError(f"each [[{kind}]] needs text for exactly {', '.join(keys[kind])}: {entry}")
@@ -59,9 +64,10 @@ def _first_line(text: str) -> str:
 def judge(outcomes: list[Outcome], exceptions: Exceptions, whole_paths: Iterable[str]) -> Verdict:
     """All tests below `whole_paths` have run, so a listed test there that has no outcome does not exist."""
     verdict = Verdict()
+    failing = exceptions.corrected + exceptions.outgrown
     for outcome in outcomes:
         internal = next((entry for entry in exceptions.not_public if entry.covers(outcome.test)), None)
-        expected = next((entry for entry in exceptions.corrected if entry.covers(outcome.test)), None)
+        expected = next((entry for entry in failing if entry.covers(outcome.test)), None)
         if internal:
             verdict.not_public.append(f"{outcome.test}: {internal.reason}")
         elif outcome.state == "skipped":
@@ -76,7 +82,7 @@ def judge(outcomes: list[Outcome], exceptions: Exceptions, whole_paths: Iterable
             how = f"failed without the listed text '{expected.failure}'" if expected else "failed"
             verdict.errors.append(f"{outcome.test}: {how}: {_first_line(outcome.message)}")
     paths = tuple(whole_paths)
-    for entry in exceptions.corrected + exceptions.not_public:
+    for entry in failing + exceptions.not_public:
         if entry.test.startswith(paths) and not any(entry.covers(outcome.test) for outcome in outcomes):
             verdict.errors.append(f"{entry.test}: is listed, but there is no such test")
     return verdict
