@@ -21,6 +21,6 @@ TEST_CASE("quote() in a command inside arithmetic fails its step at level 20, an
   } else {
     const auto task = get_task(on.tables.inner, task_id{on.ids.at("count")}, true, false);
     REQUIRE(task);
-    CHECK(task->spec().payload() == R"json({"script":"echo $(( $(wc -l < 'a b.txt') ))"})json");
+    CHECK(task->spec().payload() == R"json({"script": "echo $(( $(wc -l < 'a b.txt') ))"})json");
   }
 }
