@@ -34,10 +34,15 @@ bool has_idempotency_keys(const ledger_request& request) {
          std::ranges::all_of(request.commands, [](const v1::Command& one) { return has_idempotency_key(one); });
 }
 
+bool may_have_unique_key(const v1::Command& command) {
+  return command.create_task().spec().has_unique() || command.create_plan().begin().parent_spec().has_unique() ||
+         command.has_commit_plan();
+}
+
 /// A create that was answered with the holder of its unique key stored nothing, not even its idempotency key.
 bool was_deduplicated(const pending_write& write) {
   for (std::size_t i = 0; i < write.outcomes.size(); ++i) {
-    if (write.outcomes[i].is_replay() && write.request->commands[i].create_task().spec().has_unique()) return true;
+    if (write.outcomes[i].is_replay() && may_have_unique_key(write.request->commands[i])) return true;
   }
   return false;
 }

@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 from api_document import Connection
-from late_copy_scenarios import SCENARIOS, SCHEDULE, TASK, TOKEN, Scene
+from late_copy_scenarios import DOCUMENT, SCENARIOS, SCHEDULE, TASK, TOKEN, Scene
 from webhook_receiver import Receiver
 
 from hive_orchestration.testing import Server
@@ -118,6 +118,14 @@ def test_two_calls_with_one_idempotency_key_are_still_the_same_request(scene, de
             call = next(SCENARIOS[operation.name](scene))
             replays = [call(headers={**new_call(), "Idempotency-Key": operation.name})["is_replay"] for _ in range(2)]
             assert replays == [False, True], operation.name
+
+
+def test_a_deduplicated_plan_is_not_created_after_the_holder_has_ended(scene):
+    body = {"document": DOCUMENT, "parent_spec": {"type": "plan", "unique": {"key": "report"}}}
+    holder, headers = scene.ask("CreatePlan", body)["plan_id"], new_call()
+    assert scene.ask("CreatePlan", body, headers=headers)["plan_id"] == holder
+    scene.ask("CancelTasks", {}, task_id=holder)
+    assert scene.ask("CreatePlan", body, headers=headers)["plan_id"] == holder
 
 
 def test_a_refused_create_stays_refused(scene):
