@@ -62,8 +62,8 @@ def request_schemas(api):
     return found
 
 
-def is_accepted(api, method, path, body=None):
-    answer = api.send(method, API + path, b"" if body is None else json.dumps(body).encode())
+def is_accepted(api, method, path, body=None, headers=None):
+    answer = api.send(method, API + path, b"" if body is None else json.dumps(body).encode(), headers)
     assert answer.status in (200, 201, 400, 404), answer.content
     items = answer.json().get("items", [])
     return answer.status < 400 and not any("status" in item and "code" in item["status"] for item in items)
@@ -227,13 +227,23 @@ def test_the_node_accepts_a_parameter_at_its_bound_and_refuses_it_beyond(api):
     bodies = {"ReportOverHttp": {"reports": [{**worker.held, "started": {}}]}}
     wrong = []
     for operation in api.description.operations():
-        for one in operation.parameters:
+        for one in (one for one in operation.parameters if one["in"] != "header"):
             for at, beyond in edges(one["schema"]):
                 path, body = operation.path.format(**known), bodies.get(operation.name)
                 targets = [f"{path}?{one['name']}={sized('', one['schema'], size)}" for size in (at, beyond)]
                 if [is_accepted(api, operation.method, target, body) for target in targets] != [True, False]:
                     wrong.append(f"{operation.name}: {one['name']} at {at}")
     assert not wrong
+
+
+def test_the_node_accepts_a_header_at_its_bound_and_refuses_it_beyond(api):
+    headers = [
+        one for operation in api.description.operations() for one in operation.parameters if one["in"] == "header"
+    ]
+    bounds = {(one["name"], at, beyond) for one in headers for at, beyond in edges(one["schema"])}
+    assert {name for name, _, _ in bounds} == {"Hive-Call-Id"}
+    for name, *sizes in bounds:
+        assert [is_accepted(api, "POST", "/queues/q/pause", {}, {name: "x" * size}) for size in sizes] == [True, False]
 
 
 def test_every_example_matches_its_schema_and_is_accepted(api):
