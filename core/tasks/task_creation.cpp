@@ -120,7 +120,8 @@ std::optional<error> check_signature(const context& on, const v1::TaskSpec& spec
   if (on.state.signatures.has_tasks(signature_table::canonical(spec))) return std::nullopt;
   return error{errc::resource_exhausted,
                reworded("the limit of " + std::to_string(count_max) +
-                            " different combinations of type, capabilities and worker selector has been reached",
+                            " different combinations of type, capabilities and worker selector has been reached; finished "
+                            "tasks count too, so purge the tasks or plans that use many combinations",
                         "there are tasks of " + std::to_string(count_max) +
                             " different combinations of type, capabilities and worker selector already"),
                "type"};
