@@ -154,6 +154,7 @@ def test_a_paused_restore_does_nothing_until_it_is_released(tmp_path):
                 assert (ran, peer.posts) == ([], [])
                 assert rig.json("schedule", "show", "often")["schedule"]["status"] == before
                 assert "hivectl hold release restore" in rig.ctl("task", "explain", unpaid)
+                assert "hivectl hold release restore" in rig.ctl("schedule", "explain", "often")
                 assert "hivectl hold release restore" in rig.ctl("status")
                 rig.check_tables()
 

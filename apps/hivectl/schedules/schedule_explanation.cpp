@@ -62,7 +62,7 @@ void explain_last(const v1::ScheduleStatus& status, std::vector<std::string>& de
   }
 }
 
-explanation explain(const v1::GetScheduleResponse& found) {
+explanation explain(const v1::GetScheduleResponse& found, bool is_cluster_paused) {
   const v1::ScheduleSpec& spec = found.schedule().spec();
   const v1::ScheduleStatus& status = found.schedule().status();
   explanation why;
@@ -72,6 +72,9 @@ explanation explain(const v1::GetScheduleResponse& found) {
     why.details.push_back("To resume it: hivectl schedule resume " + spec.name());
   } else if (status.next_fire_unix_ms() == 0 || found.next().empty()) {
     why.summary = explain_end(spec, status);
+  } else if (is_cluster_paused) {
+    why.summary = "No schedule fires, because the data was restored with --paused.";
+    why.details.push_back("To resume: hivectl hold release restore");
   } else {
     why.summary = "Fires next at " + found.next(0).local() + ".";
     if (status.next_start_unix_ms() > status.next_fire_unix_ms())
@@ -98,7 +101,8 @@ int explain_schedule(session& context, const std::string& name) {
   if (!connection) return context.failed_status;
   const auto found = connection->get_schedule(name, 1);
   if (!found) return fail(context, found.failure());
-  const explanation why = explain(*found);
+  const auto node = connection->status();
+  const explanation why = explain(*found, node && node->is_paused());
   if (!context.out.is_table()) {
     context.out.print_value({{"name", name}, {"summary", why.summary}, {"details", why.details}});
     return 0;
