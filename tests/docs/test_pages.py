@@ -1,4 +1,4 @@
-"""The manual's links lead somewhere, its terms can be found, and it stays short."""
+"""The manual's links lead somewhere, and its terms can be found."""
 
 import re
 
