@@ -18,9 +18,12 @@ v1::Outcome refuse_action(const plan_record& plan, const std::string& action) {
 }
 
 v1::Outcome pause(context& on, plan_record& plan, const stored_text& message) {
-  if (plan.status.state() == v1::PLAN_STATE_PAUSED) return accept_plan(plan, true);
-  if (plan.status.state() != v1::PLAN_STATE_RUNNING) return refuse_action(plan, "paused");
+  // A pause that came from the plan above becomes the sub-plan's own, so that it outlasts a resume of that plan.
+  const bool takes_over = plan.status.is_paused_by_parent() && on.has_level_21();
+  if (plan.status.state() == v1::PLAN_STATE_PAUSED && !takes_over) return accept_plan(plan, true);
+  if (!is_releasing(plan.status.state())) return refuse_action(plan, "paused");
   set_plan_state(on, plan, v1::PLAN_STATE_PAUSED);
+  plan.status.clear_is_paused_by_parent();
   set_reason_text(plan.status, message.cut(on.state.limits.reason_text_bytes_max));
   if (plan.status.sweep() == v1::PlanStatus::SWEEP_RESUME) plan.status.set_sweep(v1::PlanStatus::SWEEP_UNSPECIFIED);
   emit_plan(on, "plan.paused", plan, reason_text_of(plan.status));

@@ -115,6 +115,23 @@ TEST_CASE_METHOD(guarded_sub_plan, "a sub-plan can be paused and resumed alone, 
   CHECK(run().size() == 3);
 }
 
+TEST_CASE("a sub-plan that is paused after the plan above stays paused when that plan is resumed") {
+  const std::uint32_t level = GENERATE(level_20, level_21);
+  nested_plans hive{{}, level};
+  hive.submit("steps: [{name: child, plan: {steps: [{name: a, type: t}]}}]");
+  const std::uint64_t child = hive.child_of("child");
+  hive.pause();
+  hive.tick_all();
+  CHECK(is_ok(hive.control_other(child, v1::ControlPlan::ACTION_PAUSE).status()));
+  hive.resume();
+  if (level == level_21) {
+    CHECK(hive.take().empty());
+    CHECK(hive.state_of(child) == v1::PLAN_STATE_PAUSED);
+    CHECK(is_ok(hive.control_other(child, v1::ControlPlan::ACTION_RESUME).status()));
+  }
+  CHECK(hive.run() == step_paths{"child/a"});
+}
+
 TEST_CASE_METHOD(guarded_sub_plan, "a sub-plan is canceled, retried and purged only through its step") {
   start();
   ids["parent"] = child_of("child");
