@@ -9,7 +9,7 @@
 /// Three things create work: a step that starts its sub-plan, an array that queues items, and a function that makes
 /// calls. Each waits in table::family_throttled while family_pending_max is pending at higher tiers, so the deepest
 /// work always goes on. Queued tasks may depend on throttled ones in ways that hive cannot see, so throttled work also
-/// gets turns at a low rate, however much is pending.
+/// gets turns at a low rate, however much is pending. A small branch of a plan does not wait at all.
 namespace hive::core {
 
 /// Whether a step or item has to wait before it starts its sub-plan. If so, resume_sub_plan() is called later.

@@ -6,16 +6,13 @@
 #include "core/records/record_reader.hpp"
 
 namespace hive::core {
-namespace {
 
-/// The task of a step's or an item's plan, or of an item's array; 0 for any other task.
-std::uint64_t enclosing_task(const table_reader& tables, const v1::TaskStatus& status) {
+std::uint64_t task_above(const table_reader& tables, const v1::TaskStatus& status) {
+  if (status.has_parent()) return status.parent().task_id();
   if (status.plan_id() != 0 || !views::is_item(status)) return status.plan_id();
   const auto array = views::read_record<v1::Array>(tables, table::array, key{}.u64(status.array_id()));
   return array ? array->task_id() : 0;
 }
-
-}  // namespace
 
 v1::FamilyPlace find_family_place(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status) {
   v1::FamilyPlace place;
@@ -27,7 +24,7 @@ v1::FamilyPlace find_family_place(const table_reader& tables, std::uint64_t id, 
       place.set_depth(place.depth() + at->family().depth());
       break;
     }
-    const std::uint64_t above = at->has_parent() ? at->parent().task_id() : enclosing_task(tables, *at);
+    const std::uint64_t above = task_above(tables, *at);
     if (above == 0) break;
     if (at->has_parent()) place.set_depth(place.depth() + 1);
     place.set_root_task_id(above);

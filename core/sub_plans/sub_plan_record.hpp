@@ -1,11 +1,15 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "core/plans/plan_record.hpp"
 
 /// Internal to core: what the plan rules and the rules of sub-plans share.
 namespace hive::core {
+
+/// The plan's steps and items that run a sub-plan, from the task `from` on.
+std::vector<task_id> read_running_sub_plans(const context& on, plan_id plan, std::uint64_t from, std::size_t count_max);
 
 /// The plan's state is about to change, or to be set again: its running sub-plans follow with the next ticks.
 void tell_sub_plans(context& on, const plan_record& plan);

@@ -22,17 +22,6 @@ key running_key(const v1::TaskStatus& status, task_id id) { return key{}.u64(sta
 
 void look_again(context& on, std::uint64_t id) { arm_timer(on, on.now, timer_kind::sub_plan, id); }
 
-/// The plan's steps and items that run a sub-plan, from the task `from` on.
-std::vector<task_id> read_running(const context& on, plan_id plan, std::uint64_t from, std::size_t count_max) {
-  std::vector<task_id> steps;
-  on.tables.scan(table::sub_plan, key{}.u64(plan.value).u64(from), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != plan.value) return false;
-    steps.push_back(task_id{read_u64(at, 8)});
-    return steps.size() < count_max;
-  });
-  return steps;
-}
-
 bool is_timeout(v1::Reason reason) { return reason == v1::REASON_RUN_TIMEOUT || reason == v1::REASON_TOTAL_TIMEOUT; }
 
 /// Whether the step's plan, which may be on its way to its end, still lets it run.
@@ -159,7 +148,7 @@ void reconcile(context& on, task_id id, bool has_turn = false) {
 
 void sweep_running(context& on, plan_id plan, std::uint64_t from) {
   const std::size_t count_max = std::max<std::uint32_t>(1, on.state.limits.sweep_steps_max);
-  const std::vector<task_id> steps = read_running(on, plan, from, count_max + 1);
+  const std::vector<task_id> steps = read_running_sub_plans(on, plan, from, count_max + 1);
   std::size_t done = 0;
   while (done < std::min(steps.size(), count_max) && (done == 0 || !is_budget_spent(on))) reconcile(on, steps[done++]);
   if (done < steps.size()) arm_timer(on, on.now, timer_kind::sub_plan_sweep, steps[done].value, plan_key(plan));
@@ -176,6 +165,17 @@ bool has_new_kind_of_head(const v1::BeginPlan& begin) {
 }
 
 }  // namespace
+
+std::vector<task_id> read_running_sub_plans(const context& on, plan_id plan, std::uint64_t from,
+                                            std::size_t count_max) {
+  std::vector<task_id> steps;
+  on.tables.scan(table::sub_plan, key{}.u64(plan.value).u64(from), [&](std::string_view at, std::string_view) {
+    if (read_u64(at, 0) != plan.value) return false;
+    steps.push_back(task_id{read_u64(at, 8)});
+    return steps.size() < count_max;
+  });
+  return steps;
+}
 
 void open_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
   status.set_has_limits(false);  // the sub-plan holds them
@@ -225,7 +225,7 @@ void tell_sub_plans(context& on, const plan_record& plan) {
   const v1::PlanState state = plan.status.state();
   if (plan.spec.parent_step_id() != 0 && (state == v1::PLAN_STATE_WAITING || state == v1::PLAN_STATE_STAGED))
     look_again(on, plan.spec.parent_step_id());
-  if (on.has_level_20() && plan.status.has_rules() && !read_running(on, plan.id, 0, 1).empty())
+  if (on.has_level_20() && plan.status.has_rules() && !read_running_sub_plans(on, plan.id, 0, 1).empty())
     arm_timer(on, on.now, timer_kind::sub_plan_sweep, plan.id.value, plan_key(plan.id));
 }
 

@@ -11,6 +11,7 @@
 #include "core/bulk/bulk_changes.hpp"
 #include "core/calls/remembered_calls.hpp"
 #include "core/children/ancestor_holds.hpp"
+#include "core/children/throttled_time.hpp"
 #include "core/children/throttling.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/journal/journal.hpp"
@@ -51,7 +52,7 @@ void on_queue_timeout(context& on, task_id id, v1::TaskStatus& status) {
 
 void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
   if (!is_held(status.state()) || status.is_plan_parent() || status.is_array()) return;
-  if (!is_over(on, id, status.leased_unix_ms(), &v1::Timeouts::run_ms)) return;
+  if (!is_over(on, id, status.leased_unix_ms(), &v1::Timeouts::run_ms) || postpone_run_timeout(on, id, status)) return;
   fail_out_of_time(on, id, status, /*is_revoked=*/true);
 }
 

@@ -17,6 +17,12 @@ std::string nested_arrays(int depth, int width, std::string plan = "{steps: [{na
   return plan;
 }
 
+std::string wide_plan(int width, const std::string& step = "type: t") {
+  std::string plan = "{steps: [";
+  for (int i = 0; i < width; ++i) plan += "{name: s" + std::to_string(i) + ", " + step + "},";
+  return plan + "]}";
+}
+
 struct large_tree : nested_plans {
   explicit large_tree(std::uint32_t level = rules_level_max) : nested_plans({}, level) { is_checking = false; }
 
@@ -24,6 +30,19 @@ struct large_tree : nested_plans {
   [[nodiscard]] std::uint64_t pending() const {
     return pending_from(read_family_load(tables.inner, plan).value_or(v1::FamilyLoad{}), 0);
   }
+  /// The step "side" becomes ready when 100 sub-plans of an array are throttled, and no worker takes the array's tasks.
+  /// Further steps make the share of each step smaller.
+  void submit_beside_stuck_array(const std::string& side, int further_steps = 0, bool is_array_nested = false) {
+    std::string stuck = "array: 1-200, plan: " + wide_plan(100, "type: t, requires: [gpu]");
+    if (is_array_nested) stuck = "plan: " + wide_plan(1, stuck);
+    std::string yaml = "steps:\n- {name: stuck, " + stuck +
+                       "}\n- {name: gate, wait: 10ms}\n- {name: side, needs: gate, " + side + "}\n";
+    for (int i = 0; i < further_steps; ++i) yaml += "- {name: s" + std::to_string(i) + ", wait: 1h}\n";
+    submit(yaml);
+    REQUIRE(tables.size(table::family_throttled) == 100);
+    advance(10);
+  }
+  [[nodiscard]] bool has_started(const std::string& path) const { return child_of(path) != 0; }
   /// Completes all that one offer leases. Returns how many.
   std::size_t work_once() {
     events.clear();
@@ -72,9 +91,7 @@ TEST_CASE_METHOD(large_tree,
 }
 
 TEST_CASE_METHOD(large_tree, "a tree of sub-plans that exceeds the bound completes without waiting for a turn") {
-  std::string leaves = "{steps: [";
-  for (int i = 0; i < 100; ++i) leaves += "{name: s" + std::to_string(i) + ", type: t},";
-  submit(nested_arrays(2, 12, leaves + "]}"));
+  submit(nested_arrays(2, 12, wide_plan(100)));
   CHECK(tables.size(table::family_throttled) > 0);
   CHECK_THAT(explain(id_of("a[11]/a[11]")), Catch::StartsWith("Throttled: 10000 tasks are waiting to start below"));
   std::size_t ran = 0;
@@ -101,10 +118,47 @@ steps:
   REQUIRE(pending() >= family_pending_max);
   CHECK(work_once() == 1);
   CHECK(work_once() == 500);  // items that create no work are never throttled
-  tick_all();
-  CHECK(work_once() == 0);
-  for (int i = 0; i < 5; ++i) advance(300);
   CHECK(run() == step_paths{"rent/machine"});
+  expect_consistent();
+}
+
+TEST_CASE_METHOD(large_tree, "a small branch starts at once beside a throttled array of sub-plans") {
+  submit_beside_stuck_array("plan: " + nested_arrays(2, 2));
+  CHECK(run().size() == 4);  // the clock stands still
+  CHECK(at("side").state() == v1::TASK_STATE_COMPLETED);
+  CHECK(pending() < family_pending_max + 100);
+}
+
+TEST_CASE_METHOD(large_tree, "a branch that exceeds its share takes turns with a throttled array") {
+  submit_beside_stuck_array("plan: " + wide_plan(100), 100);
+  CHECK_THAT(explain(id_of("side")), Catch::StartsWith("Throttled"));
+  for (int i = 0; i < 12; ++i) advance(100);  // two turns
+  CHECK(tables.size(table::family_throttled) == 99);
+  CHECK(run().size() == 100);
+  CHECK(at("side").state() == v1::TASK_STATE_COMPLETED);
+}
+
+TEST_CASE_METHOD(large_tree, "sub-plans that multiply without arrays are throttled") {
+  files["inner.yaml"] = wide_plan(100);
+  files["middle.yaml"] = wide_plan(30, "plan: inner.yaml");
+  submit(wide_plan(30, "plan: middle.yaml"));
+  CHECK(pending() < family_pending_max + 1'000);
+}
+
+TEST_CASE_METHOD(large_tree, "a run timeout does not count time in which the step or all below it is throttled") {
+  const bool is_nested = GENERATE(false, true);
+  const std::string path = is_nested ? "side/s0" : "side";
+  std::string side = "plan: " + wide_plan(100);
+  if (is_nested) side = "plan: " + wide_plan(1, side);
+  submit_beside_stuck_array("timeouts: {run: 50ms}, " + side, 100, is_nested);
+  int waited_ms = 0;
+  for (; waited_ms < 5'000 && !has_started(path); waited_ms += 10) advance(10);
+  CHECK(waited_ms > 50);
+  REQUIRE(has_started(path));
+  advance(40);
+  CHECK(at("side").state() == v1::TASK_STATE_RUNNING);
+  advance(10);
+  CHECK(at("side").reason() == v1::REASON_RUN_TIMEOUT);
   expect_consistent();
 }
 
