@@ -112,6 +112,7 @@ bool explain_start(const subject& on) {
   for (const obstacle& one : full) {
     on.add(one.summary);
     for (const std::string& detail : one.details) on.add(detail);
+    explain_holders_above(on.tables, on.status, one.holders, on.answer);
     on.answer.set_due_unix_ms(std::max(on.answer.due_unix_ms(), one.opens_unix_ms));
   }
   if (!full.empty()) on.sum_up("The plan cannot start yet. " + full.front().summary);
@@ -239,6 +240,7 @@ void explain_obstacles(const subject& on, const std::vector<obstacle>& obstacles
   for (const auto& one : obstacles) {
     if (&one != &obstacles.front()) on.add(one.summary);
     for (const std::string& detail : one.details) on.add(detail);
+    explain_holders_above(on.tables, on.status, one.holders, on.answer);
     on.answer.set_due_unix_ms(std::max(on.answer.due_unix_ms(), one.opens_unix_ms));
   }
 }

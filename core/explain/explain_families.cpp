@@ -1,5 +1,6 @@
 #include "core/explain/explain_families.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -37,6 +38,19 @@ void explain_throttling(const table_reader& tables, task_id id, const v1::TaskSt
 }
 
 }  // namespace
+
+void explain_holders_above(const table_reader& tables, const v1::TaskStatus& status,
+                           const std::vector<std::uint64_t>& holders, v1::ExplainTaskResponse& answer) {
+  for (std::optional<v1::TaskStatus> at = status; at && !at->parent().is_detached();) {
+    const std::uint64_t above = task_above(tables, *at);
+    if (std::find(holders.begin(), holders.end(), above) != holders.end()) {
+      return answer.add_details("The holder " + to_string(task_id{above}) +
+                                " is an ancestor of this task, and may be waiting for it. If no other holder frees "
+                                "units, raise the limit or cancel one of the holders.");
+    }
+    at = read_status(tables, above);
+  }
+}
 
 void explain_family(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                     v1::ExplainTaskResponse& answer) {

@@ -219,6 +219,7 @@ obstacle limit_usage::describe_full(const ask& one, bool is_exempt) const {
                            format_duration_ms(bounds.reserve_after_ms) + "; then freed units are reserved for it.");
   }
   const auto held = holders(one.row)[one.row];
+  for (const v1::LimitHolder& holder : held) full.holders.push_back(holder.task_id());
   for (std::size_t i = 0; i < std::min(held.size(), holders_named_max); ++i) {
     full.details.push_back("Task " + to_string(task_id{held[i].task_id()}) + " has held it since " +
                            format_time(held[i].since_unix_ms()) + ".");

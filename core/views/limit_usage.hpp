@@ -23,7 +23,8 @@ struct key_usage {
 struct obstacle {
   std::string summary;
   std::vector<std::string> details;
-  std::int64_t opens_unix_ms = 0;  // 0: not known
+  std::int64_t opens_unix_ms = 0;           // 0: not known
+  std::vector<std::uint64_t> holders = {};  // of a limit that is full
 };
 
 /// Whether the tables were written by the rules of level 20 or later.

@@ -81,4 +81,33 @@ TEST_CASE_METHOD(function_plans,
   CHECK(task(large).state() == v1::TASK_STATE_QUEUED);
 }
 
+TEST_CASE_METHOD(function_plans, "explain says when a call waits for a limit that its own ancestor holds") {
+  set_db_limit(1);
+  submit("{limits: [db], steps: [{name: caller, type: t}]}");
+  REQUIRE(take() == step_paths{"caller"});
+  const std::string note = "The holder " + to_string(task_id{plan}) + " is an ancestor of this task";
+  CHECK(explain(call("caller", task_with_units(1))).find(note) != std::string::npos);
+  CHECK(explain(create_with_units(1)).find("ancestor") == std::string::npos);
+}
+
+TEST_CASE_METHOD(function_plans,
+                 "explain says when a step waits for a total that the sub-plans above it have used up") {
+  v1::Command command;
+  v1::Limit& limit = *command.mutable_set_limit()->mutable_limit();
+  limit.set_name("db");
+  limit.set_max_running(1);
+  limit.set_total(2);
+  applied(std::move(command));
+  submit(R"(
+steps:
+  - name: each
+    foreach: [a, b]
+    limits: [{name: db, key: "${{ item }}"}]
+    plan: {steps: [{name: inner, type: t, limits: ["db:z"]}]}
+)");
+  REQUIRE(take().empty());
+  const std::string note = "The holder " + to_string(task_id{child_of("each[0]")}) + " is an ancestor of this task";
+  CHECK(explain(id_of("each[0]/inner")).find(note) != std::string::npos);
+}
+
 }  // namespace hive::core
