@@ -158,11 +158,13 @@ v1::Outcome want_pieces(context& on, const v1::ChangeFiles& command) {
 
 v1::Outcome note_stored(context& on, const v1::ChangeFiles::Object& object) {
   if (!is_sha256_hex(object.hash())) return refuse(invalid("hash", "must be 64 lower-case hexadecimal digits"));
-  if (object.generation() > read_file_ledger(on.tables).generations())
+  auto piece = read_piece(on.tables, object.hash());
+  const bool is_current = piece && piece->generation() == object.generation();
+  // A restored cluster counts from a new random start, which may be below the generations of its older pieces.
+  if (!(is_current && on.has_level_21()) && object.generation() > read_file_ledger(on.tables).generations())
     return refuse(invalid("generation", "has not been handed out"));
   v1::Outcome outcome;
-  auto piece = read_piece(on.tables, object.hash());
-  if (!piece || piece->generation() != object.generation()) {  // its hold ended during the upload
+  if (!is_current) {  // its hold ended during the upload
     piece_edit edit{on};
     edit.trash(object.hash(), object.generation());
     edit.store();
