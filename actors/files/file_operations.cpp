@@ -22,6 +22,7 @@ static_assert(announced_pieces_max >= tree_bytes_max / piece_bytes_max + tree_pa
 // A page of a check has to end well within a client's timeout.
 constexpr std::size_t checks_a_page = 1'000;
 constexpr std::chrono::seconds check_page_time{2};
+constexpr std::chrono::seconds announcement_look_time{2};
 
 error no_file_store() {
   return {errc::failed_precondition,
@@ -132,13 +133,8 @@ result<v1::WantPiecesResponse> file_operations::serve(v1::WantPiecesRequest& req
     if (!is_held) return is_held.failure();
     if (!*is_held) return store_->note_write_failure(over_limit(*context_, *new_bytes));
   }
-  v1::WantPiecesResponse response;
-  const auto tables = context_->store->read();
-  for (const v1::WantedPiece& wanted : request.pieces()) {
-    const auto piece = core::read_piece(*tables, wanted.hash());
-    if (!piece || !keeper_->is_stored(wanted.hash(), *piece)) response.add_missing(wanted.hash());
-  }
-  return response;
+  if (alone) alone.unlock();
+  return keeper_->find_missing(request, announcement_look_time);
 }
 
 result<v1::PutPieceResponse> file_operations::serve(const v1::PutPieceRequest& request) {
@@ -153,7 +149,7 @@ result<v1::PutPieceResponse> file_operations::serve(const v1::PutPieceRequest& r
     piece = core::read_piece(*context_->store->read(), request.hash());
   }
   if (!is_announced()) return not_announced(request.hash());
-  if (keeper_->is_stored(request.hash(), *piece)) return v1::PutPieceResponse{};
+  if (keeper_->is_in_store(request.hash(), *piece)) return v1::PutPieceResponse{};
   const auto is_kept = keeper_->write(request.hash(), *piece, request.data());
   if (!is_kept) return is_kept.failure();
   if (!*is_kept) return not_announced(request.hash());

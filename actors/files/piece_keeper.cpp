@@ -43,12 +43,38 @@ bool piece_keeper::is_stored(const std::string& hash, const v1::PieceRecord& pie
   return piece.is_stored() && !unrecorded_losses_.contains(hash);
 }
 
+bool piece_keeper::is_in_store(const std::string& hash, const v1::PieceRecord& piece) {
+  return is_stored(hash, piece) && store_.has_size(object_of(hash, piece), piece.bytes());
+}
+
+v1::WantPiecesResponse piece_keeper::find_missing(const v1::WantPiecesRequest& request,
+                                                  std::chrono::milliseconds time_max) {
+  v1::WantPiecesResponse response;
+  const auto deadline = std::chrono::steady_clock::now() + time_max;
+  bool has_found_loss = false;
+  for (const v1::WantedPiece& wanted : request.pieces()) {
+    const auto piece = core::read_piece(*context_.store->read(), wanted.hash());
+    bool is_missing = !piece || !is_stored(wanted.hash(), *piece);
+    if (!is_missing) {
+      const bool has_time = std::chrono::steady_clock::now() < deadline;
+      is_missing = has_time ? !is_in_store(wanted.hash(), *piece) : has_found_loss;
+      has_found_loss = has_found_loss || is_missing;
+    }
+    if (is_missing) response.add_missing(wanted.hash());
+  }
+  return response;
+}
+
 result<bool> piece_keeper::record_stored(const v1::ChangeFiles::Object& object) {
-  v1::ChangeFiles change;
-  *change.mutable_stored() = object;
-  const auto done = commit_(std::move(change));
-  if (!done) return done.failure();
-  if (!done->missing().empty()) return false;
+  // Below level 21, the rules may refuse the command for a piece from before a restore.
+  const auto piece = core::read_piece(*context_.store->read(), object.hash());
+  if (!piece || !piece->is_stored() || piece->generation() != object.generation()) {
+    v1::ChangeFiles change;
+    *change.mutable_stored() = object;
+    const auto done = commit_(std::move(change));
+    if (!done) return done.failure();
+    if (!done->missing().empty()) return false;
+  }
   const std::lock_guard lock(mutex_);
   unrecorded_losses_.erase(object.hash());
   return true;
@@ -124,7 +150,7 @@ result<std::string> piece_keeper::read(const std::string& hash, const v1::PieceR
 }
 
 result<bool> piece_keeper::check(const std::string& hash, const v1::PieceRecord& piece, bool sizes_only) {
-  if (sizes_only && is_stored(hash, piece) && store_.has_size(object_of(hash, piece), piece.bytes())) return true;
+  if (sizes_only && is_in_store(hash, piece)) return true;
   const auto bytes = recover_or_report(hash, piece);
   if (!bytes && bytes.failure().code != errc::data_loss) return bytes.failure();
   return bytes.has_value();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <mutex>
@@ -27,8 +28,11 @@ class piece_keeper {
 
   /// Writes the piece and records it as stored. False if the tables have dropped the piece meanwhile.
   result<bool> write(const std::string& hash, const v1::PieceRecord& piece, std::string_view bytes);
-  /// Whether the piece is stored as far as this node knows, so that an upload can skip it.
-  bool is_stored(const std::string& hash, const v1::PieceRecord& piece);
+  /// Whether the piece is stored and its object has the right size, so that an upload can skip it.
+  bool is_in_store(const std::string& hash, const v1::PieceRecord& piece);
+  /// The pieces that an upload must send. Asks the store for at most `time_max`. The remaining pieces are then taken to
+  /// be there, unless the store has lost one of the earlier ones.
+  v1::WantPiecesResponse find_missing(const v1::WantPiecesRequest& request, std::chrono::milliseconds time_max);
 
   /// Removes a batch of unused objects from a store that is this cluster's own. True: more can be removed at once.
   bool remove_unused();
@@ -36,6 +40,8 @@ class piece_keeper {
   void look_for_lost();
 
  private:
+  /// Whether the piece is stored as far as this node knows, without asking the store.
+  bool is_stored(const std::string& hash, const v1::PieceRecord& piece);
   /// Reads the piece from any object with its hash. On the leader, it is then stored under its own name again.
   result<std::string> recover(const std::string& hash, const v1::PieceRecord& piece);
   /// Like recover(), and notes a loss.

@@ -48,6 +48,22 @@ def test_a_piece_that_is_put_back_is_whole_again(tmp_path):
         rig.check_tables()
 
 
+def test_an_upload_replaces_pieces_whose_loss_no_read_has_noticed(tmp_path):
+    (tmp_path / "source").mkdir()
+    for name in "abc":
+        (tmp_path / "source" / name).write_text(f"{name}\n")
+    with Server() as node, Rig([node], tmp_path) as rig:
+        tree = rig.ctl("file", "put", "source").strip()
+        deleted, truncated, whole = objects_in(rig.store)
+        deleted.unlink()
+        truncated.write_text("x")
+        written_at = whole.stat().st_mtime_ns
+        rig.ctl("file", "put", "source")
+        assert rig.ctl("file", "get", tree, "-") == "a\nb\nc\n"
+        assert whole.stat().st_mtime_ns == written_at
+        rig.check_tables()
+
+
 def test_steps_of_a_restored_node_wait_while_its_store_is_copied(tmp_path):
     restored, plan = back_up_a_waiting_plan(tmp_path)
     with restored, Rig([restored], tmp_path) as rig:

@@ -201,6 +201,24 @@ TEST_CASE("an upload replaces a lost piece") {
   CHECK(node.store->objects.size() == 2);  // with the mark
 }
 
+TEST_CASE("an upload replaces a lost piece whose generation is above those of a restored cluster") {
+  file_node node{GENERATE(core::level_20, core::level_21)};
+  node.upload();
+  const auto set_generations = [&](std::uint64_t generations) {
+    const auto change = node.tables.write();
+    v1::FileLedger ledger = core::read_file_ledger(*change);
+    ledger.set_generations(generations);
+    change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
+    static_cast<void>(change->commit());
+  };
+  set_generations(node.piece().generation() - 1'000);
+  node.store->objects.erase(node.name());
+  if (GENERATE(false, true)) CHECK(node.read() == "data_loss");
+  node.upload();
+  CHECK(node.read() == "content");
+  CHECK(node.is_whole());
+}
+
 TEST_CASE("the leader records a loss once the level allows it, and notices a piece that is back without a read") {
   file_node node{core::level_20};
   node.upload();
