@@ -197,3 +197,15 @@ def test_the_piece_cache_stays_within_its_size_and_ignores_a_changed_piece(tmp_p
     assert cache.find(name) == data
     (tmp_path / name).write_text("changed")
     assert cache.find(name) is None
+
+
+def test_task_outputs_prints_a_file_of_each_sub_plan(hive_server, tmp_path):
+    text = """steps:
+  - name: sub
+    foreach: [1, 2]
+    plan: {steps: [{name: make, run: echo made > o, outputs: {o: o}}], outputs: {o: steps.make.files.o}}"""
+    with Rig([hive_server], tmp_path) as rig:
+        rig.start_worker()
+        plan, _ = rig.run(text)
+        assert rig.ctl("task", "outputs", f"{plan}/sub", "--file", "o") == "made\nmade\n"
+        assert "declares no output" in rig.try_ctl("task", "outputs", f"{plan}/sub", "--file", "other").stderr

@@ -32,9 +32,11 @@ result<void> print_output(client& connection, const v1::Task& task, const std::s
 result<int> print_outputs(client& connection, const outputs_options& told) {
   const auto array = find_task(connection, told.task);
   if (!array) return array.failure();
-  const auto& declared = array->spec().outputs();
-  if (!told.file.empty() &&
-      std::none_of(declared.begin(), declared.end(), [&](const auto& one) { return one.name() == told.file; }))
+  const auto has_file = [&](const auto& all) {
+    return std::any_of(all.begin(), all.end(), [&](const auto& one) { return one.name() == told.file; });
+  };
+  // The outputs of a sub-plan are declared in the sub-plan, so only the result names them.
+  if (!told.file.empty() && !has_file(array->spec().outputs()) && !has_file(array->result().files()))
     return error{errc::invalid_argument, told.task + " declares no output '" + told.file + "'", "--file"};
   const bool is_array = array->status().is_array();
   const std::uint64_t first = is_array ? array->status().array_id() : array->id();
