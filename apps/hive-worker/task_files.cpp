@@ -10,6 +10,7 @@ namespace {
 
 /// Each report is a write to the log, so transfers that end sooner make none.
 constexpr std::chrono::seconds report_interval{1};
+constexpr int upload_passes_max = 3;
 
 }  // namespace
 
@@ -39,6 +40,7 @@ transfer_options task_files::options_for(const std::string& activity) {
   };
   // explain recognizes the first words.
   options.on_wait = [report, last = std::string{}, this](const error& why) mutable {
+    has_waited_ = true;
     const auto before = reported_at_;
     if (why.message != last) report(0, "waiting for the file store: " + why.message);
     if (reported_at_ != before) last = why.message;
@@ -91,9 +93,17 @@ result<std::vector<v1::NamedFile>> task_files::upload_outputs(bool has_succeeded
   return files;
 }
 
+result<std::vector<v1::NamedFile>> task_files::upload_outputs_together(bool has_succeeded) {
+  for (int pass = 1;; ++pass) {
+    has_waited_ = false;
+    auto files = upload_outputs(has_succeeded);
+    if (!files || files->size() < 2 || !has_waited_ || task_.is_canceled() || pass == upload_passes_max) return files;
+  }
+}
+
 task_outcome task_files::store_outputs(task_outcome outcome) {
   if (auto* const output = std::get_if<task_output>(&outcome.value())) {
-    auto files = upload_outputs(/*has_succeeded=*/true);
+    auto files = upload_outputs_together(/*has_succeeded=*/true);
     if (files) {
       output->files = *std::move(files);
       return outcome;
@@ -103,7 +113,7 @@ task_outcome task_files::store_outputs(task_outcome outcome) {
     outcome = task_failure{files.failure().message, false, {}, {}};
   }
   if (auto* const failure = std::get_if<task_failure>(&outcome.value())) {
-    if (auto files = upload_outputs(/*has_succeeded=*/false)) failure->files = *std::move(files);
+    if (auto files = upload_outputs_together(/*has_succeeded=*/false)) failure->files = *std::move(files);
   }
   return outcome;
 }

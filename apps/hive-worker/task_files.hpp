@@ -29,6 +29,8 @@ class task_files {
  private:
   transfer_options options_for(const std::string& activity);
   result<std::vector<v1::NamedFile>> upload_outputs(bool has_succeeded);
+  /// Uploads them again after a wait for the store, during which the earlier ones may have expired.
+  result<std::vector<v1::NamedFile>> upload_outputs_together(bool has_succeeded);
 
   task_context& task_;
   const file_client files_;
@@ -37,6 +39,7 @@ class task_files {
   std::vector<std::filesystem::path> staged_;
   std::chrono::steady_clock::time_point reported_at_ = std::chrono::steady_clock::now();
   bool shows_transfer_ = false;  // the task's progress message is about a transfer
+  bool has_waited_ = false;
 };
 
 }  // namespace hive::apps
