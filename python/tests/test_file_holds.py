@@ -70,7 +70,7 @@ def test_files_outlive_their_upload_in_payloads_and_go_with_an_erased_journal(se
 
 
 def test_a_result_may_look_like_a_file_that_is_not_stored(server):
-    value = {"$file": "0" * 64, "bytes": 1}
+    value = {"$file": "d" * 64, "bytes": 1}
     task_id = ask(server, "POST", "/tasks", {"type": "returns", "payload": {"value": value}}).json()["task_id"]
     with Worker(tasks=[returns], url=server.url):
         ended = server.client.get_task(task_id, wait=20)

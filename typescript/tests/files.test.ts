@@ -50,6 +50,40 @@ test("an upload that does not fit into the store takes no space", async () => {
   expect((await files.put(Buffer.alloc(1 << 20))).bytes).toBe(1 << 20);
 });
 
+test("an upload that has expired is repeated when it is passed on, or refused if its source has changed", async () => {
+  const { url } = await ownNode({ env: { HIVE_FILES_HOLD_MS: "2000" } });
+  const own = new Client({ url, token: "" });
+  const folder = temporaryFolder();
+  const files: Record<string, FileRef> = {};
+  const file = (name: string) => files[name] as FileRef;
+  for (const name of ["result", "step", "child", "restart", "payload", "signal", "changed"]) {
+    writeFileSync(join(folder, name), name);
+    files[name] = await own.files.put(join(folder, name));
+  }
+  writeFileSync(join(folder, "changed"), "CHANGED");
+  const stored = () => Promise.allSettled(Object.values(files).map((one) => own.files.list(one)));
+  await expect.poll(async () => (await stored()).some(({ status }) => status === "fulfilled")).toBe(false);
+
+  const read = task("read", async (source: FileRef, ctx) => String(await ctx.files.read(source)));
+  const give = task("give", (name: string) => file(name));
+  const durable = task("durable", async (restarted: FileRef | undefined, ctx) => {
+    if (restarted) return String(await ctx.files.read(restarted));
+    expect(String(await ctx.files.read(await ctx.step("give", () => file("step"))))).toBe("step");
+    expect(await ctx.call(read, file("child"))).toBe("child");
+    expect(String(await ctx.files.read((await ctx.signal("file")) as FileRef))).toBe("signal");
+    return ctx.restart(file("restart"));
+  });
+  await work([read, give, durable], { client: own });
+  const run = async (type: string, input: unknown) => (await own.submit(type, input, { maxAttempts: 1 })).result();
+  expect(String(await own.files.read((await run("give", "result")) as FileRef))).toBe("result");
+  expect(await run("read", file("payload"))).toBe("payload");
+  const handle = await own.submit("durable", undefined, { maxAttempts: 1 });
+  await handle.signal("file", file("signal"));
+  expect(await handle.result()).toBe("restart");
+  await expect(run("give", "changed")).rejects.toThrow("is no longer stored, and its source is gone or has changed");
+  await expect(run("read", file("changed"))).rejects.toThrow("is no longer stored");
+});
+
 test("a task waits while the store is full, and says so", async () => {
   const small = await smallStore();
   const large = task("large", (_, ctx) => ctx.files.put(Buffer.alloc(2 << 20)));

@@ -14,6 +14,7 @@ from .errors import HiveError, UnavailableError
 from .event_models import Event
 from .event_stream import SILENCE_SECONDS, EventParser
 from .exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from .files.renewal import due_in, renew_for_request
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
 
@@ -57,6 +58,8 @@ class AsyncConnections:
 
     async def send(self, request: Request) -> Reply:
         """One request with all its tries. Raises :class:`HiveError`."""
+        if trees := due_in(request.body):
+            await asyncio.to_thread(renew_for_request, self._settings, request, trees)
         tries = Tries(self._nodes, request, self._settings.timeout)
         if not request.is_repeatable:
             for _ in range(_ROUNDS_TO_NOTICE):

@@ -13,6 +13,7 @@ from .credentials import Credentials
 from .errors import HiveError, UnavailableError
 from .event_stream import SILENCE_SECONDS, EventConnection
 from .exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from .files.renewal import due_in, renew_for_request
 from .http_connection import HttpConnection
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
@@ -54,6 +55,8 @@ class BlockingConnections:
 
     def send(self, request: Request) -> Reply:
         """One request with all its tries. Raises :class:`HiveError`."""
+        if trees := due_in(request.body):
+            renew_for_request(self._settings, request, trees)
         tries = Tries(self._nodes, request, self._settings.timeout)
         while True:
             try:

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { type Duration, milliseconds } from "../duration.js";
 import { hasCode } from "../errors.js";
+import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { Connection, inPath, type Query, type RequestOptions } from "../http/connection.js";
@@ -95,6 +96,12 @@ export class Client {
     this.#creator = new Creator(direct); // fetch would add about a sixth to the time until a task starts
     this.#waiter = new Waiter(this.#connection);
     this.files = new Files(this.#connection);
+    for (const connection of [direct, this.#connection]) {
+      connection.prepare = (body) => {
+        const due = dueIn(body);
+        return due.length > 0 ? Files.renew(this.files, due) : undefined;
+      };
+    }
   }
 
   /** For workers, which connect as their client does. */

@@ -29,6 +29,8 @@ export interface Link {
   readonly hasSeenStop: boolean;
   /** Sends a report, in order with the others. */
   ask(body: Body, onAnswer: (answer: Answer) => void): void;
+  /** Makes sure that the uploads which a part of a report names are still stored. Undefined: nothing to wait for. */
+  renewFiles(value: unknown): Promise<void> | undefined;
   readJournal(query: Query, signal: AbortSignal): Promise<Api.JournalPage>;
   /** Aborts the function's signal. */
   interrupt(): void;

@@ -31,7 +31,14 @@ export class Work {
 
   /** The journal has counted the work as busy, until it gets the answer to its record. */
   start(): void {
-    this.journal.send(this, this.body, true);
+    const { journal } = this;
+    const send = () => journal.send(this, this.body, true);
+    const renewal = journal.link.renewFiles(this.body.call);
+    if (!renewal) send();
+    renewal?.then(send, (error: Error) => {
+      journal.end({ failed: finalFailure(`the ${this.key.kind} ${this.key}: ${error.message}`) });
+      journal.release();
+    });
   }
 
   /** What to record instead, when the node has refused the record as invalid. Undefined fails the task. */
@@ -72,6 +79,8 @@ export class Step extends Work {
     let end: StepEnd;
     try {
       end = this.#completed(await this.#run());
+      const renewal = journal.link.renewFiles(end.value);
+      if (renewal) await renewal;
     } catch (error) {
       end = this.#failed(error);
     }

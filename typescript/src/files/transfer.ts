@@ -1,22 +1,26 @@
 import { createHash, randomUUID } from "node:crypto";
 import { lstat, mkdir, open, rename, rm, symlink, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { HiveError, hasCode, invalid } from "../errors.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, pause } from "../http/connection.js";
 import { type FileRef, isFileRef } from "../values.js";
 import { checkListing, isSingleFile, listLocal } from "./listing.js";
+import { isDue, remember, type Upload } from "./renewal.js";
 
 const PIECE_BYTES = 4 << 20;
 /** A node of release 1.1.0 takes this many pieces in one announcement. */
 const OLDER_NODE_PIECES_MAX = 1000;
 const PARALLEL = 3;
+const RENEWAL_ROUNDS_MAX = 3;
 const STORE_PAUSE_MS = 1000;
 
 /** The attempt with whose rights a worker reads files. */
 export interface FileTask {
   readonly taskId: string;
   readonly attempt: number;
+  /** Keeps the references of its uploads alive, so that they can be renewed until the attempt ends. */
+  readonly uploaded: FileRef[];
   signal(): AbortSignal;
   /** Shows a message as the task's progress. */
   report(message: string): void;
@@ -45,6 +49,12 @@ interface Piece {
   readonly bytes: number;
 }
 
+function piecesOf(root: string | Uint8Array, { path = "", bytes = 0 }: Api.TreeEntry): Piece[] {
+  const source = typeof root === "string" ? join(root, path) : root;
+  const offsets = Array.from({ length: Math.ceil(bytes / PIECE_BYTES) }, (_, index) => index * PIECE_BYTES);
+  return offsets.map((offset) => ({ source, offset, bytes: Math.min(PIECE_BYTES, bytes - offset) }));
+}
+
 async function readPiece({ source, offset, bytes }: Piece): Promise<Uint8Array> {
   if (typeof source !== "string") return source.subarray(offset, offset + bytes);
   const file = await open(source);
@@ -71,22 +81,78 @@ export class Files {
     this.#task = task;
   }
 
-  /** Uploads the file or folder at a path, or bytes. It is kept for a day, and as long as a task names it. */
+  /**
+   * Uploads the file or folder at a path, or bytes. It is kept for a day, and as long as a task names it. If it has been
+   * removed when the reference is passed on, it is uploaded again, or the call fails if the source has changed.
+   */
   async put(source: string | Uint8Array): Promise<FileRef> {
     const isPath = typeof source === "string";
     const entries: Api.TreeEntry[] = isPath ? await listLocal(source) : [{ kind: "file", bytes: source.length }];
-    const pieces = new Map<string, Piece>();
     for (const entry of entries.filter(({ kind }) => kind === "file")) {
       entry.pieces = [];
-      const size = entry.bytes ?? 0;
-      for (let offset = 0; offset < size; offset += PIECE_BYTES) {
+      for (const piece of piecesOf(source, entry)) {
         this.#task?.signal().throwIfAborted();
-        const bytes = Math.min(PIECE_BYTES, size - offset);
-        const piece = { source: isPath ? join(source, entry.path ?? "") : source, offset, bytes };
-        const hash = hashOf(await readPiece(piece));
-        entry.pieces.push(hash);
-        pieces.set(hash, piece);
+        entry.pieces.push(hashOf(await readPiece(piece)));
       }
+    }
+    const file = await this.#sendTree(source, entries);
+    const { urls } = this.#connection.settings;
+    const kept = isPath ? resolve(source) : new WeakRef(source);
+    remember(file, { tree: file.$file, entries, urls, source: kept, renewedAt: performance.now() });
+    this.#task?.uploaded.push(file);
+    return file;
+  }
+
+  /** Makes sure that earlier uploads are still stored. Throws invalid_argument for one that cannot be repeated. */
+  static async renew(files: Files, uploads: Upload[]): Promise<void> {
+    const own = uploads.filter(({ urls }) => urls.some((url) => files.#connection.settings.urls.includes(url)));
+    // While one upload waits for room, the others may expire.
+    for (let round = 0, hasUploaded = true; hasUploaded && round < RENEWAL_ROUNDS_MAX; round++) {
+      hasUploaded = false;
+      await inParallel(own.filter(isDue), async (upload) => {
+        const beganAt = performance.now();
+        if (!(await files.#holdAgain(upload))) {
+          await files.#putAgain(upload);
+          hasUploaded = true;
+        }
+        upload.renewedAt = beganAt;
+      });
+    }
+  }
+
+  /** False if the store lacks a piece. A task waits for an absent node, and only then heeds a stop. */
+  async #holdAgain({ entries }: Upload): Promise<boolean> {
+    for (;;) {
+      try {
+        await this.#connection.json("POST", "/files", { body: { entries }, isRepeatable: true });
+        return true;
+      } catch (error) {
+        if (hasCode(error, "permission_denied")) return true; // the caller may pass on a file that it may not upload
+        if (hasCode(error, "failed_precondition") && error.field === "entries") return false;
+        if (!this.#task || !hasCode(error, "unavailable", "not_leader", "resource_exhausted")) throw error;
+        await pause(STORE_PAUSE_MS, this.#task.signal());
+      }
+    }
+  }
+
+  async #putAgain({ tree, entries, source }: Upload): Promise<void> {
+    const gone = (cause?: unknown) =>
+      new HiveError("invalid_argument", `file ${tree} is no longer stored, and its source is gone or has changed`, {
+        nextStep: "upload it again with files.put",
+        cause,
+      });
+    const content = typeof source === "string" ? source : source.deref();
+    if (!content) throw gone();
+    await this.#sendTree(content, entries).catch((error) => {
+      throw hasCode(error, "invalid_argument") || (error as NodeJS.ErrnoException).syscall ? gone(error) : error;
+    });
+  }
+
+  /** Reads and sends only the pieces that the store lacks. */
+  async #sendTree(source: string | Uint8Array, entries: Api.TreeEntry[]): Promise<FileRef> {
+    const pieces = new Map<string, Piece>();
+    for (const entry of entries.filter(({ kind }) => kind === "file")) {
+      for (const [index, piece] of piecesOf(source, entry).entries()) pieces.set(entry.pieces?.[index] as string, piece);
     }
     const missing = await this.#announce(Array.from(pieces, ([hash, { bytes }]) => ({ hash, bytes })));
     await inParallel(missing, async (hash) =>

@@ -150,6 +150,8 @@ export class Connection {
   readonly #send: Send;
   readonly #tokenOfFile: () => string | undefined;
   #current = 0;
+  /** Gets each JSON body before its first try, which waits for the promise, if there is one. */
+  prepare: ((body: string) => Promise<void> | undefined) | undefined;
 
   constructor(
     readonly settings: Settings,
@@ -180,6 +182,8 @@ export class Connection {
     const { waitMs = 0, isRepeatable = asked.method === "GET" } = asked;
     const request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
     const body = this.#bodyOf(request);
+    const prepared = typeof body === "string" && this.prepare?.(body);
+    if (prepared) await prepared;
     const endsAt = performance.now() + this.settings.timeoutMs + waitMs;
     let warnsAt = performance.now() + WARN_AFTER_MS + waitMs;
     for (let failures = 1; ; failures++) {

@@ -1,12 +1,14 @@
 import { failedNumber } from "../durable/entries.js";
 import { hasHistory, Journal, type Link } from "../durable/journal.js";
 import { hasCode, TaskStoppedError } from "../errors.js";
+import { dueIn, hasUploads } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
+import { stringify } from "../json.js";
 import { inputsOf, withValues } from "../markers.js";
 import type { Handler, TaskRef } from "../task.js";
-import { decode, encodeResult, roundTrip, validate } from "../values.js";
+import { decode, encodeResult, type FileRef, roundTrip, validate } from "../values.js";
 import { Context } from "./context.js";
 import { type Failure, failureOf, finalFailure, TaskError } from "./failures.js";
 import { Folder } from "./folder.js";
@@ -47,6 +49,7 @@ export class Attempt implements Link {
   /** Whether it had ended when a new session did not keep it. */
   isLost = false;
   stopReason: keyof typeof STOP_MESSAGES | undefined;
+  readonly #uploaded: FileRef[] = [];
   #abort: AbortController | undefined;
   #isInterrupted = false;
   #journal: Journal | undefined;
@@ -91,7 +94,7 @@ export class Attempt implements Link {
     const report = (message: string) => {
       if (this.phase === "running") this.reporter.progress(0, message);
     };
-    return new Files(this.services.connection, { taskId, attempt, signal: () => this.abortSignal, report });
+    return new Files(this.services.connection, { taskId, attempt, uploaded: this.#uploaded, signal: () => this.abortSignal, report });
   }
 
   get folder(): Folder {
@@ -157,6 +160,7 @@ export class Attempt implements Link {
       report = this.#isCancel(error) || this.#journal?.ending ? this.#ended() : this.#failed(error);
     }
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
+    else if (hasUploads()) report = await this.#withRenewedFiles(report);
     return this.#journal ? this.#journal.close(report) : report;
   }
 
@@ -171,6 +175,11 @@ export class Attempt implements Link {
 
   ask(body: Body, onAnswer: (answer: Answer) => void): void {
     this.reporter.put("record", body, onAnswer);
+  }
+
+  renewFiles(value: unknown): Promise<void> | undefined {
+    const due = value !== undefined && hasUploads() ? dueIn(stringify(value, "result")) : [];
+    return due.length > 0 ? Files.renew(this.files, due) : undefined;
   }
 
   async readJournal(query: Query, signal?: AbortSignal): Promise<Api.JournalPage> {
@@ -296,12 +305,21 @@ export class Attempt implements Link {
     return { failed, journal: { failed_number: failedNumber(error, true) || undefined } };
   }
 
+  async #withRenewedFiles(report: Body): Promise<Body> {
+    try {
+      await this.renewFiles(report.completed?.files ?? report.restarted);
+      return report;
+    } catch (error) {
+      return this.hasSeenStop ? this.stoppedReport() : this.#unfit(error);
+    }
+  }
+
   async #withOutputs(report: Body, folder: Folder): Promise<Body> {
     try {
       const end = report.completed ?? report.failed;
       const outputs = end ? await folder.storeOutputs(end === report.completed) : [];
       if (end && outputs.length > 0) end.files = [...outputs, ...(end.files ?? [])];
-      return report;
+      return await this.#withRenewedFiles(report);
     } catch (error) {
       return await this.#withOutputs(this.#failed(error), folder);
     } finally {

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from ..errors import InvalidArgumentError
 from ..exchange import encode, milliseconds
+from ..files.renewal import renew_for_journal
 from ..specs import _names, _put_payload, _retry, _time_text
 from . import blocking, values
 from .blocking import Started
@@ -110,7 +111,7 @@ class Front:
         key = self._next_key(CALL, child.name)
         work = None
         if not self._is_recorded(key):
-            work = Work(self.journal, key, {"call": _snapshot(child.call())})
+            work = Work(self.journal, key, {"call": _snapshot(child.call(), self.journal)})
             self.journal.link.introduce(key, target)
         return self._give(self._driver(), Single(key, functools.partial(values.call_outcome, child.codec)), work, waits)
 
@@ -161,7 +162,7 @@ class Front:
                 payload = signature.payload_of((), payload)
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)
-        body = _snapshot(body)
+        body = _snapshot(body, self.journal)
         journal, driver = self.journal, self._driver()
         with journal.lock:
             journal.check_call("restart")
@@ -245,9 +246,15 @@ def _milliseconds(duration: Duration, field: str) -> int:
     return max(milliseconds(duration.total_seconds() if isinstance(duration, timedelta) else duration, field), 0)
 
 
-def _snapshot(body: Mapping[str, Any]) -> dict[str, Any]:
-    """A copy that the function cannot change before it is sent. Raises InvalidArgumentError unless it is JSON."""
-    copy: dict[str, Any] = json.loads(encode(body))
+def _snapshot(body: Mapping[str, Any], journal: Journal | None = None) -> dict[str, Any]:
+    """A copy that the function cannot change before it is sent. Raises InvalidArgumentError unless it is JSON.
+
+    With a ``journal``, the files that it names are renewed.
+    """
+    text = encode(body)
+    if journal is not None:
+        renew_for_journal(journal.context, text)
+    copy: dict[str, Any] = json.loads(text)
     return copy
 
 

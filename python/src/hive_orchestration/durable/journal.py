@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Callable
 from ..context import TaskError
 from ..errors import HiveError
 from ..exchange import encode
+from ..files.renewal import renew_for_journal
 from ..worker_reports import name_of, report_text
 from .entries import CALL, SIGNAL, STEP, TIMEOUT, Key, check_name
 from .ledger import Ledger
@@ -321,6 +322,8 @@ class Journal:
         else:
             record["known_number"] = self.ledger.known_number
         report = self.report(record)
+        if "value" in body.get("step", ()):
+            renew_for_journal(self.context, report)
         with self.lock:
             self._loud_records += not is_quiet
             report = self.with_note(report, is_last=False)

@@ -14,6 +14,7 @@ from typing import Any, Callable
 from ..codec import Codec
 from ..context import TaskError
 from ..errors import InvalidArgumentError
+from ..files.renewal import FileGoneError
 from ..worker_failures import failure_report, sendable, traceback_of
 from .entries import CANCELED, COMPLETED, FAILED, Key
 from .journal import Journal, Work, in_step
@@ -125,6 +126,8 @@ class Step(Work):
                 return
         try:
             journal.send(self, self._record(end), blocks=blocks)
+        except FileGoneError as failure:
+            journal.send(self, self._record(_final(str(failure))))
         except (TypeError, ValueError, RecursionError) as failure:
             hint = ", or pass result_type= to the step" if str(failure).endswith("return type") else ""
             journal.send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}{hint}")))

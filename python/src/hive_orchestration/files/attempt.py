@@ -15,6 +15,7 @@ from ..errors import HiveError
 from ..settings import Settings
 from .piece_cache import PieceCache
 from .references import file_refs_in
+from .renewal import Upload, due_in, renew, upload_and_watch
 from .transfer import Progress, Transfer
 
 _piece_cache = functools.cache(PieceCache.of_user)
@@ -27,6 +28,7 @@ class AttemptFiles:
         self._task = task
         self._spec = spec
         self._settings = settings
+        self._uploads: list[Upload] = []
         self.scratch = Path(tempfile.mkdtemp(prefix="hive-task-"))
         self.folder = self.scratch / "work"
         self.folder.mkdir()
@@ -49,7 +51,7 @@ class AttemptFiles:
     def with_files(self, report: bytes) -> bytes:
         """The last report of the attempt, with its stored outputs and the files that its result names.
 
-        Raises TaskError if an output of a completed attempt is missing or unfit.
+        Raises TaskError if an output of a completed attempt is missing or unfit, or if a File in its result is gone.
         """
         fields = json.loads(report)
         body = fields.get("completed", fields.get("failed"))
@@ -59,9 +61,19 @@ class AttemptFiles:
         files = self._store_outputs(has_completed="completed" in fields) + named
         if not files:
             return report
+        listed = json.dumps(files).encode()
+        if "completed" in fields:
+            self._renew(listed)
         # The body is the report's first object. A note about the journal may follow it.
         start = report.index(b"{", 1) + 1
-        return b'%s"files":%s%s%s' % (report[:start], json.dumps(files).encode(), b"," if body else b"", report[start:])
+        return b'%s"files":%s%s%s' % (report[:start], listed, b"," if body else b"", report[start:])
+
+    def _renew(self, files: bytes) -> None:
+        with self.transfer() as transfer:
+            try:
+                renew(transfer, due_in(files))
+            except HiveError as failure:
+                raise TaskError(f"result: {failure}", is_retryable=False) from None
 
     def _store_outputs(self, *, has_completed: bool) -> list[dict[str, Any]]:
         stored = []
@@ -71,7 +83,9 @@ class AttemptFiles:
                 if not (has_completed or output.get("is_always")) or (output.get("is_optional") and not path.exists()):
                     continue
                 try:
-                    stored.append({"name": output["name"], "file": file_refs_in(transfer.put(path))[0]})
+                    reference, upload = upload_and_watch(transfer, path)
+                    self._uploads.append(upload)
+                    stored.append({"name": output["name"], "file": file_refs_in(reference)[0]})
                 except (HiveError, OSError) as failure:
                     why = failure if path.exists() else f"the step did not create {output['path']}"
                     if has_completed:

@@ -17,6 +17,7 @@ from typing import IO, TYPE_CHECKING, Any
 from ..context import current_context
 from ..errors import InvalidArgumentError
 from .references import Referable, Reference, is_reference
+from .renewal import Upload, upload_and_watch, watch
 from .transfer import Progress, Transfer
 
 if TYPE_CHECKING:
@@ -30,7 +31,8 @@ class File(Referable):
 
     ``File(path)`` is uploaded when it is first passed on, with the content that it has then. Whoever receives it under
     the annotation ``File`` downloads a copy of their own with :meth:`path` or :meth:`open`. A file lives as long as a
-    task that names it, and for at least a day.
+    task that names it, and for at least a day. If it has been removed when it is passed on again, it is uploaded again;
+    InvalidArgumentError is raised if its local content is gone or has changed.
 
     Transfers block. In ``async def``, await :meth:`upload` before you pass a file on, and :meth:`download` to read one.
     """
@@ -44,6 +46,7 @@ class File(Referable):
         self._path = path
         self._reference = reference
         self._client = client
+        self._upload: Upload | None = None
         self._lock = threading.Lock()
 
     @classmethod
@@ -69,7 +72,8 @@ class File(Referable):
                     _eager_paths[name] = self._path
                     return {"$file": name, "bytes": 0}
                 with self._transfer(progress) as transfer:
-                    self._reference = transfer.put(self._path)
+                    self._reference, self._upload = upload_and_watch(transfer, self._path)
+            watch(self._reference["$file"], self._upload)
             return dict(self._reference)
 
     def path(self, progress: Progress | None = None) -> Path:

@@ -41,7 +41,7 @@ _OLDER_NODE_PIECES_MAX = 1000
 _REQUEST_SECONDS = 30.0
 _PAUSE_SECONDS_MAX = 2.0
 _UPLOADS_MAX = 3
-_PASSING = (UnavailableError, NotLeaderError, DeadlineExceededError, ResourceExhaustedError)
+PASSING_ERRORS = (UnavailableError, NotLeaderError, DeadlineExceededError, ResourceExhaustedError)
 
 
 @dataclass
@@ -67,7 +67,9 @@ class Transfer:
         cache: PieceCache | None = None,
         progress: Progress | None = None,
     ) -> None:
+        self.urls = settings.urls
         self._seconds = settings.timeout
+        self._waits_forever = task is not None
         self._nodes = Nodes(settings.urls)
         self._connections = BlockingConnections(settings, self._nodes)
         self._task = task
@@ -81,9 +83,13 @@ class Transfer:
     def __exit__(self, *_: object) -> None:
         self._connections.close()
 
-    def put(self, root: Path) -> Reference:
-        """Uploads a file or folder."""
-        entries = list_local(root)
+    def give_up_after(self, seconds: float) -> None:
+        """Limits how long each request is tried, also for a task."""
+        self._seconds, self._waits_forever = seconds, False
+
+    def put(self, root: Path, entries: list[Entry] | None = None) -> Reference:
+        """Uploads a file or folder. ``entries``: its :func:`list_local`, to which the pieces are added."""
+        entries = list_local(root) if entries is None else entries
         for _ in range(_UPLOADS_MAX - 1):
             try:
                 return self._upload(root, entries)
@@ -91,6 +97,20 @@ class Transfer:
                 if failure.field not in ("hash", "entries"):  # these say that the hold of a piece has ended
                     raise
         return self._upload(root, entries)
+
+    def put_again(self, root: Path, entries: list[Entry]) -> bool:
+        """Repeats an earlier :meth:`put`, and reads only the pieces that the store lacks.
+
+        Returns whether it lacked any. Raises OSError or InvalidArgumentError if one of those has changed.
+        """
+        try:
+            self._send(change("POST", "/files", {"entries": entries}))
+        except FailedPreconditionError as failure:
+            if failure.field != "entries":
+                raise
+            self._send_tree(root, entries)
+            return True
+        return False
 
     def entries(self, tree: str) -> list[Entry]:
         """The listing of a tree."""
@@ -122,18 +142,25 @@ class Transfer:
         root.rename(destination)
 
     def _upload(self, root: Path, entries: list[Entry]) -> Reference:
-        files = [(entry, _pieces_of(root / entry["path"], entry["bytes"])) for entry in entries if "pieces" in entry]
-        by_name: dict[str, _Piece] = {}
-        for piece in itertools.chain.from_iterable(pieces for _, pieces in files):
-            if self._task is not None:
-                self._task.raise_if_canceled()
-            piece.name = hashlib.sha256(piece.read()).hexdigest()
-            by_name[piece.name] = piece
+        for entry in entries:
+            if "pieces" in entry:
+                entry["pieces"] = [self._hash(piece) for piece in _pieces_of(root / entry["path"], entry["bytes"])]
+        return self._send_tree(root, entries)
+
+    def _hash(self, piece: _Piece) -> str:
+        self._raise_if_canceled()
+        return hashlib.sha256(piece.read()).hexdigest()
+
+    def _send_tree(self, root: Path, entries: list[Entry]) -> Reference:
+        files = [entry for entry in entries if "pieces" in entry]
+        by_name = {
+            piece.name: piece
+            for file in files
+            for piece in _pieces_of(root / file["path"], file["bytes"], file["pieces"])
+        }
         missing = [by_name[name] for name in self._announce(list(by_name.values()))]
-        total = sum(entry["bytes"] for entry, _ in files)
+        total = sum(file["bytes"] for file in files)
         self._run(self._store, missing, total - sum(piece.size for piece in missing), total)
-        for entry, pieces in files:
-            entry["pieces"] = [piece.name for piece in pieces]
         added = self._send(change("POST", "/files", {"entries": entries})).json()["file"]
         return {"$file": added["tree"], "bytes": added.get("bytes", 0)}
 
@@ -173,6 +200,7 @@ class Transfer:
         with ThreadPoolExecutor(_THREADS, "hive-files") as threads:
             window: deque[tuple[Future[None], int]] = deque()
             while True:
+                self._raise_if_canceled()
                 window.extend(
                     (threads.submit(move, one), one.size) for one in itertools.islice(waiting, _THREADS - len(window))
                 )
@@ -193,14 +221,12 @@ class Transfer:
     def _send(self, request: Request) -> Reply:
         ends_at, pause = time.monotonic() + self._seconds, 0.05
         while True:
-            if self._task is not None:
-                self._task.raise_if_canceled()
             url = self._nodes.current
             try:
                 reply = self._connections.send_to(url, request, min(self._seconds, _REQUEST_SECONDS))
-            except _PASSING as failure:
+            except PASSING_ERRORS as failure:
                 is_full = isinstance(failure, ResourceExhaustedError) and bool(failure.field)
-                if self._task is None and (is_full or time.monotonic() + pause > ends_at):
+                if not self._waits_forever and (is_full or time.monotonic() + pause > ends_at):
                     raise
                 self._nodes.leave(url)
                 self._tell(failure if pause >= 1 else None)
@@ -208,7 +234,12 @@ class Transfer:
                 self._tell(None)
                 return reply
             time.sleep(pause)
+            self._raise_if_canceled()
             pause = min(2 * pause, _PAUSE_SECONDS_MAX)
+
+    def _raise_if_canceled(self) -> None:
+        if self._task is not None:
+            self._task.raise_if_canceled()
 
     def _tell(self, failure: HiveError | None) -> None:
         message = f"waiting for the file store: {failure.message}" if failure else ""  # explain knows the first words

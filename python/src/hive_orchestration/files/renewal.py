@@ -1,0 +1,138 @@
+"""Makes sure that the files which this process passes on are still stored.
+
+A node removes an upload that nothing names, and then takes its reference for ordinary data. So the JSON that goes to a
+node is searched for the files of this process. Each is announced again, or looked up if it has no local source.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import re
+import time
+import weakref
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..errors import InvalidArgumentError, NotFoundError, PermissionDeniedError
+from ..exchange import API, Request
+from ..forks import lock_of_module
+from .listing import Entry, list_local
+from .references import Reference
+
+if TYPE_CHECKING:
+    from ..context import Context
+    from ..settings import Settings
+    from .transfer import Transfer
+
+_NAMED = re.compile(rb'"(?:\$file|tree)": ?"([0-9a-f]{64})"')
+_TRUSTED_SECONDS = 0.5  # half of the shortest files.hold_ms
+_EVENT_LOOP_SECONDS = 2.0
+_ROUNDS_MAX = 3
+_TREES_MAX = 50_000
+
+
+class FileGoneError(InvalidArgumentError):
+    """A file is no longer stored, and cannot be uploaded again."""
+
+
+@dataclass
+class Upload:
+    """What is needed to repeat an upload to the nodes at ``urls``, without reading what they still have."""
+
+    urls: tuple[str, ...]
+    root: Path
+    entries: list[Entry]
+
+
+_lock = lock_of_module()
+_checked_at: dict[str, float] = {}  # by tree, the least recently used first
+_uploads: weakref.WeakValueDictionary[str, Upload] = weakref.WeakValueDictionary()
+
+
+def watch(tree: str, upload: Upload | None, checked_at: float = -math.inf) -> None:
+    """Notes that a File is passed on. Its ``upload`` is remembered for as long as the caller keeps it."""
+    with _lock:
+        _checked_at[tree] = max(_checked_at.pop(tree, -math.inf), checked_at)
+        if len(_checked_at) > _TREES_MAX:
+            del _checked_at[next(iter(_checked_at))]
+        if upload is not None:
+            _uploads[tree] = upload
+
+
+def upload_and_watch(transfer: Transfer, root: Path) -> tuple[Reference, Upload]:
+    """Uploads a file or folder. It can be renewed for as long as the caller keeps the Upload."""
+    upload = Upload(transfer.urls, root, list_local(root))
+    reference = transfer.put(root, upload.entries)
+    watch(reference["$file"], upload, time.monotonic())
+    return reference, upload
+
+
+def due_in(text: bytes | None) -> list[str]:
+    """The trees that a JSON text names, or none if it names no tree of this process that needs a check."""
+    if not text or not _checked_at:
+        return []
+    trees = [tree.decode() for tree in dict.fromkeys(_NAMED.findall(text))]
+    return trees if _due(trees) else []
+
+
+def _due(trees: list[str]) -> list[str]:
+    since = time.monotonic() - _TRUSTED_SECONDS
+    return [tree for tree in trees if _checked_at.get(tree, math.inf) < since]
+
+
+def renew(transfer: Transfer, trees: list[str]) -> None:
+    """Uploads again or looks up those trees that need a check. Raises FileGoneError."""
+    for _ in range(_ROUNDS_MAX):  # while one upload waits for room, the others may expire
+        if not sum(_renew_one(transfer, tree) for tree in _due(trees)):
+            return
+
+
+def _renew_one(transfer: Transfer, tree: str) -> bool:
+    """Whether pieces had to be uploaded."""
+    has_uploaded = False
+    began_at, upload = time.monotonic(), _uploads.get(tree)
+    try:
+        if upload is not None and set(upload.urls) & set(transfer.urls):
+            has_uploaded = transfer.put_again(upload.root, upload.entries)
+        else:
+            transfer.entries(tree)
+    except PermissionDeniedError:
+        pass  # the caller may pass on a file that it may not read
+    except (NotFoundError, InvalidArgumentError, OSError) as failure:
+        why = "" if upload is None or isinstance(failure, NotFoundError) else f", and {upload.root} has changed"
+        raise FileGoneError(
+            f"file {tree} is no longer stored{why}", next_step="upload it again with a new File(path)"
+        ) from failure
+    watch(tree, None, began_at)
+    return has_uploaded
+
+
+def renew_for_request(settings: Settings, request: Request, trees: list[str]) -> None:
+    """Renews the trees that a client's request names."""
+    from .transfer import Transfer  # it needs the connections, which need this module
+
+    with Transfer(settings) as transfer:
+        if request.path.partition("?")[0] != f"{API}/tasks":
+            renew(transfer, trees)
+            return
+        # The node checks the files of new tasks, and refuses only those tasks of a batch whose files are gone.
+        for tree in filter(_uploads.__contains__, trees):
+            with contextlib.suppress(FileGoneError):
+                renew(transfer, [tree])
+
+
+def renew_for_journal(task: Context, text: bytes) -> None:
+    """Renews the trees that a journal entry names. On an event loop, it does not wait long for an absent node."""
+    from .transfer import PASSING_ERRORS
+
+    if not (trees := due_in(text)) or (files := task.attempt_files()) is None:
+        return
+    with files.transfer() as transfer:
+        with contextlib.suppress(RuntimeError):
+            asyncio.get_running_loop()
+            transfer.give_up_after(_EVENT_LOOP_SECONDS)
+        with contextlib.suppress(*PASSING_ERRORS):
+            renew(transfer, trees)

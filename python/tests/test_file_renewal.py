@@ -1,0 +1,149 @@
+"""A File that is passed on after its upload has expired is uploaded again, or refused."""
+
+import asyncio
+
+import pytest
+from file_rig import Rig
+from raw_http import ask
+from waiting_for import eventually
+
+from hive_orchestration import (
+    Context,
+    File,
+    InvalidArgumentError,
+    PlanBuilder,
+    TaskFailedError,
+    Worker,
+    set_client,
+    task,
+)
+from hive_orchestration.testing import Server
+
+USES = ("result", "async_result", "step", "child", "restart", "payload", "async_payload", "signal", "plan", "schedule")
+FILES = {}
+
+
+@task(max_attempts=1)
+def read(source: File) -> str:
+    return source.path().read_text()
+
+
+@task(max_attempts=1)
+def give(name: str) -> File:
+    return FILES[name]
+
+
+@task(max_attempts=1)
+async def give_async(name: str) -> File:
+    return FILES[name]
+
+
+@task(max_attempts=1)
+def durable(ctx: Context, use: str, source: File | None = None) -> str:
+    if use == "child":
+        return ctx.call(read, FILES[use])
+    if use == "step":
+        source = File.of(ctx.step("give", lambda: FILES[use], max_attempts=1))
+    elif use == "signal":
+        source = File.of(ctx.signal("file"))
+    elif source is None:
+        ctx.restart(use=use, source=FILES[use])
+    return source.path().read_text()
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    """A node from which all of FILES have expired. The source of "changed" has other content since."""
+    folder = tmp_path_factory.mktemp("sources")
+    with Server(["--set", "files.hold_ms=2000"]) as node:
+        for name in (*USES, "changed", "remote"):
+            (folder / name).write_text(name)
+            FILES[name] = File(folder / name, client=node.client)
+        trees = [file.reference()["$file"] for file in FILES.values()]
+        FILES["remote"] = File.of(FILES["remote"].reference())
+        (folder / "changed").write_text("CHANGED")
+        eventually(lambda: all(ask(node, "GET", f"/files/{tree}").status == 404 for tree in trees), "they have expired")
+        with Worker(tasks=[read, give, give_async, durable], url=node.url):
+            yield node
+
+
+@pytest.fixture(autouse=True)
+def default_client(server):
+    set_client(server.client)
+    yield
+    set_client(None)
+
+
+@pytest.mark.parametrize(("function", "use"), [(give, "result"), (give_async, "async_result")])
+def test_a_result_is_uploaded_again(function, use):
+    assert function.submit(use).result(timeout=20).path().read_text() == use
+
+
+@pytest.mark.parametrize("use", ["step", "child", "restart"])
+def test_a_journal_value_is_uploaded_again(use):
+    assert durable.submit(use).result(timeout=20) == use
+
+
+def test_a_payload_is_uploaded_again():
+    async def submit():
+        return await read.submit_async(FILES["async_payload"])
+
+    assert read.submit(FILES["payload"]).result(timeout=20) == "payload"
+    assert asyncio.run(submit()).result(timeout=20) == "async_payload"
+
+
+def test_a_signal_a_plan_and_a_schedule_upload_again(server):
+    waiting = durable.submit("signal")
+    waiting.signal("file", FILES["signal"])
+    assert waiting.result(timeout=20) == "signal"
+    plan = PlanBuilder("again")
+    plan.call(read, FILES["plan"])
+    plan.submit().result(timeout=20)
+    server.client.set_schedule("again", read, {"source": FILES["schedule"]}, cron="@yearly")
+    for use in ("plan", "schedule"):
+        assert File.of(FILES[use].reference()).path().read_text() == use
+
+
+@pytest.mark.parametrize(
+    ("name", "why"), [("changed", "no longer stored, and .* has changed"), ("remote", "no longer stored")]
+)
+def test_a_file_that_cannot_be_uploaded_again_is_refused(name, why):
+    with pytest.raises(TaskFailedError, match=why):
+        give.submit(name).result(timeout=20)
+    with pytest.raises(InvalidArgumentError, match="upload it first"):
+        read.submit(FILES[name])
+    plan = PlanBuilder("gone")
+    plan.call(read, FILES[name])
+    with pytest.raises(InvalidArgumentError, match=why):
+        plan.submit()
+
+
+@task(max_attempts=1)
+def small_and_large(ctx: Context, declares: bool) -> list[File]:
+    (ctx.folder / "small").write_text("small")
+    (ctx.folder / "large").write_bytes(b"l" * 600_000)
+    return [] if declares else [File(ctx.folder / "small"), File(ctx.folder / "large")]
+
+
+SMALL_AND_LARGE = {"argv": ["sh", "-c", "printf small > small; head -c 600000 /dev/zero > large"]}
+
+
+@pytest.mark.parametrize("kind", ["result", "outputs", "process"])
+def test_a_file_that_expires_while_the_next_one_waits_for_room_is_uploaded_again(tmp_path, kind):
+    settings = ["--set", "files.hold_ms=2000", "--set", "files.bytes_max=1048576"]
+    with Server(settings) as node, Rig([node], tmp_path) as rig, Worker(tasks=[small_and_large], url=node.url):
+        (tmp_path / "filler").write_bytes(b"f" * 600_000)
+        filler = node.client.create_task("unserved", File(tmp_path / "filler", client=node.client))
+        spec = {"type": "small_and_large", "payload": {"declares": kind == "outputs"}}
+        if kind == "process":
+            rig.start_worker()
+            spec = {"type": "process", "payload": SMALL_AND_LARGE}
+        if kind != "result":
+            spec["outputs"] = [{"name": "a", "path": "small"}, {"name": "b", "path": "large"}]
+        task_id = ask(node, "POST", "/tasks", spec).json()["task_id"]
+        rig.wait_for_total("trees", 2)
+        rig.wait_for_total("trees", 1)
+        rig.ctl("task", "cancel", filler)
+        rig.ctl("task", "purge", filler)
+        assert node.client.get_task(task_id, wait=30).state == "completed"
+        assert sorted(one["bytes"] for one in rig.json("file", "list", task_id)) == [5, 600_000]
