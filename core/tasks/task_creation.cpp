@@ -118,13 +118,14 @@ std::optional<error> check_signature(const context& on, const v1::TaskSpec& spec
   const std::uint32_t count_max = on.state.limits.signatures_max;
   if (on.state.signatures.in_use() < count_max) return std::nullopt;
   if (on.state.signatures.has_tasks(signature_table::canonical(spec))) return std::nullopt;
-  return error{errc::resource_exhausted,
-               reworded("the limit of " + std::to_string(count_max) +
-                            " different combinations of type, capabilities and worker selector has been reached; finished "
-                            "tasks count too, so purge the tasks or plans that use many combinations",
-                        "there are tasks of " + std::to_string(count_max) +
-                            " different combinations of type, capabilities and worker selector already"),
-               "type"};
+  return error{
+      errc::resource_exhausted,
+      reworded("the limit of " + std::to_string(count_max) +
+                   " different combinations of type, capabilities and worker selector has been reached; finished "
+                   "tasks count too, so purge the tasks or plans that use many combinations",
+               "there are tasks of " + std::to_string(count_max) +
+                   " different combinations of type, capabilities and worker selector already"),
+      "type"};
 }
 
 namespace {

@@ -163,5 +163,7 @@ def test_a_paused_restore_does_nothing_until_it_is_released(tmp_path):
                     assert client.get_task(one, wait=SECONDS).status == "completed"
             assert sorted(ran) == ["canary", "unpaid"]
             eventually(lambda: peer.posts, "the webhook is sent")
-            eventually(lambda: rig.json("schedule", "show", "often")["schedule"]["status"] != before, "the schedule fires")
+            eventually(
+                lambda: rig.json("schedule", "show", "often")["schedule"]["status"] != before, "the schedule fires"
+            )
             assert not rig.json("status").get("is_paused")
