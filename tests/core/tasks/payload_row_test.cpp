@@ -76,5 +76,8 @@ TEST_CASE_METHOD(payload_fixture, "a payload that is lost is not taken for an em
   const auto task = created_with(1'000);
   tables.erase(table::task_payload, key{}.u64(task));
   CHECK(violations() == 1);
-  CHECK_THROWS_WITH(offer(registered()), Catch::Contains("has lost its payload"));
+  CHECK_THAT(offer(registered()).status().message(), Catch::Contains("has lost its payload"));
+  CHECK(out.assignments.empty());
+  REQUIRE(is_ok(tick().status()));
+  CHECK(status(task).reason() == v1::REASON_INTERNAL_ERROR);
 }
