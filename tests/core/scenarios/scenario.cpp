@@ -132,7 +132,7 @@ const char* name_of(timer_kind kind) {
                              "release",      "event_retention", "worker_retention", "token_expiry", "array_sweep",
                              "limit_key",    "schedule_start",  "hold_retention",   "queue_sort",   "bulk_change",
                              "plan_line",    "journal_due",     "journal_purge",    "child_sweep",  "child_end",
-                             "sub_plan",     "sub_plan_sweep",  "signal_wait",      "files"};
+                             "sub_plan",     "sub_plan_sweep",  "signal_wait",      "files",        "call_expiry"};
   return names.at(static_cast<std::size_t>(kind));
 }
 

@@ -53,9 +53,10 @@ std::vector<char> bytes_of(caf::actor_system& system, caf::message message) {
 /// The messages of api.proto that are parts of others and never travel alone.
 bool is_part(const std::string& name) {
   for (const char* part :
-       {"Limits", "TypeCounts", "QueueCounts", "LimitCounts", "TaskResultItem", "GetTaskItem", "TaskStatusUpdate",
-        "PublishItem", "PublishResultItem", "Leadership", "ClusterMember", "TaskCounts", "ExplainedExpression",
-        "ActivityPeriod", "ErrorGroup", "StepColumns", "WebhookSummary", "UnmatchedTasks", "ArrayColumns"}) {
+       {"Limits",        "TypeCounts",       "QueueCounts",         "LimitCounts",       "TaskResultItem",
+        "GetTaskItem",   "TaskStatusUpdate", "PublishItem",         "PublishResultItem", "Leadership",
+        "ClusterMember", "TaskCounts",       "ExplainedExpression", "ActivityPeriod",    "ErrorGroup",
+        "StepColumns",   "WebhookSummary",   "UnmatchedTasks",      "ArrayColumns",      "BackupPiece"}) {
     if (name == part) return true;
   }
   return false;
