@@ -93,7 +93,6 @@ std::optional<error> check_reported_files(const context& on, const v1::TaskRepor
     const std::string field = path + index_path(i);
     if (auto checked = check_text(files[i].name(), on.state.limits.name_bytes_max, field + ".name"); !checked)
       return checked.failure();
-    if (is_only_data(on, files[i])) continue;
     if (auto failure = check_whole_file(on, files[i].file(), field + ".file")) return failure;
   }
   return std::nullopt;

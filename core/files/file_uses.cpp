@@ -1,7 +1,5 @@
 #include "core/files/file_uses.hpp"
 
-#include <algorithm>
-
 #include "base/file_tree.hpp"
 #include "core/files/holding_transaction.hpp"
 #include "core/files/trees.hpp"
@@ -72,20 +70,9 @@ void release_task_files(context& on, task_id id, const v1::TaskStatus& status) {
   if (status.has_result_files()) release_files(on, {result_owner_bytes(id.value)});
 }
 
-bool is_only_data(const context& on, const v1::NamedFile& entry) {
-  const std::string& tree = entry.file().tree();
-  return on.has_level_21() && entry.name().empty() && is_sha256_hex(tree) && !on.tables.get(table::file_tree, tree);
-}
-
 void put_result_files(context& on, task_id id, v1::TaskStatus& status,
                       const google::protobuf::RepeatedPtrField<v1::NamedFile>& files) {
   if (!on.has_level_20() || (files.empty() && !status.has_result_files())) return;
-  const auto is_data = [&on](const v1::NamedFile& one) { return is_only_data(on, one); };
-  if (std::any_of(files.begin(), files.end(), is_data)) {
-    auto stored_files = files;
-    stored_files.erase(std::remove_if(stored_files.begin(), stored_files.end(), is_data), stored_files.end());
-    return put_result_files(on, id, status, stored_files);
-  }
   const file_owner owner{result_owner_bytes(id.value)};
   release_files(on, owner);
   status.set_has_result_files(!files.empty());

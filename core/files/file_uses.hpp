@@ -37,9 +37,6 @@ void release_files(context& on, const file_owner& owner);
 /// Releases what a task that is being purged holds.
 void release_task_files(context& on, task_id id, const v1::TaskStatus& status);
 
-/// Whether the entry of a result's files stands for a part of the value that only looks like a file. The SDKs list all
-/// such parts. From rules level 21 they are ordinary data.
-bool is_only_data(const context& on, const v1::NamedFile& entry);
 /// Call after put_result(). Adds `files` to the task's result and holds them, in place of the files of an earlier
 /// result. Does not store the status.
 void put_result_files(context& on, task_id id, v1::TaskStatus& status,

@@ -147,3 +147,14 @@ def test_a_file_that_expires_while_the_next_one_waits_for_room_is_uploaded_again
         rig.ctl("task", "purge", filler)
         assert node.client.get_task(task_id, wait=30).state == "completed"
         assert sorted(one["bytes"] for one in rig.json("file", "list", task_id)) == [5, 600_000]
+
+
+def test_the_node_refuses_a_report_that_lists_a_file_which_it_lacks(server):
+    task_id = ask(server, "POST", "/tasks", {"type": "by_hand"}).json()["task_id"]
+    session = ask(server, "POST", "/sessions", {"name": "by-hand", "slots": 1, "task_types": ["by_hand"]}).json()
+    path = f"/sessions/{session['session_id']}"
+    assert len(ask(server, "POST", f"{path}/claim", {}).json()["tasks"]) == 1
+    completed = {"result": {"$file": "e" * 64, "bytes": 1}, "files": [{"file": {"tree": "e" * 64, "bytes": 1}}]}
+    report = {"task_id": task_id, "attempt": 1, "completed": completed}
+    (item,) = ask(server, "POST", f"{path}/reports", {"reports": [report]}).json()["items"]
+    assert "there is no file" in item["status"]["message"]

@@ -84,6 +84,12 @@ test("an upload that has expired is repeated when it is passed on, or refused if
   await expect(run("read", file("changed"))).rejects.toThrow("is no longer stored");
 });
 
+test("a result may look like a file that is not stored", async () => {
+  const value = { $file: "d".repeat(64), bytes: 1 };
+  await work([task("lookalike", () => value)], { client });
+  expect(await (await client.submit("lookalike")).result()).toEqual(value);
+});
+
 test("a task waits while the store is full, and says so", async () => {
   const small = await smallStore();
   const large = task("large", (_, ctx) => ctx.files.put(Buffer.alloc(2 << 20)));

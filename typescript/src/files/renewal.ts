@@ -36,6 +36,10 @@ export function hasUploads(): boolean {
   return byTree.size > 0;
 }
 
+export function isUpload(tree: string): boolean {
+  return byTree.get(tree)?.deref() !== undefined;
+}
+
 export function isDue(upload: Upload): boolean {
   return performance.now() - upload.renewedAt > TRUSTED_MS;
 }

@@ -1,7 +1,7 @@
 import { failedNumber } from "../durable/entries.js";
 import { hasHistory, Journal, type Link } from "../durable/journal.js";
 import { hasCode, TaskStoppedError } from "../errors.js";
-import { dueIn, hasUploads } from "../files/renewal.js";
+import { dueIn, hasUploads, isUpload } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
@@ -159,6 +159,7 @@ export class Attempt implements Link {
     } catch (error) {
       report = this.#isCancel(error) || this.#journal?.ending ? this.#ended() : this.#failed(error);
     }
+    if (report.completed?.files) report.completed.files = await this.#withoutData(report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
     return this.#journal ? this.#journal.close(report) : report;
@@ -303,6 +304,21 @@ export class Attempt implements Link {
     if (!this.#journal) return { failed };
     if (failedNumber(error, false)) failed.is_retryable = false; // a replay would meet the same entry
     return { failed, journal: { failed_number: failedNumber(error, true) || undefined } };
+  }
+
+  /** Leaves out what only looks like a file, because the node refuses a listed file that it lacks. */
+  async #withoutData(named: Api.NamedFile[]): Promise<Api.NamedFile[]> {
+    const data = new Set<Api.NamedFile>();
+    for (const one of named) {
+      const { tree = "", bytes = 0 } = one.file ?? {};
+      try {
+        if (!isUpload(tree)) await this.files.list({ $file: tree, bytes });
+      } catch (error) {
+        if (hasCode(error, "not_found")) data.add(one);
+        else if (!hasCode(error, "permission_denied")) break;
+      }
+    }
+    return named.filter((one) => !data.has(one));
   }
 
   async #withRenewedFiles(report: Body): Promise<Body> {

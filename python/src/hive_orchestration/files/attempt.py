@@ -11,12 +11,14 @@ from pathlib import Path
 from typing import Any
 
 from ..context import Context, TaskError
-from ..errors import HiveError
+from ..errors import HiveError, NotFoundError, PermissionDeniedError
 from ..settings import Settings
 from .piece_cache import PieceCache
 from .references import file_refs_in
-from .renewal import Upload, due_in, renew, upload_and_watch
+from .renewal import Upload, due_in, is_watched, renew, upload_and_watch
 from .transfer import Progress, Transfer
+
+_LOOKUP_SECONDS = 5.0
 
 _piece_cache = functools.cache(PieceCache.of_user)
 
@@ -57,7 +59,7 @@ class AttemptFiles:
         body = fields.get("completed", fields.get("failed"))
         if body is None:
             return report
-        named = [{"file": file} for file in file_refs_in(body.get("result"))]
+        named = [{"file": file} for file in self._without_data(file_refs_in(body.get("result")))]
         files = self._store_outputs(has_completed="completed" in fields) + named
         if not files:
             return report
@@ -67,6 +69,22 @@ class AttemptFiles:
         # The body is the report's first object. A note about the journal may follow it.
         start = report.index(b"{", 1) + 1
         return b'%s"files":%s%s%s' % (report[:start], listed, b"," if body else b"", report[start:])
+
+    def _without_data(self, files: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        """Leaves out what only looks like a file, because the node refuses a listed file that it lacks."""
+        data = set()
+        with self.transfer() as transfer:
+            transfer.give_up_after(_LOOKUP_SECONDS)
+            for tree in (file["tree"] for file in files if not is_watched(file["tree"])):
+                try:
+                    transfer.entries(tree)
+                except NotFoundError:
+                    data.add(tree)
+                except PermissionDeniedError:
+                    continue
+                except HiveError:
+                    break
+        return [file for file in files if file["tree"] not in data]
 
     def _renew(self, files: bytes) -> None:
         with self.transfer() as transfer:

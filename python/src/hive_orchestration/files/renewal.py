@@ -78,6 +78,11 @@ def due_in(text: bytes | None) -> list[str]:
     return trees if _due(trees) else []
 
 
+def is_watched(tree: str) -> bool:
+    """Whether this process has passed the tree on as a File."""
+    return tree in _checked_at
+
+
 def _due(trees: list[str]) -> list[str]:
     since = time.monotonic() - _TRUSTED_SECONDS
     return [tree for tree in trees if _checked_at.get(tree, math.inf) < since]
