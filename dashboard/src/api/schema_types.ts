@@ -286,6 +286,8 @@ export interface components {
             storage_purge_bytes: number;
             /** @description The state of the file store. Not set until files or the cache have been used. */
             files?: components["schemas"]["FileStoreStatus"];
+            /** @description True from a restore with --paused until the hold "restore" is released. */
+            is_paused: boolean;
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -820,9 +822,12 @@ export interface components {
          *     - `reused`: Completed: a rerun took the result of the earlier plan's step.
          *     - `cached`: Completed: the cache had the result of a step with the same key.
          *     - `same_key_running`: Blocked: another step with the same cache key is under way.
+         *     - `internal_error`: Failed or canceled: a bug in hive kept the task or its plan from continuing.
+         *     - `throttled`: Scheduled: the function starts when its plan or call tree has less work queued.
+         *     - `parent_canceling`: Scheduled: a task or plan above it is being canceled, so it does not start.
          * @enum {string}
          */
-        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running";
+        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling";
         /** @description The items of an array, counted by state. */
         ItemCounts: {
             /**
@@ -1197,6 +1202,18 @@ export interface components {
             /** @description The journal has reached half of a limit. */
             is_large: boolean;
         };
+        /** @description The worker through which a durable function started a child. */
+        CallingWorker: {
+            /**
+             * @description The worker.
+             * @example worker-0000000000001
+             */
+            worker_id?: string;
+            /** @description The name that the worker gave itself. */
+            worker_name?: string;
+            /** @description Who the node authenticated as the sender of the call, such as "token build". */
+            identity?: string;
+        };
         /** @description Links a child to the task that started it. */
         ParentLink: {
             /**
@@ -1223,6 +1240,8 @@ export interface components {
             generation: number;
             /** @description The child continues when its parent ends. */
             is_detached: boolean;
+            /** @description The worker that reported the call. Not set for a sub-plan, or if the call was made before rules level 21. */
+            called_by?: components["schemas"]["CallingWorker"];
         };
         /** @description The state of a step or item that runs a sub-plan. */
         SubPlanRun: {
@@ -1282,6 +1301,8 @@ export interface components {
              */
             since_at?: string;
         };
+        /** @description Internal. A family is an outermost task, array or plan with all sub-plans and durable calls below it. */
+        FamilyPlace: Record<string, never>;
         /** @description The current state of a task. */
         TaskStatus: {
             /** @description The task's state. */
@@ -2663,7 +2684,7 @@ export interface components {
         };
         /** @description Keeps the tasks of a queue, type or label from starting. */
         Hold: {
-            /** @description What is held: "queue:night", "type:resize" or "label:team=web". */
+            /** @description What is held: "queue:night", "type:resize", "label:team=web", or "restore" for everything. */
             name: string;
             /** @description The reason, for people. */
             reason?: string;
@@ -4309,6 +4330,10 @@ export interface components {
             backfill_waiting: number;
             /** @description In responses: the newest of the recent runs that has ended, with its state. */
             last_finished?: components["schemas"]["ScheduleFiring"];
+            /** @description When a schedule of a task is read or listed: the retry policy that a run would get now, with all defaults. */
+            run_retry?: components["schemas"]["RetryPolicy"];
+            /** @description When a schedule of a task is read or listed: the timeouts that a run would get now, with its queue's defaults. */
+            run_timeouts?: components["schemas"]["Timeouts"];
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
@@ -5248,6 +5273,11 @@ export interface components {
             name: string;
             /** @description The kind of command, such as `create_task`. */
             command?: string;
+            /**
+             * @description The task or plan that hive ends because of the failure, if there is one.
+             * @example task-0000000000001
+             */
+            task_id?: string;
         };
         /**
          * @description An event about a definition.
@@ -5301,6 +5331,8 @@ export interface components {
             definition?: components["schemas"]["DefinitionEvent"];
             /** @description Who asked for the change, such as "token ci". Empty if the cluster acted by itself. */
             by?: string;
+            /** @description Set on the events that create the child of a durable function: the worker that reported the call. */
+            called_by?: components["schemas"]["CallingWorker"];
         };
         /** @description A page of the event log. */
         ReadEventsResponse: {
@@ -5596,9 +5628,9 @@ export interface components {
              */
             bytes: number;
         };
-        /** @description Announces pieces before they are uploaded, and holds them for files.hold_ms. */
+        /** @description Announces pieces before they are uploaded, and holds them for files.hold_ms. Announce all pieces of an upload in one request: if they do not all fit into the store, none takes up space. */
         WantPiecesRequest: {
-            /** @description Up to 1,000 pieces. */
+            /** @description Up to 36,000 pieces. A node of release 1.1.0 takes up to 1,000. */
             pieces?: components["schemas"]["WantedPiece"][];
         };
         /** @description The pieces that have to be uploaded. */
@@ -5712,6 +5744,8 @@ export interface components {
         CheckFilesRequest: {
             /** @description The `next_after` of the previous page. */
             after?: string;
+            /** @description Check only that each piece is there and has the right size, without reading it. */
+            sizes_only?: boolean;
         };
         /** @description A file with a piece that is missing or damaged. */
         MissingFile: {
@@ -5734,7 +5768,7 @@ export interface components {
             /** @description Pass this as `after` to get the next page. Empty on the last page. */
             next_after?: string;
         };
-        /** @description Marks the file store as this cluster's own, so that unused pieces are removed from it. */
+        /** @description Marks the file store as this cluster's own, even if it is empty. The cluster then removes unused pieces from it, and treats absent pieces as missing. Check the store afterwards to learn which files those are. */
         AdoptFileStoreRequest: Record<string, never>;
         /** @description The store has this cluster's mark. */
         AdoptFileStoreResponse: Record<string, never>;
@@ -5866,6 +5900,8 @@ export interface components {
             definition?: components["schemas"]["DefinitionEvent"];
             /** @description Who asked for the change, such as "token ci". Empty if the cluster acted by itself. */
             by?: string;
+            /** @description Set on the events that create the child of a durable function: the worker that reported the call. */
+            called_by?: components["schemas"]["CallingWorker"];
             /** @description Pass this as `after` to read the events after this one. */
             cursor: string;
         };
@@ -6373,11 +6409,13 @@ export type Rerun = components['schemas']['Rerun'];
 export type Stop = components['schemas']['Stop'];
 export type Copy = components['schemas']['Copy'];
 export type JournalStatus = components['schemas']['JournalStatus'];
+export type CallingWorker = components['schemas']['CallingWorker'];
 export type ParentLink = components['schemas']['ParentLink'];
 export type SubPlanRun = components['schemas']['SubPlanRun'];
 export type CacheStatus = components['schemas']['CacheStatus'];
 export type ResourceShare = components['schemas']['ResourceShare'];
 export type ResourceGrant = components['schemas']['ResourceGrant'];
+export type FamilyPlace = components['schemas']['FamilyPlace'];
 export type TaskStatus = components['schemas']['TaskStatus'];
 export type NamedFile = components['schemas']['NamedFile'];
 export type TaskResult = components['schemas']['TaskResult'];

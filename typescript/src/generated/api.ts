@@ -1650,6 +1650,8 @@ export interface components {
             storage_purge_bytes: number;
             /** @description The state of the file store. Not set until files or the cache have been used. */
             files?: components["schemas"]["FileStoreStatus"];
+            /** @description True from a restore with --paused until the hold "restore" is released. */
+            is_paused: boolean;
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -2184,9 +2186,12 @@ export interface components {
          *     - `reused`: Completed: a rerun took the result of the earlier plan's step.
          *     - `cached`: Completed: the cache had the result of a step with the same key.
          *     - `same_key_running`: Blocked: another step with the same cache key is under way.
+         *     - `internal_error`: Failed or canceled: a bug in hive kept the task or its plan from continuing.
+         *     - `throttled`: Scheduled: the function starts when its plan or call tree has less work queued.
+         *     - `parent_canceling`: Scheduled: a task or plan above it is being canceled, so it does not start.
          * @enum {string}
          */
-        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running";
+        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling";
         /** @description The items of an array, counted by state. */
         ItemCounts: {
             /**
@@ -2575,6 +2580,18 @@ export interface components {
             /** @description Internal. A retry is still removing the failed entries; no worker gets the task meanwhile. */
             is_reopening?: boolean;
         };
+        /** @description The worker through which a durable function started a child. */
+        CallingWorker: {
+            /**
+             * @description The worker.
+             * @example worker-0000000000001
+             */
+            worker_id?: string;
+            /** @description The name that the worker gave itself. */
+            worker_name?: string;
+            /** @description Who the node authenticated as the sender of the call, such as "token build". */
+            identity?: string;
+        };
         /** @description Links a child to the task that started it. */
         ParentLink: {
             /**
@@ -2601,6 +2618,8 @@ export interface components {
             generation: number;
             /** @description The child continues when its parent ends. */
             is_detached: boolean;
+            /** @description The worker that reported the call. Not set for a sub-plan, or if the call was made before rules level 21. */
+            called_by?: components["schemas"]["CallingWorker"];
         };
         /** @description The state of a step or item that runs a sub-plan. */
         SubPlanRun: {
@@ -2661,6 +2680,28 @@ export interface components {
              * @description When the attempt was given these resources.
              */
             since_at?: string;
+        };
+        /** @description Internal. A family is an outermost task, array or plan with all sub-plans and durable calls below it. */
+        FamilyPlace: {
+            /**
+             * @description Internal. The outermost task of the family.
+             * @example task-0000000000001
+             */
+            root_task_id?: string;
+            /**
+             * Format: uint32
+             * @description Internal. The number of sub-plans and calls between the root and this task.
+             */
+            depth?: number;
+            /** @description Internal. It counts as pending work: a sub-plan or items have yet to start. */
+            is_pending?: boolean;
+            /**
+             * Format: uint32
+             * @description Internal. The size of a sub-plan that is being created in parts.
+             */
+            staged_steps?: number;
+            /** @description Internal. It may start once, however much work its family has pending. */
+            has_turn?: boolean;
         };
         /** @description The current state of a task. */
         TaskStatus: {
@@ -2869,6 +2910,8 @@ export interface components {
             grant?: components["schemas"]["ResourceGrant"];
             /** @description What the latest attempt used, if its worker measured it. */
             usage?: components["schemas"]["ResourceUsage"];
+            /** @description Internal. Set for a task inside a sub-plan or a durable call, from rules level 21. */
+            family?: components["schemas"]["FamilyPlace"];
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -4074,7 +4117,7 @@ export interface components {
         };
         /** @description Keeps the tasks of a queue, type or label from starting. */
         Hold: {
-            /** @description What is held: "queue:night", "type:resize" or "label:team=web". */
+            /** @description What is held: "queue:night", "type:resize", "label:team=web", or "restore" for everything. */
             name: string;
             /** @description The reason, for people. */
             reason?: string;
@@ -5790,6 +5833,10 @@ export interface components {
             regular_turns_left?: number;
             /** @description In responses: the newest of the recent runs that has ended, with its state. */
             last_finished?: components["schemas"]["ScheduleFiring"];
+            /** @description When a schedule of a task is read or listed: the retry policy that a run would get now, with all defaults. */
+            run_retry?: components["schemas"]["RetryPolicy"];
+            /** @description When a schedule of a task is read or listed: the timeouts that a run would get now, with its queue's defaults. */
+            run_timeouts?: components["schemas"]["Timeouts"];
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
@@ -6729,6 +6776,11 @@ export interface components {
             name: string;
             /** @description The kind of command, such as `create_task`. */
             command?: string;
+            /**
+             * @description The task or plan that hive ends because of the failure, if there is one.
+             * @example task-0000000000001
+             */
+            task_id?: string;
         };
         /**
          * @description An event about a definition.
@@ -6782,6 +6834,8 @@ export interface components {
             definition?: components["schemas"]["DefinitionEvent"];
             /** @description Who asked for the change, such as "token ci". Empty if the cluster acted by itself. */
             by?: string;
+            /** @description Set on the events that create the child of a durable function: the worker that reported the call. */
+            called_by?: components["schemas"]["CallingWorker"];
         };
         /** @description A page of the event log. */
         ReadEventsResponse: {
@@ -7077,9 +7131,9 @@ export interface components {
              */
             bytes: number;
         };
-        /** @description Announces pieces before they are uploaded, and holds them for files.hold_ms. */
+        /** @description Announces pieces before they are uploaded, and holds them for files.hold_ms. Announce all pieces of an upload in one request: if they do not all fit into the store, none takes up space. */
         WantPiecesRequest: {
-            /** @description Up to 1,000 pieces. */
+            /** @description Up to 36,000 pieces. A node of release 1.1.0 takes up to 1,000. */
             pieces?: components["schemas"]["WantedPiece"][];
         };
         /** @description The pieces that have to be uploaded. */
@@ -7193,6 +7247,8 @@ export interface components {
         CheckFilesRequest: {
             /** @description The `next_after` of the previous page. */
             after?: string;
+            /** @description Check only that each piece is there and has the right size, without reading it. */
+            sizes_only?: boolean;
         };
         /** @description A file with a piece that is missing or damaged. */
         MissingFile: {
@@ -7215,7 +7271,7 @@ export interface components {
             /** @description Pass this as `after` to get the next page. Empty on the last page. */
             next_after?: string;
         };
-        /** @description Marks the file store as this cluster's own, so that unused pieces are removed from it. */
+        /** @description Marks the file store as this cluster's own, even if it is empty. The cluster then removes unused pieces from it, and treats absent pieces as missing. Check the store afterwards to learn which files those are. */
         AdoptFileStoreRequest: Record<string, never>;
         /** @description The store has this cluster's mark. */
         AdoptFileStoreResponse: Record<string, never>;
@@ -7349,6 +7405,8 @@ export interface components {
             definition?: components["schemas"]["DefinitionEvent"];
             /** @description Who asked for the change, such as "token ci". Empty if the cluster acted by itself. */
             by?: string;
+            /** @description Set on the events that create the child of a durable function: the worker that reported the call. */
+            called_by?: components["schemas"]["CallingWorker"];
             /** @description Pass this as `after` to read the events after this one. */
             cursor: string;
         };
@@ -7861,11 +7919,13 @@ export type Rerun = components['schemas']['Rerun'];
 export type Stop = components['schemas']['Stop'];
 export type Copy = components['schemas']['Copy'];
 export type JournalStatus = components['schemas']['JournalStatus'];
+export type CallingWorker = components['schemas']['CallingWorker'];
 export type ParentLink = components['schemas']['ParentLink'];
 export type SubPlanRun = components['schemas']['SubPlanRun'];
 export type CacheStatus = components['schemas']['CacheStatus'];
 export type ResourceShare = components['schemas']['ResourceShare'];
 export type ResourceGrant = components['schemas']['ResourceGrant'];
+export type FamilyPlace = components['schemas']['FamilyPlace'];
 export type TaskStatus = components['schemas']['TaskStatus'];
 export type NamedFile = components['schemas']['NamedFile'];
 export type TaskResult = components['schemas']['TaskResult'];
@@ -8319,6 +8379,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path?: never;
             cookie?: never;
@@ -8420,6 +8482,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -8458,6 +8522,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -8500,6 +8566,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -8542,6 +8610,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -8584,6 +8654,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -8849,6 +8921,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path: {
                 /** @description The task. */
@@ -8893,6 +8967,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path?: never;
             cookie?: never;
@@ -8929,7 +9005,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The task. */
                 task_id: string;
@@ -8971,6 +9050,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path: {
                 /** @description The finished task; it stays as it is. */
@@ -9046,7 +9127,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -9125,7 +9209,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The limit's name. */
                 name: string;
@@ -9160,7 +9247,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The limit's name. */
                 name: string;
@@ -9235,7 +9325,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -9271,7 +9364,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The queue's name. */
                 name: string;
@@ -9310,7 +9406,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The queue's name. */
                 name: string;
@@ -9349,7 +9448,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The queue's name. */
                 name: string;
@@ -9420,7 +9522,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -9458,7 +9563,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The hold's name, such as "type:resize". */
                 name: string;
@@ -9529,7 +9637,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -9565,7 +9676,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The change's id. */
                 id: number;
@@ -9679,7 +9793,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -9755,6 +9872,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -9851,6 +9970,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -9941,6 +10062,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path?: never;
             cookie?: never;
@@ -10106,7 +10229,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The plan. */
                 plan_id: string;
@@ -10150,6 +10276,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path: {
                 /** @description The plan that has ended. */
@@ -10190,6 +10318,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -10270,6 +10400,8 @@ export interface operations {
                 timeout?: string;
             };
             header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
                 /** @description An ETag. Apply the change only if the resource is unchanged */
                 "If-Match"?: string;
             };
@@ -10347,7 +10479,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The schedule's name. */
                 name: string;
@@ -10382,7 +10517,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The schedule's name. */
                 name: string;
@@ -10421,7 +10559,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The schedule's name. */
                 name: string;
@@ -10460,7 +10601,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The schedule's name. */
                 name: string;
@@ -10502,6 +10646,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path?: never;
             cookie?: never;
@@ -10574,7 +10720,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -10647,7 +10796,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The definition's name. */
                 name: string;
@@ -10730,6 +10882,8 @@ export interface operations {
             header?: {
                 /** @description Requests with the same key take effect only once */
                 "Idempotency-Key"?: string;
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
             };
             path: {
                 /** @description The definition's name. */
@@ -10821,7 +10975,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -10902,7 +11059,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -10938,7 +11098,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The webhook's name. */
                 name: string;
@@ -10977,7 +11140,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The webhook's name. */
                 name: string;
@@ -11016,7 +11182,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The webhook's name. */
                 name: string;
@@ -11190,7 +11359,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -11226,7 +11398,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path: {
                 /** @description The token's name. */
                 name: string;
@@ -11560,7 +11735,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -11634,7 +11812,10 @@ export interface operations {
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
-            header?: never;
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
             path?: never;
             cookie?: never;
         };
