@@ -17,7 +17,7 @@ std::size_t json_pool::size_of(const google::protobuf::Message& response) {
 }
 
 void json_pool::offload(std::size_t bytes, const http::exchange_ptr& exchange, when_full policy,
-                        std::function<void()> job) {
+                        const std::function<void()>& job) {
   try {
     const std::lock_guard lock(mutex_);
     if (is_closed_) return;

@@ -55,7 +55,8 @@ class json_pool {
   static constexpr std::size_t threads_per_queue = 2;
   static constexpr int niceness = 0;  // a client is waiting
 
-  void offload(std::size_t bytes, const http::exchange_ptr& exchange, when_full policy, std::function<void()> job);
+  void offload(std::size_t bytes, const http::exchange_ptr& exchange, when_full policy,
+               const std::function<void()>& job);
   void run_unless_closed(const http::exchange_ptr& exchange, const std::function<void()>& job);
 
   std::mutex mutex_;
