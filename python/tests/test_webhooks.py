@@ -128,6 +128,7 @@ def test_a_webhook_can_ask_for_one_subject(node, peer):
 
 def test_a_test_event_reports_the_receivers_status_and_changes_nothing(node, peer):
     create(node, peer.url)
+    eventually(lambda: shown(node)["cursor"] == 1)  # the sender's first look stores the cursor, even during a pause
     api(node, "POST", "/webhooks/chat/pause", {})
     before = shown(node)
     passed = hivectl(node, "webhook", "test", "chat")
