@@ -8,7 +8,7 @@
 
 #include "actors/front/ledger_facade.hpp"
 #include "base/file_tree.hpp"
-#include "base/random.hpp"
+#include "base/store_mark.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
 
@@ -86,7 +86,7 @@ result<void> file_operations::prepare_change() {
     return error{errc::not_leader, "this node is not the leader", known.endpoint()};
   if (!core::read_file_ledger(*context_->store->read()).mark().empty()) return {};
   v1::ChangeFiles change;
-  change.set_set_mark(sha256_hex(std::to_string(system_random()) + "," + std::to_string(system_random())));
+  change.set_set_mark(new_store_mark());
   const auto done = commit(std::move(change));
   return done ? result<void>{} : done.failure();
 }

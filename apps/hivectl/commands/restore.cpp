@@ -15,8 +15,7 @@
 #include <vector>
 
 #include "apps/hivectl/commands/restore_files.hpp"
-#include "base/file_tree.hpp"
-#include "base/random.hpp"
+#include "base/store_mark.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
@@ -266,8 +265,7 @@ result<restored_store> restore_store(const fs::path& file, const restore_options
   const fs::path files_folder = options.files_folder.empty() ? options.folder / "files" : options.files_folder;
   store_restorer files(files_folder, options.folder);
   const bool is_own_store = has_files && !files.is_marked();
-  const std::string mark =
-      is_own_store ? sha256_hex(std::to_string(system_random()) + "," + std::to_string(system_random())) : "";
+  const std::string mark = is_own_store ? new_store_mark() : "";
   auto facts = prepare(staging.path(), copied->bytes, mark, options.is_paused);
   if (!facts) return facts;
   facts->bytes = copied->bytes;
