@@ -86,6 +86,7 @@ class file_walker {
       : file_(file), descriptor_(descriptor), file_bytes_(file_bytes) {}
 
   result<void> check(std::uint64_t leaf_pages_max);
+  result<std::uint64_t> end_of_pages();
 
  private:
   enum class extent : std::uint8_t { branches, everything };
@@ -341,16 +342,30 @@ result<void> file_walker::check(std::uint64_t leaf_pages_max) {
   return {};
 }
 
-}  // namespace
+result<std::uint64_t> file_walker::end_of_pages() {
+  if (auto good = read_metas(); !good) return good.failure();
+  return (newest_.last_page + 1) * page_bytes_;
+}
 
-result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pages_max) {
+template <class Value, class Walk>
+result<Value> walk_file(const std::filesystem::path& file, const Walk& walk) {
   const file_descriptor opened{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
   struct stat status {};
   if (!opened.is_open() || ::fstat(opened.get(), &status) != 0) {
     return error{errc::invalid_argument, "cannot open " + file.string() + ": " + std::strerror(errno), {}};
   }
   if (!S_ISREG(status.st_mode)) return error{errc::invalid_argument, file.string() + " is not a file", {}};
-  return file_walker{file, opened.get(), static_cast<std::uint64_t>(status.st_size)}.check(leaf_pages_max);
+  return walk(file_walker{file, opened.get(), static_cast<std::uint64_t>(status.st_size)});
+}
+
+}  // namespace
+
+result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pages_max) {
+  return walk_file<void>(file, [leaf_pages_max](file_walker walker) { return walker.check(leaf_pages_max); });
+}
+
+result<std::uint64_t> end_of_pages(const std::filesystem::path& file) {
+  return walk_file<std::uint64_t>(file, [](file_walker walker) { return walker.end_of_pages(); });
 }
 
 }  // namespace hive::persistence

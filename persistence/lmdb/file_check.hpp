@@ -17,4 +17,8 @@ namespace hive::persistence {
 /// data_loss names the page; failed_precondition: not an LMDB file of a kind that this program reads.
 result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pages_max);
 
+/// The offset at which the last page ends, according to the meta pages. Reads nothing else, and fails like
+/// check_file(). A backup is longer than this. A sound file can be shorter, if its last pages are free.
+result<std::uint64_t> end_of_pages(const std::filesystem::path& file);
+
 }  // namespace hive::persistence

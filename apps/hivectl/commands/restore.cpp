@@ -8,9 +8,9 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
-#include <limits>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,6 +24,7 @@
 #include "core/queries/restore_hold.hpp"
 #include "core/records/file_rows.hpp"
 #include "persistence/folder.hpp"
+#include "persistence/lmdb/file_check.hpp"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "wire/gate/access/sha256.hpp"
@@ -104,6 +105,38 @@ result<std::optional<backup_seal>> read_seal(int file, std::uint64_t bytes, cons
   return parse_backup_seal(last);
 }
 
+/// A file without a checksum is a node's data.mdb, or an old backup. Refuses what is neither: another kind of file, or
+/// a backup with files that has lost its end and would be restored without them.
+result<void> check_unsealed(int file, std::uint64_t bytes, const fs::path& path) {
+  const auto refusal = [&path](const std::string& why) { return error{errc::data_loss, path.string() + why, "FILE"}; };
+  if (bytes == 0) return refusal(" is empty; use another backup");
+  const auto state_bytes = persistence::end_of_pages(path);
+  if (!state_bytes && state_bytes.failure().code != errc::data_loss) return state_bytes.failure();
+  if (!state_bytes)
+    return refusal(" is not a backup, or its start is damaged; if it is compressed or in an archive, unpack it first");
+  std::string next(piece_header_bytes, '\0');
+  const auto got = ::pread(file, next.data(), next.size(), static_cast<off_t>(*state_bytes));
+  if (got < 0) return restore_failure("read", path);
+  next.resize(static_cast<std::size_t>(got));
+  // A piece's header consists of hexadecimal digits, unlike a page or a part of the checksum's text.
+  if (next.empty() || next.find_first_not_of("0123456789abcdef") != std::string::npos) return {};
+  return refusal(
+      " contains files, but does not end with its checksum: it was truncated or changed; copy it again, or use another "
+      "backup. To restore it without files, cut it to its first " +
+      std::to_string(*state_bytes) + " bytes");
+}
+
+/// The storage's errors are about a node's data file, which here is only a temporary copy of the backup.
+error about_backup(error failure, const fs::path& copy, const fs::path& backup) {
+  if (failure.code != errc::data_loss) return failure;
+  const auto replace = [&text = failure.message](std::string_view old_text, std::string_view new_text) {
+    if (const auto at = text.find(old_text); at != std::string::npos) text.replace(at, old_text.size(), new_text);
+  };
+  replace("; restore a backup", "; check that it was copied completely, or use another backup");
+  replace(copy.string(), backup.string());
+  return failure;
+}
+
 struct copied_state {
   std::uint64_t bytes = 0;
   std::optional<backup_seal> seal;
@@ -115,15 +148,18 @@ result<copied_state> copy_state(const fs::path& from, const fs::path& to, const 
   struct stat facts {};
   if (!source.is_open() || ::fstat(source.get(), &facts) != 0) return restore_failure("open", from);
   if (!S_ISREG(facts.st_mode)) return error{errc::invalid_argument, from.string() + " is not a file", "FILE"};
+  const auto file_bytes = static_cast<std::uint64_t>(facts.st_size);
+  const auto seal = read_seal(source.get(), file_bytes, from);
+  if (!seal) return seal.failure();
+  if (!*seal) {
+    if (auto good = check_unsealed(source.get(), file_bytes, from); !good) return good.failure();
+  }
   const persistence::file_descriptor target{::open(to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
   if (!target.is_open()) return restore_failure("create", to);
-  const auto seal = read_seal(source.get(), static_cast<std::uint64_t>(facts.st_size), from);
-  if (!seal) return seal.failure();
-  const std::uint64_t wanted =
-      *seal ? static_cast<std::uint64_t>(facts.st_size) - backup_seal_bytes : std::numeric_limits<std::uint64_t>::max();
+  const std::uint64_t wanted = *seal ? file_bytes - backup_seal_bytes : file_bytes;
   const std::uint64_t state_bytes = *seal ? (*seal)->state_bytes.value_or(wanted) : wanted;
   // The pieces are read a second time.
-  const std::uint64_t total = static_cast<std::uint64_t>(facts.st_size) + wanted - std::min(wanted, state_bytes);
+  const std::uint64_t total = wanted + (wanted - std::min(wanted, state_bytes));
   std::vector<char> buffer(1U << 20U);
   std::uint64_t bytes = 0;
   gate::sha256 digest;
@@ -267,7 +303,7 @@ result<restored_store> restore_store(const fs::path& file, const restore_options
   const bool is_own_store = has_files && !files.is_marked();
   const std::string mark = is_own_store ? new_store_mark() : "";
   auto facts = prepare(staging.path(), copied->bytes, mark, options.is_paused);
-  if (!facts) return facts;
+  if (!facts) return about_backup(facts.failure(), staging.path() / data_name, file);
   facts->bytes = copied->bytes;
   facts->has_checksum = copied->seal.has_value();
   if (has_files && facts->pieces_named != 0) {
