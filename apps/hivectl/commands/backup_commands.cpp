@@ -8,6 +8,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/session.hpp"
 #include "base/time_text.hpp"
+#include "core/expr/shell/shell_context.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -146,6 +147,10 @@ std::string store_advice(const restored_store& restored, const backup_arguments&
   return advice;
 }
 
+std::string shell_word(const std::string& text) {
+  return expr::is_simple_word(text) ? text : expr::as_shell_text(text, expr::shell_context::word_start);
+}
+
 result<restored_store> restore_with_progress(const backup_arguments& told) {
   transfer_line line;
   return restore_store(told.file, {told.data_dir, told.files_dir, told.is_paused,
@@ -197,7 +202,7 @@ int restore(const session& context, const backup_arguments& told) {
   if (restored->is_paused)
     context.out.print_line(
         "The node will start no task, fire no schedule and send no webhook until you run hivectl hold release restore");
-  context.out.print_line("next:  hived --data-dir " + told.data_dir);
+  context.out.print_line("next:  hived --data-dir " + shell_word(told.data_dir));
   return 0;
 }
 
