@@ -1,11 +1,16 @@
 """Backups with files, and restores that wait for an operator."""
 
+import gzip
 import os
+import shlex
 import shutil
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import Cluster
-from file_rig import MIB, Rig, objects_in
+from file_rig import MIB, Rig, objects_in, port_of
+from lossy_proxy import LossyProxy
 from outgoing_peers import Peer, api
 from waiting_for import SECONDS, eventually
 
@@ -15,6 +20,7 @@ from hive_orchestration.testing import Server
 CONTENTS = {"large": os.urandom(5 * MIB), "small": b"small\n"}
 PIECES = 3
 DATA_LOSS = 20
+LMDB_MAGIC = (0xBEEFC0DE).to_bytes(4, "little")
 
 
 def put_files(rig):
@@ -109,6 +115,72 @@ def test_a_damaged_piece_in_a_backup_leaves_the_folder_unchanged(rig, tmp_path):
     ended = rig.try_ctl("restore", "copy", "--data-dir", "data")
     assert ended.returncode == DATA_LOSS
     assert not (tmp_path / "data").exists()
+
+
+def test_a_backup_that_was_not_copied_whole_is_refused_with_the_cause(rig, tmp_path):
+    put_files(rig)
+    rig.ctl("backup", "copy", "--with-files")
+    whole = (tmp_path / "copy").read_bytes()
+    state = rig.json("restore", "copy", "--data-dir", "whole")["bytes"]
+    truncated = "bad contains files, but does not end with its checksum"
+    for content, cause in [
+        (whole[:-1], truncated),
+        (whole[:-4096], truncated),
+        (whole[: state + 10], f"cut it to its first {state} bytes"),
+        (whole + b"\n", truncated),
+        (whole[:state] + whole[-4096:], "checksum does not match"),
+        (whole[: state // 2], "check that it was copied completely"),
+        (gzip.compress(whole, 1), "if it is compressed or in an archive, unpack it first"),
+        (b"", "bad is empty"),
+    ]:
+        (tmp_path / "bad").write_bytes(content)
+        ended = rig.try_ctl("restore", "bad", "--data-dir", "data")
+        assert ended.returncode == DATA_LOSS
+        assert ended.stderr.startswith("error: data_loss: bad ")
+        assert cause in ended.stderr
+        assert not (tmp_path / "data").exists()
+
+    (tmp_path / "state").write_bytes(whole[:state])
+    assert rig.json("restore", "state", "--data-dir", "data")["pieces_missing"] == PIECES
+
+
+def test_the_suggested_command_quotes_a_folder_with_spaces(rig):
+    rig.ctl("backup", "my copy")
+    suggested = rig.ctl("restore", "my copy", "--data-dir", "Ann's data").splitlines()[-1]
+    assert shlex.split(suggested) == ["next:", "hived", "--data-dir", "Ann's data"]
+
+
+def test_a_purge_during_a_backup_takes_no_file_from_it(tmp_path):
+    is_open, is_purged = threading.Event(), threading.Event()
+
+    def delay_the_state(answer):
+        if LMDB_MAGIC in answer:  # hivectl asks for the pieces only after it has the state
+            is_open.set()
+            is_purged.wait(SECONDS)
+
+    with Server(environment={"HIVE_FILES_HOLD_MS": "1000"}) as node, Rig([node], tmp_path) as rig:
+        rig.start_worker()
+        plan, _ = rig.run("steps:\n- {name: make, run: echo kept > f, outputs: {f: f}}")
+        with LossyProxy(f"127.0.0.1:{port_of(node, 'clients')}") as proxy, ThreadPoolExecutor() as pool:
+            proxy.on_answer = delay_the_state
+            delayed = Rig([node], tmp_path)
+            delayed.environment["HIVE_ENDPOINT"] = proxy.url.removeprefix("http://")
+            backup = pool.submit(delayed.ctl, "backup", "copy", "--with-files")
+            assert is_open.wait(SECONDS)
+            rig.ctl("task", "purge", plan)
+            rig.wait_for_total("pieces_to_remove", 1)
+            # The node removes unused pieces twice a second.
+            canary = node.client.create_task("canary", delay=1)
+            eventually(lambda: node.client.get_task(canary).status == "queued", "the delay has ended")
+            assert len(objects_in(rig.store)) == 1
+            is_purged.set()
+            backup.result()
+        eventually(lambda: not objects_in(rig.store), "the piece is removed after the backup")
+
+    node = Server()
+    rig.ctl("restore", "copy", "--data-dir", node.folder / "data")
+    with node:
+        assert Rig([node], tmp_path).ctl("file", "get", f"{plan}/make/f", "-") == "kept\n"
 
 
 def test_without_files_both_commands_say_where_the_store_must_go(rig):
