@@ -7,19 +7,28 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from scene import CHECKOUT, STEP_RECORD, running_scene
+from hive_orchestration.testing import find_program
+from scene import CHECKOUT, STEP_RECORD, running_scene, wait_until
 
 RELEASES = Path(__file__).parents[1]
 LISTED = [line.split() for line in (RELEASES / "releases.txt").read_text().splitlines() if not line.startswith("#")]
 WITH_JOURNALS = [version for version, *_, level in LISTED if int(level) >= 20]
 
 
+def unpack(archive, folder):
+    subprocess.run(["tar", "-xzf", RELEASES / f"recorded/{archive}.tar.gz", "-C", folder], check=True)
+
+
+def prepare_workload(release, folder):
+    unpack(f"{release}-workload", folder)
+    subprocess.run([CHECKOUT / "scripts/dev/build-typescript"], check=True)
+    (folder / STEP_RECORD).touch()
+
+
 @pytest.fixture(scope="module", params=WITH_JOURNALS)
 def scene(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("release")
-    subprocess.run(["tar", "-xzf", RELEASES / f"recorded/{request.param}-workload.tar.gz", "-C", folder], check=True)
-    subprocess.run([CHECKOUT / "scripts/dev/build-typescript"], check=True)
-    (folder / STEP_RECORD).touch()
+    prepare_workload(request.param, folder)
     with running_scene(folder) as running:
         yield running
         running.run("debug", "check")
@@ -105,3 +114,35 @@ def test_each_version_of_a_definition_runs_from_the_cache(scene, work):
         assert [steps["join"]["reason"], *(item["status"]["reason"] for item in items)] == ["cached"] * 3
     # A key that had changed would have added entries.
     assert [entry["key"] for entry in scene.ask("cache", "list")] == work["shout"]["cache_keys"]
+
+
+@pytest.mark.parametrize("release", WITH_JOURNALS)
+def test_a_backup_that_is_restored_paused_continues_once_it_is_released(release, tmp_path):
+    prepare_workload(release, tmp_path)
+    unpack(f"{release}-backup", tmp_path)
+    work = json.loads((tmp_path / "work.json").read_text())
+    old = (tmp_path / "data").rename(tmp_path / "old")
+    hivectl = Path(find_program()).with_name("hivectl")
+    subprocess.run([hivectl, "restore", "backup.mdb", "--data-dir", "data", "--paused"], cwd=tmp_path, check=True)
+    (old / "files").rename(tmp_path / "data/files")
+
+    with running_scene(tmp_path) as scene:
+        function = work["functions"]["python approved"]
+        scene.run("task", "signal", function, "go", '"late"')
+        scene.run("task", "signal", work["gated"], "go")
+
+        def is_held(task):
+            return task and b"hivectl hold release restore" in scene.run("task", "explain", task)
+
+        def last_step():
+            return scene.ask("plan", "status", work["gated"], "--steps")["steps"][-1].get("task_id")
+
+        wait_until("the function and the step are held", lambda: is_held(function) and is_held(last_step()))
+        assert scene.steps_run(function) == []
+
+        scene.run("hold", "release", "restore")
+        assert scene.result(function)["go"] == "late"
+        assert scene.steps_run(function) == ["read"]
+        assert scene.result(work["gated"]) == "kept"
+        scene.run("debug", "check")
+        scene.run("file", "check")
