@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import marshal
+import os
 import sys
 import threading
 from contextlib import suppress
@@ -24,6 +25,8 @@ from .forks import renew_in_children
 from .loop_thread import LoopThread
 from .resources import shares_of
 from .resources.confinement import Confinement, Meter, peak_memory_bytes
+from .resources.descendants import MARK_VARIABLE
+from .resources.thread_jobs import ThreadJobs
 from .tasks import TaskFunction
 from .worker_failures import sendable, traceback_of
 from .worker_hooks import Hooks
@@ -72,6 +75,7 @@ class Child:
         self._options = options
         self._settings = options.settings()
         self._loop_thread: Optional[LoopThread] = None
+        self._thread_jobs = ThreadJobs()
         self._sending = threading.Lock()
         self._stopping = threading.Lock()  # guards _run and _last_stop
         self._run: Optional[_ChildRun] = None
@@ -132,8 +136,12 @@ class Child:
             run = self._begin(assignment)
             if "grant" in assignment:
                 confinement, meter = None if is_for_one_task else Confinement(run.resources), Meter()
+                os.environ[MARK_VARIABLE] = assignment["process_mark"]
                 report = meter.add_to(self._execute(run))
+                os.environ.pop(MARK_VARIABLE, None)
                 if confinement is not None:
+                    if run.was_stopped(report):
+                        self._await_thread_jobs(run)
                     confinement.lift()
             else:
                 report = self._execute(run)
@@ -150,6 +158,12 @@ class Child:
         if run.function.is_async:
             return asyncio.run_coroutine_threadsafe(run.execute_async(), self._loop()).result()
         return run.execute()
+
+    def _await_thread_jobs(self, run: Run) -> None:
+        """The jobs still use the task's shares. The parent kills this child if they outlast the kill grace."""
+        ended = threading.Event()
+        self._thread_jobs.call_after(run, ended.set)
+        ended.wait()
 
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
         function = self._functions[assignment["spec"]["type"]]
@@ -196,6 +210,7 @@ class Child:
     def _loop(self) -> asyncio.AbstractEventLoop:
         if self._loop_thread is None:
             self._loop_thread = LoopThread("hive-async")
+            self._loop_thread.loop.set_default_executor(self._thread_jobs)
         return self._loop_thread.loop
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import logging
 import marshal
+import os
 import signal
 import socket
 import threading
@@ -21,6 +22,7 @@ from .forks import renew_in_children
 from .resources import shares_of
 from .resources.cgroups import MemoryGroup, MemoryGroups
 from .resources.confinement import with_peak_memory
+from .resources.descendants import Descendants
 from .resources.lingering import Lingering
 from .tasks import TaskFunction
 from .worker_child import BROKEN, END, JOURNAL, LOG, PROGRESS, Child
@@ -56,6 +58,8 @@ class _Process:
         self.is_ready = False
         self.is_spent = False
         """Whether the child takes no more tasks."""
+        self.descendants: Optional[Descendants] = None
+        """Set while the child runs a task with resources. They are killed with the child."""
         try:
             if group is not None:
                 group.add(self._pid)
@@ -74,6 +78,11 @@ class _Process:
         if kind == BROKEN:
             raise _StartError(*details)
         self.is_ready = True
+
+    def send_task(self, message: bytes, mark: str) -> None:
+        """``mark``: the one in the assignment, if the task has resources."""
+        self.descendants = Descendants(self._pid, mark) if mark else None
+        self.tasks.send_bytes(message)
 
     def ask_to_stop(self, run: Run) -> None:
         if self._notifying.locked():  # a large answer waits for the child to read it
@@ -96,6 +105,8 @@ class _Process:
         with self._lock:
             self.is_spent = True
             if not self._is_ended:
+                if descendants := self.descendants:
+                    descendants.kill_tree()
                 kill_group(self._pid)
 
     def end(self, seconds: float, await_group: Optional[Callable[[int], None]] = None) -> Optional[int]:
@@ -160,30 +171,33 @@ class Processes:
         return self._call(run, may_resend=True)
 
     def _call(self, run: Run, *, may_resend: bool) -> bytes:
+        mark = os.urandom(16).hex() if run.has_grant else ""
         try:
             assignment = dict(run.complete_assignment())
+            if mark:
+                assignment["process_mark"] = mark
             message = marshal.dumps(assignment)
         except BaseException as failure:
             return run.failed(failure)
         grant = assignment.get("grant")
         if grant is None:
-            return self._call_reused(run, message, may_resend=may_resend)
+            return self._call_reused(run, message, mark, may_resend=may_resend)
         shares = shares_of(assignment)
         if conflict := self._lingering.find_conflict(shares):
             return run.report("returned", {"why": conflict, "is_workers_cause": True})
         group = self._groups.create(int(shares["memory"].amount)) if self._groups and "memory" in shares else None
         # A process cannot change its GPUs once it has used one, and keeps their memory until it exits.
         if group is None and "gpus" not in shares:
-            return self._call_reused(run, message, may_resend=may_resend)
+            return self._call_reused(run, message, mark, may_resend=may_resend)
         try:
-            return self._call_alone(run, message, grant, group)
+            return self._call_alone(run, message, mark, grant, group)
         finally:
             if group is not None:
                 group.remove()
 
-    def _call_reused(self, run: Run, message: bytes, *, may_resend: bool) -> bytes:
+    def _call_reused(self, run: Run, message: bytes, mark: str, *, may_resend: bool) -> bytes:
         try:
-            process = self._send(run, message)
+            process = self._send(run, message, mark)
         except (_StartError, OSError, EOFError) as failure:
             return self._give_back(run, failure)
         if process is None:
@@ -196,11 +210,14 @@ class Processes:
             if isinstance(failure, ConnectionResetError) and may_resend:  # the child died before it read the task
                 return self._call(run, may_resend=False)
             return run.stopped() if was_killed else run.crashed(_describe_exit(code))
-        self._release(run)
-        self._idle.append(process)
+        if self._release(run) and run.resources:  # killed just as it reported
+            self._end(process, run, 0.0)
+        else:
+            process.descendants = None
+            self._idle.append(process)
         return report
 
-    def _call_alone(self, run: Run, message: bytes, grant: Any, group: Optional[MemoryGroup]) -> bytes:
+    def _call_alone(self, run: Run, message: bytes, mark: str, grant: Any, group: Optional[MemoryGroup]) -> bytes:
         """Run a task in a child of its own, which has ended when this returns."""
         try:
             process = _Process(self._forker, grant, group)
@@ -212,13 +229,15 @@ class Processes:
         try:
             process.wait_ready()
             if not run.stop_reason:
-                process.tasks.send_bytes(message)
+                process.send_task(message, mark)
                 report = self._follow(run, process)
         except _StartError as failure:
             broken = failure
         except (OSError, EOFError):
             pass
         was_killed = self._release(run)
+        if report and not was_killed and not run.was_stopped(report):
+            process.descendants = None  # a task that ends by itself may leave a daemon behind
         code = self._end(process, run, _STOP_HOOKS_SECONDS if report else 0.0)
         if report:
             peak_bytes = group.peak_bytes() if group else 0
@@ -231,7 +250,12 @@ class Processes:
 
     def _end(self, process: _Process, run: Run, seconds: float) -> Optional[int]:
         """As ``process.end``, but also waits for the child's subprocesses, which may still use the task's shares."""
-        return process.end(seconds, lambda leader: self._lingering.await_group(leader, run.resources))
+
+        def await_all(leader: int) -> None:
+            others = process.descendants.kill_marked() if process.descendants else ()
+            self._lingering.await_group(leader, run.resources, others)
+
+        return process.end(seconds, await_all)
 
     def stop(self, run: Run) -> None:
         """Pass on the request to stop."""
@@ -259,7 +283,7 @@ class Processes:
             process.end(deadline - time.monotonic())
         self._forker.close()
 
-    def _send(self, run: Run, message: bytes) -> Optional[_Process]:
+    def _send(self, run: Run, message: bytes, mark: str) -> Optional[_Process]:
         """Hand the task to an idle child, or to a new one. A child that died while idle is not the task's fault.
         Returns None if the task was asked to stop meanwhile."""
         while True:
@@ -274,7 +298,7 @@ class Processes:
                     self._release(run)
                     self._idle.append(process)
                     return None
-                process.tasks.send_bytes(message)
+                process.send_task(message, mark)
             except (_StartError, OSError, EOFError):
                 was_killed = self._release(run)
                 process.end(0.0)

@@ -356,6 +356,12 @@ class Run(Context):
             return self.report("returned", {"why": "the worker stopped", "is_workers_cause": True})
         return self.report("canceled", {})
 
+    def was_stopped(self, report: bytes) -> bool:
+        """Whether a cancel, a timeout or a shutdown cut the function short. ``report`` is its last one."""
+        if self.stop_reason:
+            return not self._is_kind(report, b"completed")
+        return self._is_kind(report, b"canceled")  # a durable function learns of a cancel from its journal
+
     def crashed(self, message: str) -> bytes:
         """The report of a function whose process died."""
         return self._failed({"message": message, "is_retryable": True})

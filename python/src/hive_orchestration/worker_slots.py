@@ -21,6 +21,7 @@ from typing import Callable, Deque, Iterable, List, Optional, Set
 from .context import current
 from .loop_thread import LoopThread
 from .resources.held_shares import PATIENCE_SECONDS, HeldShares
+from .resources.thread_jobs import ThreadJobs
 from .worker_processes import Processes
 from .worker_run import CANCELED, Run
 
@@ -84,6 +85,7 @@ class Slots:
         self._threads: List[threading.Thread] = []
         self._idle = threading.Semaphore(0)
         self._loop_thread: Optional[LoopThread] = None
+        self._thread_jobs = ThreadJobs()
         self._tasks: Set[asyncio.Task[None]] = set()
 
     def add(self, runs: Iterable[Run], keep: int = 0) -> None:
@@ -224,10 +226,15 @@ class Slots:
             if report := _give_up_waiting(run):
                 return report
             await asyncio.sleep(_SHARES_POLL_SECONDS)
+        report = b""
         try:
-            return await run.execute_async()
+            report = await run.execute_async()
         finally:
-            self._shares.release(shares)
+            if run.was_stopped(report):
+                self._thread_jobs.call_after(run, lambda: self._shares.release(shares))
+            else:
+                self._shares.release(shares)
+        return report
 
     def _note_start(self, run: Run) -> None:
         current.set(run)
@@ -243,6 +250,7 @@ class Slots:
         with self._lock:
             if self._loop_thread is None:
                 self._loop_thread = LoopThread("hive-async")
+                self._loop_thread.loop.set_default_executor(self._thread_jobs)
             return self._loop_thread.loop
 
 

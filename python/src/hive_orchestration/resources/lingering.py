@@ -9,10 +9,11 @@ import os
 import select
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 
 from . import Share
+from .descendants import process_ids
 
 RELEASE_SECONDS = 60.0
 """How long the end of a task waits for its processes. A killed process can take long to free a GPU or much memory."""
@@ -25,11 +26,11 @@ class Lingering:
         self._lock = threading.Lock()
         self._items: dict[int, tuple[int, set[str]]] = {}  # by pidfd: the process id, and what it uses
 
-    def await_group(self, leader: int, shares: Mapping[str, Share]) -> None:
-        """Wait for a killed child and the rest of its process group. Those that are left keep the shares' items."""
+    def await_group(self, leader: int, shares: Mapping[str, Share], others: Iterable[int] = ()) -> None:
+        """Wait for a killed child, its process group and ``others``. Those that are left keep the shares' items."""
         deadline = time.monotonic() + RELEASE_SECONDS
         items = _items_of(shares)
-        for pid in _members_of(leader):
+        for pid in _members_of(leader).union(others):
             with suppress(AttributeError, OSError):
                 handle = os.pidfd_open(pid)
                 if _has_exited(handle, deadline - time.monotonic()) or not items:
@@ -56,11 +57,10 @@ def _items_of(shares: Mapping[str, Share]) -> set[str]:
 
 def _members_of(leader: int) -> set[int]:
     members = {leader}  # a new child has no group yet
-    with suppress(OSError):
-        for pid in map(int, filter(str.isdecimal, os.listdir("/proc"))):
-            with suppress(OSError):
-                if os.getpgid(pid) == leader:
-                    members.add(pid)
+    for pid in process_ids():
+        with suppress(OSError):
+            if os.getpgid(pid) == leader:
+                members.add(pid)
     return members
 
 

@@ -1,0 +1,32 @@
+"""Tracks the jobs of ``asyncio.to_thread``, which keep running when the coroutine that awaits them is canceled."""
+
+from __future__ import annotations
+
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any, Callable, TypeVar
+
+from ..context import Context, current
+
+_Result = TypeVar("_Result")
+
+
+class ThreadJobs(ThreadPoolExecutor):
+    """The default executor of a worker's event loop. Records which task submitted each job."""
+
+    def __init__(self) -> None:
+        super().__init__(thread_name_prefix="asyncio")
+        self._owners: dict[Future[Any], Context | None] = {}
+
+    def submit(self, function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> Future[_Result]:
+        job = super().submit(function, *args, **kwargs)
+        self._owners[job] = current.get(None)
+        job.add_done_callback(self._owners.pop)
+        return job
+
+    def call_after(self, task: Context, callback: Callable[[], None]) -> None:
+        """Call ``callback`` when all jobs of ``task`` have ended: at once, or on the thread of the last one."""
+        job = next((job for job, owner in self._owners.copy().items() if owner is task and not job.done()), None)
+        if job is None:
+            callback()
+        else:
+            job.add_done_callback(lambda _: self.call_after(task, callback))
