@@ -32,7 +32,9 @@ ITEMS = {
 
 @pytest.fixture
 def api():
-    with Server(["--set", "webhooks.allow_private_addresses=true"]) as server, closing(Connection(server.url)) as made:
+    # A Session sends no heartbeats, and must last for the whole test.
+    settings = ["--set", "webhooks.allow_private_addresses=true", "--set", "workers.grace_ms=120000"]
+    with Server(settings) as server, closing(Connection(server.url)) as made:
         yield made
 
 
