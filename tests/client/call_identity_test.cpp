@@ -1,4 +1,4 @@
-// What the tries of one change carry, and how the client makes a refusal final.
+// The call identity that the client sends with each try of a change, and how it makes a refusal final.
 #include <catch2/catch.hpp>
 #include <utility>
 #include <vector>
@@ -11,13 +11,13 @@ namespace hive {
 namespace {
 
 struct pause_fixture {
-  /// Of a clock that is far from this machine's.
+  /// The time that the node reports. It is far from this machine's clock, so a test can tell the two apart.
   static constexpr std::int64_t log_unix_ms = 5'000'000;
 
   result<v1::Queue> pause(std::vector<error> answers) {
     script.pause_answers = std::move(answers);
     auto settings = node.client_settings();
-    settings.request_timeout_ms = 500;
+    settings.request_timeout_ms = 3'000;  // only a lost answer may time out, even on a busy machine
     settings.inflight_max = 1;
     return (*connect(settings))->pause_queue("payments");
   }
@@ -40,7 +40,7 @@ TEST_CASE_METHOD(pause_fixture, "all tries of a change carry one id, and the tim
   CHECK(script.pause_tries.back().id() != first.id());
 }
 
-TEST_CASE_METHOD(pause_fixture, "a node that knows no calls gets no id") {
+TEST_CASE_METHOD(pause_fixture, "a node that does not support call ids gets none") {
   REQUIRE(pause({lost}));
   for (const v1::CallIdentity& carried : script.pause_tries) CHECK(carried.ByteSizeLong() == 0);
 }

@@ -9,5 +9,6 @@ set_tests_properties(release_surface_can_fail PROPERTIES ENVIRONMENT HIVE_BIN=${
 add_test(NAME release_workload
          COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/test-python -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/workload)
 set(workload_environment HIVED=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hived PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src)
-set_tests_properties(release_workload PROPERTIES ENVIRONMENT "${workload_environment}" LABELS integration)
-set_tests_properties(release_surface release_workload release_surface_can_fail PROPERTIES TIMEOUT 300)
+# In a fresh checkout, this test also installs the Python and npm packages and compiles the TypeScript package.
+set_tests_properties(release_workload PROPERTIES ENVIRONMENT "${workload_environment}" LABELS integration TIMEOUT 900)
+set_tests_properties(release_surface release_surface_can_fail PROPERTIES TIMEOUT 300)

@@ -68,7 +68,10 @@ TEST_CASE("a cluster that 1.1.0 has left stuck serves with a member down, and fa
   members.start(1);
   check_serves(*members.connect());
   CHECK(is_explained_as(*members.connect(), "set aside a timer"));
-  CHECK(members.status(members.wait_leader())->rules_level() == core::level_20);
+  CHECK(eventually([&] {
+    const auto told = members.status(members.wait_leader());  // empty if the answer takes more than a second
+    return told && told->rules_level() == core::level_20;
+  }));
 
   // Both members load the verdict from their own folders, and the third one gets it from the log.
   for (const std::size_t i : {0U, 1U}) members.kill(i);
