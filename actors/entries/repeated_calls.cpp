@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/call_id.hpp"
+#include "base/call_keys.hpp"
 #include "core/queries/webhook_views.hpp"
 #include "core/records/call_rows.hpp"
 
@@ -72,6 +73,21 @@ bool may_be_forgotten(const core::table_reader& tables, const ledger_request& re
          sent_unix_ms <= core::read_call_totals(tables).forgotten_unix_ms();
 }
 
+/// A commit does not show the key of its plan.
+bool may_have_call_key(const v1::Command& command) {
+  return command.has_commit_plan() || command.create_task().spec().idempotency_key().starts_with(call_key_prefix) ||
+         command.create_plan().begin().idempotency_key().starts_with(call_key_prefix);
+}
+
+/// Whether a purge shows that this request has been executed before. The parts of a batch are sent in order, so a later
+/// part may still be new when tasks of an earlier one are already gone.
+bool was_purged(const core::table_reader& tables, const ledger_request& request) {
+  if (std::ranges::none_of(request.commands, may_have_call_key)) return false;
+  const call_item first = read_call_item(request.call->id());
+  const auto purged = core::read_call(tables, purged_call_id(first.call_id));
+  return purged && first.index < purged->request_hash();
+}
+
 /// A webhook's URL often contains a secret too.
 void remove_secrets(v1::Outcome& outcome) {
   if (!outcome.has_webhook()) return;
@@ -95,6 +111,10 @@ bool answer_from_memory(const core::table_reader& tables, pending_write& write) 
     for (v1::Outcome& outcome : *record->mutable_outcomes())
       write.outcomes.emplace_back(std::move(outcome)).set_is_remembered(true);
     return true;
+  } else if (was_purged(tables, request)) {
+    write.refusal = error{errc::already_exists,
+                          "an earlier try of this call took effect, and a task or plan that it created has been purged",
+                          call_id_header};
   } else if (may_be_forgotten(tables, request)) {
     write.refusal =
         error{errc::unavailable, "the request arrived too late and changed nothing: send it again", call_id_header};

@@ -11,7 +11,8 @@
 namespace hive {
 
 /// Sets the outcomes or the refusal of a write that must not be executed: another try has been answered, its id was
-/// used for something else, or it is so old that an answer may have been forgotten. False for any other write.
+/// used for something else, its work has been purged, or it is so old that an answer may have been forgotten. False for
+/// any other write.
 bool answer_from_memory(const core::table_reader& tables, pending_write& write);
 
 /// The command that remembers an executed write. Nothing if it has no call, or if idempotency keys cover it.

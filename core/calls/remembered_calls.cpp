@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/call_id.hpp"
+#include "base/call_keys.hpp"
 #include "core/machine/row_budget.hpp"
 #include "core/records/call_rows.hpp"
 
@@ -57,6 +59,23 @@ std::optional<error> check_remembered_call(const v1::RememberCall& command) {
   return std::nullopt;
 }
 
+void store_call(context& on, std::string_view id, v1::CallRecord record) {
+  record.set_by(std::string{on.by});
+  record.set_stored_unix_ms(on.now);
+  v1::CallTotals totals = read_call_totals(on.tables);
+  totals.set_count(totals.count() + 1);
+  totals.set_bytes(totals.bytes() + call_weight(record.ByteSizeLong()));
+  while (totals.count() > calls_max || totals.bytes() > calls_bytes_max) {
+    const auto oldest = oldest_call(on.tables);
+    if (!oldest) throw broken_invariant{"the totals of remembered calls are too high"};
+    forget_call(on, *oldest, totals);
+  }
+  insert_message(on, table::call, call_record_key(id), record);
+  on.tables.insert(table::call, call_age_key(on.now, id), {});
+  if (totals.expiry_unix_ms() == 0) arm_call_expiry(on, due_after(on.now, call_retention_ms), totals);
+  put_message(on, table::call, call_totals_key, totals);
+}
+
 }  // namespace
 
 v1::Outcome apply_remember_call(context& on, const v1::RememberCall& command) {
@@ -68,22 +87,25 @@ v1::Outcome apply_remember_call(context& on, const v1::RememberCall& command) {
     outcome.set_count(earlier->had_effect() && earlier->request_hash() == command.record().request_hash() ? 1 : 0);
     return outcome;
   }
-  v1::CallRecord record = command.record();
-  record.set_by(std::string{on.by});
-  record.set_stored_unix_ms(on.now);
-  v1::CallTotals totals = read_call_totals(on.tables);
-  totals.set_count(totals.count() + 1);
-  totals.set_bytes(totals.bytes() + call_weight(record.ByteSizeLong()));
-  while (totals.count() > calls_max || totals.bytes() > calls_bytes_max) {
-    const auto oldest = oldest_call(on.tables);
-    if (!oldest) throw broken_invariant{"the totals of remembered calls are too high"};
-    forget_call(on, *oldest, totals);
-  }
-  insert_message(on, table::call, call_record_key(command.id()), record);
-  on.tables.insert(table::call, call_age_key(on.now, command.id()), {});
-  if (totals.expiry_unix_ms() == 0) arm_call_expiry(on, due_after(on.now, call_retention_ms), totals);
-  put_message(on, table::call, call_totals_key, totals);
+  store_call(on, command.id(), command.record());
   return outcome;
+}
+
+void remember_purged_call(context& on, std::string_view idempotency_key, std::int64_t created_unix_ms) {
+  const auto item = read_call_key(idempotency_key);
+  if (!item || !on.has_level_21() || purge_due(on, created_unix_ms, call_retention_ms) <= on.now) return;
+  const std::string id = purged_call_id(item->call_id);
+  const std::uint64_t purged_end = std::uint64_t{item->index} + 1;
+  if (auto record = read_call(on.tables, id)) {
+    // 0: a client has chosen this id for a call. Any other value has the same size, so the totals stay right.
+    if (record->request_hash() == 0 || record->request_hash() >= purged_end) return;
+    record->set_request_hash(purged_end);
+    return put_message(on, table::call, call_record_key(id), *record);
+  }
+  v1::CallRecord record;
+  record.set_request_hash(purged_end);
+  record.set_had_effect(true);
+  store_call(on, id, std::move(record));
 }
 
 void on_call_timer(context& on) {

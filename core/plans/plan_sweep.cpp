@@ -4,6 +4,7 @@
 
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
+#include "core/calls/remembered_calls.hpp"
 #include "core/children/ancestor_holds.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/files/file_uses.hpp"
@@ -313,6 +314,7 @@ void erase_head(context& on, const plan_record& plan, bool is_purge) {
   if (is_purge) {
     if (!plan.spec.idempotency_key().empty()) {
       on.tables.erase(table::idempotency, plan_idempotency_key(plan.spec.idempotency_key()));
+      remember_purged_call(on, plan.spec.idempotency_key(), plan.status.created_unix_ms());
     }
     count_plan(on, plan.status.state(), -1);
     if (const auto parent = load_status(on, plan.id)) erase_task(on, plan.id, *parent);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/call_keys.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
@@ -74,8 +75,9 @@ std::int64_t retention_ms_of(const table_reader& tables, const v1::TaskSpec& spe
 }
 
 /// hive's clients give every create a key, which they need only while they retry it: 32 hex digits in C++, and 20 hex
-/// digits, a dash and a count in Python.
+/// digits, a dash and a count in Python. The HTTP API derives one from the call id.
 bool is_chosen_key(std::string_view name) {
+  if (read_call_key(name)) return false;
   const std::size_t digits = std::min(name.size(), name.find_first_not_of("0123456789abcdef"));
   if (digits == name.size()) return digits != 0 && digits != 32;
   return digits != 20 || name[digits] != '-' ||

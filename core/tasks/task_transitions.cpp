@@ -9,6 +9,7 @@
 #include "core/admission/resource_classes.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/calls/remembered_calls.hpp"
 #include "core/children/children.hpp"
 #include "core/children/family_load.hpp"
 #include "core/files/file_rules.hpp"
@@ -416,6 +417,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
     const v1::TaskSpec spec = require_spec_without_payload(on, id);
     if (!spec.idempotency_key().empty()) {
       on.tables.erase(table::idempotency, task_idempotency_key(spec.idempotency_key()));
+      remember_purged_call(on, spec.idempotency_key(), status.created_unix_ms());
     }
   }
   if (status.has_journal()) purge_journal(on, id);

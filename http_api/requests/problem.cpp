@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "base/call_id.hpp"
 #include "wire/http/problem.hpp"
 
 namespace hive::gateway {
@@ -29,6 +30,7 @@ std::string next_step(const error& failure) {
       return failure.field.empty() ? "see /api/v1/ for the available routes"
                                    : "check the id or name; finished tasks are purged after their retention period";
     case errc::already_exists:
+      if (failure.field == call_id_header) return "do not retry this call; make a new one only to repeat the change";
       return failure.field.ends_with("idempotency_key")
                  ? "use a different idempotency key, or use the existing resource"
                  : "choose a different name, or use the existing resource";

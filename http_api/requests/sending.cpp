@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/call_keys.hpp"
 #include "client/calls/call_identity.hpp"
 #include "client/calls/plan_upload.hpp"
 #include "client/calls/text_rules.hpp"
@@ -23,7 +24,7 @@ constexpr std::size_t item_overhead_bytes = 8;
 
 /// The idempotency key of an item that has none. Each try of the client's call gets the same one, at any node.
 std::string key_for(const v1::CallIdentity& call, int item) {
-  return call.id().empty() ? unique_key() : "call/" + call.id() + "/" + std::to_string(item);
+  return call.id().empty() ? unique_key() : call_key(call.id(), item);
 }
 
 /// A repeated request must create once.

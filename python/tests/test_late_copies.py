@@ -5,8 +5,9 @@ import uuid
 from contextlib import closing
 
 import pytest
-from api_document import Connection
+from api_document import API, Connection
 from late_copy_scenarios import DOCUMENT, SCENARIOS, SCHEDULE, TASK, TOKEN, Scene
+from waiting_for import SECONDS, eventually
 from webhook_receiver import Receiver
 
 from hive_orchestration.testing import Server
@@ -126,6 +127,54 @@ def test_a_deduplicated_plan_is_not_created_after_the_holder_has_ended(scene):
     assert scene.ask("CreatePlan", body, headers=headers)["plan_id"] == holder
     scene.ask("CancelTasks", {}, task_id=holder)
     assert scene.ask("CreatePlan", body, headers=headers)["plan_id"] == holder
+
+
+def purge(scene, task_id):
+    scene.ask("CancelTasks", {}, task_id=task_id)
+    scene.ask("PurgeTasks", task_id=task_id)
+
+
+@pytest.mark.parametrize(
+    ("operation", "body"),
+    [
+        ("CreateTasks", TASK),
+        ("CreatePlan", {"document": DOCUMENT}),
+        (
+            "CreatePlan",
+            {"document": {"name": "staged", "steps": [{"name": f"s{i}", "task": TASK} for i in range(1500)]}},
+        ),
+    ],
+    ids=["task", "plan", "staged plan"],
+)
+def test_a_late_copy_does_not_create_purged_work_again(scene, operation, body):
+    headers = new_call()
+    first = scene.ask(operation, body, headers=headers)
+    task_id = first.get("task_id") or first["plan_id"]
+    scene.ask("CancelTasks", {}, task_id=task_id)
+    assert scene.node.client.get_task(task_id, wait=SECONDS).state == "canceled"
+    scene.ask("PurgeTasks", task_id=task_id)
+    # While a large plan is being erased, the copy is still a replay.
+    path, content = API + ("/tasks" if operation == "CreateTasks" else "/plans"), json.dumps(body).encode()
+    eventually(lambda: scene.api.send("POST", path, content, headers).status == 409, "the purge has ended")
+    refusal = scene.ask(operation, body, headers=headers, status=409)
+    assert "took effect" in refusal["detail"]
+    assert refusal["next"].startswith("do not retry")
+    assert not scene.ask("ListTasks").get("tasks")
+    assert not scene.ask(operation, body, headers=new_call())["is_replay"]
+
+
+def test_a_late_copy_of_a_batch_in_parts_does_not_create_its_purged_task_again(scene):
+    create = scene.call("CreateTasks", [{**TASK, "payload": "x" * 600_000}] * 3, headers=new_call(), status=200)
+    purge(scene, create()["items"][2]["task_id"])
+    create(status=409)
+    assert len(scene.ask("ListTasks")["tasks"]) == 2
+
+
+def test_a_purge_frees_an_idempotency_key_for_a_new_call(scene):
+    first = scene.ask("CreateTasks", TASK, headers=new_call())["task_id"]
+    spec = {**TASK, "idempotency_key": scene.ask("GetTasks", task_id=first)["spec"]["idempotency_key"]}
+    purge(scene, first)
+    assert not scene.ask("CreateTasks", spec, headers=new_call())["is_replay"]
 
 
 def test_a_refused_create_stays_refused(scene):

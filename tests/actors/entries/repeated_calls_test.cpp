@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/call_id.hpp"
+#include "base/call_keys.hpp"
 #include "core/records/call_rows.hpp"
 #include "tests/actors/fixture.hpp"
 
@@ -54,6 +55,38 @@ TEST_CASE_METHOD(repeated_call_fixture, "a late copy of a deduplicated create ma
   REQUIRE(is_ok(ask<v1::CancelTasksResponse>(tasks(), cancel)->items(0).status()));
 
   CHECK(ask<v1::CreateTasksResponse>(tasks(), as_try("call", request))->items(0).task_id() == holder);
+}
+
+TEST_CASE_METHOD(repeated_call_fixture, "a purge refuses the parts of a batch that were executed, and no later part") {
+  const std::string call(call_id_bytes_min, 'c');
+  const auto send_part = [&](int item) {
+    v1::CreateTasksRequest request;
+    request.add_specs()->set_type("noop");
+    request.mutable_specs(0)->set_idempotency_key(call_key(call, item));
+    return ask<v1::CreateTasksResponse>(tasks(), as_try(item == 0 ? call : call + "/" + std::to_string(item), request));
+  };
+  const auto purge = [&](std::uint64_t id) {
+    v1::CancelTasksRequest cancel;
+    cancel.add_task_ids(id);
+    REQUIRE(is_ok(ask<v1::CancelTasksResponse>(tasks(), cancel)->items(0).status()));
+    v1::PurgeTasksRequest request;
+    request.add_task_ids(id);
+    REQUIRE(is_ok(ask<v1::PurgeTasksResponse>(tasks(), request)->items(0).status()));
+  };
+  for (const int item : {0, 1}) {
+    const auto first = send_part(item);
+    REQUIRE(first);
+    purge(first->items(0).task_id());
+    const auto late = send_part(item);
+    REQUIRE_FALSE(late);
+    CHECK(late.failure().field == call_id_header);
+  }
+  CHECK_FALSE(send_part(0));
+  CHECK(remembered() == 1);
+
+  coordinator.clock().advance_time(std::chrono::milliseconds{core::call_retention_ms});
+  advance(std::chrono::seconds{2});
+  CHECK(remembered() == 0);
 }
 
 TEST_CASE_METHOD(repeated_call_fixture, "a try is refused if its call may have been forgotten") {

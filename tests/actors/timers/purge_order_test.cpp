@@ -76,7 +76,8 @@ TEST_CASE_METHOD(purge_order_fixture, "completed tasks are purged first, then fa
   v1::TaskSpec chosen;
   chosen.set_idempotency_key("invoice-17");
   v1::TaskSpec generated;
-  generated.set_idempotency_key(GENERATE("0123456789abcdef0123456789abcdef", "0123456789abcdef0123-41"));
+  generated.set_idempotency_key(
+      GENERATE("0123456789abcdef0123456789abcdef", "0123456789abcdef0123-41", "call/0123456789abcdef/7"));
   const std::vector<std::uint64_t> oldest_first{
       finished(v1::TASK_STATE_COMPLETED, unique), finished(v1::TASK_STATE_COMPLETED, chosen),
       finished(v1::TASK_STATE_FAILED), finished(v1::TASK_STATE_COMPLETED, generated),
