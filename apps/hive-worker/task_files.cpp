@@ -1,6 +1,9 @@
 #include "apps/hive-worker/task_files.hpp"
 
+#include <condition_variable>
+#include <mutex>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "apps/executor/run_folder.hpp"
@@ -11,6 +14,8 @@ namespace {
 /// Each report is a write to the log, so transfers that end sooner make none.
 constexpr std::chrono::seconds report_interval{1};
 constexpr int upload_passes_max = 3;
+/// With the default --kill-grace of 5 s, the report still arrives within the node's default grace period of 10 s.
+constexpr std::chrono::seconds upload_time_after_timeout{4};
 
 }  // namespace
 
@@ -45,7 +50,7 @@ transfer_options task_files::options_for(const std::string& activity) {
     if (why.message != last) report(0, "waiting for the file store: " + why.message);
     if (reported_at_ != before) last = why.message;
   };
-  options.stop = task_.cancel_token();
+  options.stop = stop_;
   options.waits_forever = true;
   return options;
 }
@@ -101,6 +106,18 @@ result<std::vector<v1::NamedFile>> task_files::upload_outputs_together(bool has_
   }
 }
 
+result<std::vector<v1::NamedFile>> task_files::upload_outputs_after_timeout() {
+  std::stop_source deadline;
+  stop_ = deadline.get_token();
+  const std::jthread timer{[&deadline](const std::stop_token& is_done) {
+    std::mutex mutex;
+    std::unique_lock lock(mutex);
+    std::condition_variable_any{}.wait_for(lock, is_done, upload_time_after_timeout, [] { return false; });
+    deadline.request_stop();
+  }};
+  return upload_outputs(/*has_succeeded=*/false);
+}
+
 task_outcome task_files::store_outputs(task_outcome outcome) {
   if (auto* const output = std::get_if<task_output>(&outcome.value())) {
     auto files = upload_outputs_together(/*has_succeeded=*/true);
@@ -113,7 +130,10 @@ task_outcome task_files::store_outputs(task_outcome outcome) {
     outcome = task_failure{files.failure().message, false, {}, {}};
   }
   if (auto* const failure = std::get_if<task_failure>(&outcome.value())) {
-    if (auto files = upload_outputs_together(/*has_succeeded=*/false)) failure->files = *std::move(files);
+    auto files = upload_outputs_together(/*has_succeeded=*/false);
+    // A timeout has stopped those uploads, before they began or midway.
+    if (task_.is_time_over()) files = upload_outputs_after_timeout();
+    if (files) failure->files = *std::move(files);
   }
   return outcome;
 }

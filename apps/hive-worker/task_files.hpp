@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -31,8 +32,11 @@ class task_files {
   result<std::vector<v1::NamedFile>> upload_outputs(bool has_succeeded);
   /// Uploads them again after a wait for the store, during which the earlier ones may have expired.
   result<std::vector<v1::NamedFile>> upload_outputs_together(bool has_succeeded);
+  /// Uploads the outputs of a failure although the task was told to stop. Leaves out those that take too long.
+  result<std::vector<v1::NamedFile>> upload_outputs_after_timeout();
 
   task_context& task_;
+  std::stop_token stop_ = task_.cancel_token();  // ends the transfers
   const file_client files_;
   const std::filesystem::path folder_;
   const bool is_own_folder_;

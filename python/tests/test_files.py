@@ -127,6 +127,22 @@ steps:
     assert [one["name"] for one in shared.json("file", "list", f"{plan}/fails")] == ["log"]
 
 
+@pytest.mark.parametrize("timeout", ["run", "total"])
+def test_a_step_that_times_out_keeps_its_outputs_marked_always(shared, timeout):
+    for seconds in (1, 5, 25):  # on a busy machine, the step may time out before it has written its files
+        plan, steps = shared.run(f"""steps:
+  - name: slow
+    run: echo part > log; touch app; echo written >> $RUNS; exec sleep 600
+    timeouts: {{{timeout}: {seconds}s}}
+    retry: {{max_attempts: 1}}
+    outputs: {{app: app, log: {{path: log, always: true}}}}""")
+        if "written" in shared.runs():
+            break
+    assert (steps["slow"]["state"], steps["slow"]["reason"]) == ("failed", f"{timeout}_timeout")
+    assert [one["name"] for one in shared.json("file", "list", f"{plan}/slow")] == ["log"]
+    assert shared.ctl("file", "get", f"{plan}/slow/log", "-") == "part\n"
+
+
 def test_a_step_has_an_empty_folder_and_its_own_copies(shared, tmp_path):
     (tmp_path / "source").write_text("original\n")
     plan, _ = shared.run(
