@@ -42,6 +42,14 @@ error over_limit(const service_context& context, std::uint64_t bytes) {
           {}};
 }
 
+/// As many pieces from `first` on as one command takes.
+v1::WantPiecesRequest part_of_announcement(const v1::WantPiecesRequest& whole, int first) {
+  const int end = std::min(first + wanted_pieces_max, whole.pieces_size());
+  v1::WantPiecesRequest part;
+  part.mutable_pieces()->Add(whole.pieces().begin() + first, whole.pieces().begin() + end);
+  return part;
+}
+
 }  // namespace
 
 file_operations::file_operations(caf::actor_system& system, service_context_ptr context, ledger_actor writer,
@@ -112,6 +120,15 @@ result<bool> file_operations::hold_pieces(v1::WantPiecesRequest pieces, std::uin
   return !done->is_full();
 }
 
+void file_operations::renew_upload(const std::string& hash) {
+  const std::chrono::milliseconds interval{context_->config.files.hold_ms / 3};
+  const auto due = uploads_.note_arrival(hash, std::chrono::steady_clock::now(), interval);
+  // After a failure, there is time for one more renewal before the hold ends.
+  for (int first = 0; due && first < due->pieces_size(); first += wanted_pieces_max) {
+    if (!hold_pieces(part_of_announcement(*due, first), 0)) return;
+  }
+}
+
 result<v1::WantPiecesResponse> file_operations::serve(v1::WantPiecesRequest& request) {
   if (auto ready = prepare_change(); !ready) return ready.failure();
   std::unique_lock alone(long_announcement_, std::defer_lock);
@@ -120,21 +137,23 @@ result<v1::WantPiecesResponse> file_operations::serve(v1::WantPiecesRequest& req
   if (!new_bytes) return new_bytes.failure();
   if (auto reachable = store_->check_reachable(); !reachable) return reachable.failure();
   if (auto room = store_->check_room(*new_bytes); !room) return room.failure();
+  const auto held_at = std::chrono::steady_clock::now();
   // Each command leaves room for the later ones, so an upload that does not fit is refused before it holds anything.
   std::uint64_t later_bytes = *new_bytes;
   for (int first = 0; first < request.pieces_size(); first += wanted_pieces_max) {
-    const int end = std::min(first + wanted_pieces_max, request.pieces_size());
-    v1::WantPiecesRequest part;
-    part.mutable_pieces()->Add(request.pieces().begin() + first, request.pieces().begin() + end);
+    v1::WantPiecesRequest part = part_of_announcement(request, first);
+    const bool is_last = first + part.pieces_size() == request.pieces_size();
     const auto part_bytes = core::check_wanted(*context_->store->read(), part, wanted_pieces_max);
     if (!part_bytes) return part_bytes.failure();
-    later_bytes = end == request.pieces_size() ? 0 : later_bytes - std::min(later_bytes, *part_bytes);
+    later_bytes = is_last ? 0 : later_bytes - std::min(later_bytes, *part_bytes);
     const auto is_held = hold_pieces(std::move(part), later_bytes);
     if (!is_held) return is_held.failure();
     if (!*is_held) return store_->note_write_failure(over_limit(*context_, *new_bytes));
   }
   if (alone) alone.unlock();
-  return keeper_->find_missing(request, announcement_look_time);
+  v1::WantPiecesResponse response = keeper_->find_missing(request, announcement_look_time);
+  uploads_.add(request, response, held_at);
+  return response;
 }
 
 result<v1::PutPieceResponse> file_operations::serve(const v1::PutPieceRequest& request) {
@@ -149,6 +168,7 @@ result<v1::PutPieceResponse> file_operations::serve(const v1::PutPieceRequest& r
     piece = core::read_piece(*context_->store->read(), request.hash());
   }
   if (!is_announced()) return not_announced(request.hash());
+  renew_upload(request.hash());
   if (keeper_->is_in_store(request.hash(), *piece)) return v1::PutPieceResponse{};
   const auto is_kept = keeper_->write(request.hash(), *piece, request.data());
   if (!is_kept) return is_kept.failure();
@@ -252,10 +272,13 @@ result<v1::ReadBackupResponse> file_operations::serve(const v1::ReadBackupReques
   v1::ReadBackupResponse response;
   if (found) {
     response.set_data(std::move(found->bytes));
-  } else if (const auto now = core::read_piece(*context_->store->read(), hash);
-             !now || now->generation() != object.generation()) {
-    return error{errc::not_found, "piece " + hash + " was removed from the file store during the backup", "piece"};
+    return response;
   }
+  const auto now = core::read_piece(*context_->store->read(), hash);
+  if (!now || now->generation() != object.generation())
+    return error{errc::not_found, "piece " + hash + " was removed from the file store during the backup", "piece"};
+  // The backup goes on even if the loss cannot be recorded.
+  static_cast<void>(keeper_->check(hash, *now, /*sizes_only=*/false));
   return response;
 }
 

@@ -7,6 +7,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/files/marked_store.hpp"
+#include "actors/files/open_uploads.hpp"
 #include "actors/files/piece_keeper.hpp"
 
 namespace hive {
@@ -26,8 +27,8 @@ class file_operations {
   result<v1::GetPieceResponse> serve(const v1::GetTaskPieceRequest& request);
   result<v1::CheckFilesResponse> serve(const v1::CheckFilesRequest& request);
   result<v1::AdoptFileStoreResponse> serve(const v1::AdoptFileStoreRequest& request);
-  /// Reads request.piece() whatever the tables say, and records nothing. The data is empty if the piece is lost, and
-  /// not_found means that it is gone because the tables no longer name it.
+  /// Reads request.piece() whatever the tables say. The data is empty if the piece is lost, which is recorded as by any
+  /// read. not_found means that it is gone because the tables no longer name it.
   result<v1::ReadBackupResponse> serve(const v1::ReadBackupRequest& request);
   result<v1::ListCacheResponse> serve(const v1::ListCacheRequest& request);
   result<v1::DropCacheResponse> serve(const v1::DropCacheRequest& request);
@@ -46,6 +47,8 @@ class file_operations {
   result<void> catch_up();
   /// Holds the pieces in one command. False unless they fit into the store, with `later_bytes` more.
   result<bool> hold_pieces(v1::WantPiecesRequest pieces, std::uint64_t later_bytes);
+  /// Holds all pieces of this piece's upload again, once a third of their hold has passed.
+  void renew_upload(const std::string& hash);
   result<v1::GetPieceResponse> read_piece(const std::string& tree, const std::string& hash);
 
   caf::actor_system& system_;
@@ -55,6 +58,7 @@ class file_operations {
   std::optional<marked_store> store_;
   std::optional<piece_keeper> keeper_;  // with the store
   std::mutex long_announcement_;        // held by one that takes several commands
+  open_uploads uploads_;
 };
 
 }  // namespace hive

@@ -106,6 +106,18 @@ def test_a_lost_piece_is_reported_and_the_rest_is_saved(rig):
     assert (restored["pieces_restored"], restored["pieces_missing"]) == (PIECES - 1, 1)
 
 
+def test_a_rerun_does_not_reuse_an_output_that_a_backup_has_found_lost(rig):
+    rig.start_worker()
+    plan, _ = rig.run("""steps:
+  - {name: make, run: "echo make >> $RUNS; echo content > out", outputs: {out: out}}
+  - {name: use, needs: make, run: exit 1, files: {in: "${{ steps.make.files.out }}"}, retry: {max_attempts: 1}}""")
+    assert rig.runs() == ["make"]
+    objects_in(rig.store)[0].unlink()
+    assert rig.try_ctl("backup", "copy", "--with-files").returncode == DATA_LOSS
+    rig.wait(rig.ctl("plan", "rerun", plan, "--failed").split()[0])
+    assert rig.runs() == ["make"]
+
+
 def test_a_damaged_piece_in_a_backup_leaves_the_folder_unchanged(rig, tmp_path):
     put_files(rig)
     rig.ctl("backup", "copy", "--with-files")

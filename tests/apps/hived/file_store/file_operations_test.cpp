@@ -1,5 +1,6 @@
 #include "actors/files/file_operations.hpp"
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <string>
@@ -12,6 +13,7 @@
 #include <caf/send.hpp>
 #include <catch2/catch.hpp>
 
+#include "actors/files/open_uploads.hpp"
 #include "base/file_tree.hpp"
 #include "base/store_names.hpp"
 #include "core/checker/check.hpp"
@@ -76,7 +78,7 @@ class file_node {
   file_node& operator=(const file_node&) = delete;
 
   v1::Outcome apply(v1::Command command) {
-    command.set_time_unix_ms(1'700'000'000'000);
+    command.set_time_unix_ms(now_unix_ms);
     const auto change = tables.write();
     core::effects out;
     v1::Outcome outcome = rules_.apply(command, *change, out);
@@ -141,6 +143,7 @@ class file_node {
   }
 
   const std::string hash = sha256_hex("content");
+  std::int64_t now_unix_ms = 1'700'000'000'000;
   test::memory_store tables;
   std::shared_ptr<store_in_memory> store = std::make_shared<store_in_memory>();
   service_context_ptr context = std::make_shared<service_context>();
@@ -189,6 +192,58 @@ TEST_CASE("a piece that was absent or half copied keeps its name, and is read on
   CHECK(node.name() == name);
   CHECK(node.is_whole());
   CHECK(node.announce({"content"})->missing().empty());
+}
+
+TEST_CASE("an upload that makes progress outlasts its hold, and an idle one does not") {
+  file_node node{GENERATE(core::level_20, core::level_21)};
+  node.context->config.files.hold_ms = 2;  // so short that every piece renews it
+  const auto pass = [&node](std::int64_t ms) {
+    node.now_unix_ms += ms;
+    v1::Command tick;
+    tick.mutable_tick()->set_limit(100);
+    node.apply(tick);
+  };
+  const std::vector<std::string> contents{"a", "b", "c", "d", "e"};
+  REQUIRE(node.announce(contents));
+  REQUIRE(node.announce({"idle"}));
+  for (const std::string& content : contents) {
+    pass(1);
+    REQUIRE(node.put(content));
+  }
+  CHECK(node.totals().pieces() == contents.size());
+  CHECK_FALSE(node.put("idle"));
+  pass(3);
+  CHECK(node.totals().pieces() == 0);
+}
+
+TEST_CASE("an upload is renewed at intervals, for its own pieces, and while it is among the newest") {
+  using std::chrono::milliseconds;
+  open_uploads uploads;
+  const open_uploads::time_point start;
+  const auto announce = [&](const std::vector<std::string>& hashes) {
+    v1::WantPiecesRequest request;
+    v1::WantPiecesResponse answer;
+    for (const std::string& hash : hashes) {
+      request.add_pieces()->set_hash(hash);
+      answer.add_missing(hash);
+    }
+    uploads.add(request, answer, start);
+  };
+  const auto pieces_renewed = [&](const std::string& hash, int at_ms) {
+    const auto due = uploads.note_arrival(hash, start + milliseconds{at_ms}, milliseconds{10});
+    return due ? due->pieces_size() : 0;
+  };
+  announce({"a", "b", "c", "d", "shared"});
+  announce({"shared", "e", "e"});
+  CHECK(pieces_renewed("a", 9) == 0);
+  CHECK(pieces_renewed("b", 10) == 5);
+  CHECK(pieces_renewed("c", 19) == 0);
+  CHECK(pieces_renewed("b", 20) == 0);  // it has arrived before
+  CHECK(pieces_renewed("shared", 20) == 3);
+
+  announce(std::vector<std::string>(open_uploads::pieces_max - 3, "many"));
+  CHECK(pieces_renewed("d", 30) == 0);
+  CHECK(pieces_renewed("e", 30) == 3);
 }
 
 TEST_CASE("an upload replaces a lost piece") {
