@@ -6,7 +6,7 @@ import pytest
 from durable_scene import in_all_modes, only_async, only_plain, outcomes, scene  # noqa: F401
 from waiting_for import eventually
 
-from hive_orchestration import TaskStoppedError
+from hive_orchestration import PlanBuilder, TaskStoppedError
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -155,3 +155,26 @@ def test_a_call_that_is_never_awaited_does_not_use_up_the_cancel(scene):
 @only_async
 def test_a_total_timeout_lets_the_function_undo_things(scene):
     check_undone(scene, undoing(scene, WAITS["sleep"], total_timeout=1), "failed")
+
+
+@only_plain
+def test_a_cancel_of_all_steps_spares_the_cleanup_of_a_called_plan_until_that_plan_gets_one(scene):
+    text = "steps: [{name: work, type: nobody}]\nfinally: [{name: clean, type: cleaner}]"
+    scene.client.define_plan("inner.yaml", name="inner", text=text)
+
+    @scene.task
+    def function(ctx):
+        yield ctx.call(definition="inner")
+
+    def state_of(task_type):
+        return [one.state for one in scene.client.list_tasks(task_type=task_type)]
+
+    scene.work()
+    plan = PlanBuilder("outer")
+    plan.call(function)
+    outer = plan.submit().plan_id
+    eventually(lambda: state_of("nobody") == ["queued"], "the called plan runs")
+    scene.client.cancel_plan(outer, with_all=True)
+    eventually(lambda: state_of("cleaner") == ["queued"], "its cleanup is ready")
+    scene.client.cancel_plan(scene.client.list_tasks(task_type="cleaner")[0].plan_id, with_all=True)
+    eventually(lambda: state_of("cleaner") == ["canceled"], "its cleanup is canceled")
