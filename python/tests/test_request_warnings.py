@@ -4,7 +4,7 @@ import re
 
 import pytest
 from programs import hivectl
-from waiting_for import eventually
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, PlanBuilder, Worker, task
 from hive_orchestration.testing import Server
@@ -72,7 +72,7 @@ def test_retries_reruns_and_moves_warn(node, caplog):
     worker = Worker(url=node.url, queues=["served"], resources={"seats": 1})
     worker.task("sit")(lambda: None)
     with worker:
-        eventually(client.get_active_workers, "the worker registers")
+        assert worker.wait_active(SECONDS)
     seated = client.create_task("sit", resources={"seats": 1}, queue="served")
     assert "no known worker" not in caplog.text
     elsewhere = "no known worker offers seats=1 and matches the task's type, queue, capabilities and labels"
@@ -92,7 +92,7 @@ def test_steps_that_get_their_type_or_queue_later_give_no_false_warning(node, tm
     worker = Worker(url=node.url, queues=["lab"], resources={"benches": 1})
     worker.task("work")(lambda: None)
     with worker:
-        eventually(node.client.get_active_workers, "the worker registers")
+        assert worker.wait_active(SECONDS)
     text = """
 name: later
 steps:

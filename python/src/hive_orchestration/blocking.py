@@ -88,10 +88,12 @@ class BlockingConnections:
             raise
         finally:
             self._busy.discard(connection)
-        if self._is_closed or len(self._idle[url]) >= _IDLE_MAX:
+        if len(self._idle[url]) >= _IDLE_MAX:
             connection.close()
         else:
             self._idle[url].append((connection, credentials))
+        if self._is_closed:  # checked last, because another thread may close the pool at any time
+            self.close()
         outcome = reply_or_error(status, headers, body)
         if isinstance(outcome, HiveError):
             raise self._settings.credentials.after_refusal(outcome, credentials)
@@ -110,6 +112,9 @@ class BlockingConnections:
         except OSError as failure:
             connection.close()
             raise UnavailableError(f"no events from {url}: {failure}") from None
+        except BaseException:
+            connection.close()
+            raise
         connection.close()
         raise outcome if isinstance(outcome, HiveError) else UnavailableError(f"{url} did not return an event stream")
 

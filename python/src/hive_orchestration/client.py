@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import functools
+import weakref
 from typing import Any, Callable, Dict, Optional, Sequence, TypeVar, Union, cast
 
 from .answers import TaskChange
@@ -169,7 +170,11 @@ def chosen_client() -> Optional[Client]:
 def client_at(urls: Sequence[str]) -> Client:
     """The client of an unpickled object: the default one if it knows one of these nodes. Tokens are never pickled."""
     default = get_client()
-    return default if set(urls) & set(default.settings.urls) else Client(urls)
+    if set(urls) & set(default.settings.urls):
+        return default
+    client = Client(urls)
+    weakref.finalize(client, client.blocking.close)  # the program did not create it, so it will not close it
+    return client
 
 
 atexit.register(set_client, None)

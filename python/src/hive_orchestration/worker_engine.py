@@ -348,8 +348,12 @@ class Engine:
     def _tell(self) -> None:
         self._guard(self._report_until_over)
         self._guard(self._registration.end)
-        if self._unanswered:
-            self._outbox.put_back(self._unanswered.reports)
+        with self._sending:  # an event loop may be about to leave a batch
+            batch, self._unanswered = self._unanswered, None
+            if batch is not None:
+                self._outbox.put_back(batch.reports)
+                if batch.sent is not None:
+                    batch.sent[0].close()
         self._outbox.close()
         self._guard(self._cleanup.close)
         if self._last_resort is not None:

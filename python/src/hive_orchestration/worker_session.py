@@ -137,12 +137,16 @@ class Registration:
         Raises what the nodes refuse the worker for, and UnavailableError once this is closed.
         """
         session = self._session
-        if session is None:
-            session = self._open()
-            with self._changed:
+        if session is not None:
+            return session
+        session = self._open()
+        with self._changed:
+            if not self.is_closed:
                 self._session = session
                 self._changed.notify_all()
-        return session
+                return session
+        _deregister(session)  # the worker stopped while it was registering, so end() does not know this session
+        raise UnavailableError("the worker has stopped")
 
     def is_current(self, session: Session) -> bool:
         """Whether the worker still uses ``session``. The node takes back what an earlier one delivers late."""
@@ -248,15 +252,9 @@ class Registration:
 
     def end(self) -> None:
         """Deregisters, if the node can be reached, and ends attempts to register."""
-        session = self._session
         self.close()
-        try:
-            if session is not None:
-                session.end()
-        except HiveError as failure:
-            _log.warning("the worker stopped, but could not unregister: %s", failure)
-        if session is not None:
-            session.abandon()
+        if self._session is not None:
+            _deregister(self._session)
         self._connections.close()
 
     def close(self) -> None:
@@ -316,6 +314,15 @@ class Registration:
         with suppress(NotFoundError, PermissionDeniedError):  # the registration explains a refusal
             connections.send_to(url, get("/whoami"), timeout)
         return time.monotonic() - began
+
+
+def _deregister(session: Session) -> None:
+    try:
+        session.end()
+    except HiveError as failure:
+        _log.warning("the worker stopped, but could not unregister: %s", failure)
+    finally:
+        session.abandon()
 
 
 def _read_claim(reply: Reply) -> Dict[str, Any]:
