@@ -51,6 +51,23 @@ const isSelectionVisible = (page: Page) =>
     return node.contains(document.elementFromPoint(x + width / 2, y + height / 2));
   });
 
+/**
+ * A pixel of the window at which By worker names an item. The bar of a quick item is one pixel wide, so only this very pixel
+ * is sure to be on it. Undefined until the canvas has been drawn.
+ */
+const findItemBar = (page: Page) =>
+  page.locator(".timeline canvas").evaluate(async (canvas) => {
+    if (!canvas.style.width) return undefined;
+    const { left, right, top } = canvas.getBoundingClientRect();
+    const y = Math.round(top) + 30; // the first lane
+    for (let x = Math.ceil(left); x < right; ++x) {
+      canvas.dispatchEvent(new MouseEvent("mousemove", { clientX: x, clientY: y }));
+      await new Promise<void>(queueMicrotask);
+      const name = canvas.nextElementSibling?.textContent?.match(/^clean\[\d\]/)?.[0];
+      if (name) return { name, x, y };
+    }
+  });
+
 beforeAll(async () => {
   [system, browser] = await Promise.all([System.start(), launch()]);
   system.startWorker("anna", 3);
@@ -128,18 +145,9 @@ test("an array shows its counts, and its items open from the panel and from By w
 
   await page.getByRole("tab", { name: "By worker" }).click();
   await page.getByText(/^3 steps and 3 items in/).waitFor();
-  const canvas = page.locator(".timeline canvas");
-  const item = await canvas.evaluate(async (one) => {
-    const { x, y, width } = one.getBoundingClientRect();
-    for (let at = 120; at < width; at += 2) {
-      one.dispatchEvent(new MouseEvent("mousemove", { clientX: x + at, clientY: y + 30 }));
-      await new Promise<void>(queueMicrotask);
-      const name = one.nextElementSibling?.textContent?.match(/^clean\[\d\]/)?.[0];
-      if (name) return { name, x: at + 1 };
-    }
-  });
-  await canvas.click({ position: { x: item?.x ?? 0, y: 30 } });
-  await panelOf(page).getByRole("heading", { name: `${item?.name} completed` }).waitFor();
+  const item = await until("a bar of an item", () => findItemBar(page));
+  await page.mouse.click(item.x, item.y);
+  await panelOf(page).getByRole("heading", { name: `${item.name} completed` }).waitFor();
   expect(faults).toEqual([]);
   await page.close();
 });
