@@ -10,6 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from types import TracebackType
 from typing import Deque, List, Mapping, Optional, Type
 
+from waiting_for import eventually
+
 from hive_orchestration.testing import Server
 
 _RESERVED_MAX = 64
@@ -54,6 +56,7 @@ class Cluster:
             with ThreadPoolExecutor() as threads:
                 list(threads.map(Server.start, self.nodes))
             self.nodes[0].client.get_queued_tasks()  # answered once there is a leader
+            eventually(lambda: all(map(_has_raised_level, self.nodes)), "the rules level is raised")
         except BaseException:
             self.__exit__(None, None, None)
             raise
@@ -64,6 +67,13 @@ class Cluster:
     ) -> None:
         for node in self.nodes:
             node.close()
+
+
+def _has_raised_level(node: Server) -> bool:
+    """A new cluster refuses newer features until its leader has heard from every member."""
+    cluster = node.client.get_cluster()
+    supported = max((member["rules_level_max"] for member in cluster["members"]), default=0)
+    return bool(0 < supported == cluster["rules_level"])
 
 
 def _leads(node: Server) -> bool:

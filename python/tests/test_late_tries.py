@@ -4,7 +4,7 @@ import asyncio
 import socket
 import time
 import uuid
-from contextlib import closing
+from contextlib import closing, nullcontext
 
 import pytest
 from cluster import Cluster
@@ -35,6 +35,16 @@ def resume_text(queue, call_id="", token=""):
     return f"POST /api/v1/queues/{queue}/resume HTTP/1.1\r\nHost: localhost\r\n{header}Content-Length: 0\r\n\r\n"
 
 
+def resume_and_leave(node, queue, token, meanwhile=nullcontext):
+    """Sends a change without a call id, and closes at once. The node drops one that has waited for over a second, so
+    this returns whether the machine was quick enough for the node to have read it by then."""
+    began_at = time.monotonic()
+    with meanwhile(node):
+        RawConnection(port_of(node.url), resume_text(queue, token=token)).socket.close()
+    ask(node, "GET", "/whoami")
+    return time.monotonic() - began_at < 0.5
+
+
 async def resume_in_a_loop(client):
     await client.resume_queue("payments")
 
@@ -63,7 +73,6 @@ def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even
     with Cluster() as cluster:
         leader = cluster.leader()
         follower, other = (node for node in cluster.nodes if node is not leader)
-        eventually(lambda: ask(leader, "GET", "/cluster").json()["rules_level"] >= 21, "the level is raised")
         call_id, token = str(uuid.uuid4()), new_token(leader)
         for queue in ("repeated", "abandoned", "half-closed"):
             follower.client.pause_queue(queue)
@@ -91,8 +100,8 @@ def test_a_frozen_follower_passes_on_nothing_that_would_undo_a_later_change_even
 def test_a_change_is_carried_out_if_its_sender_closes_at_once_without_a_call_id(hive_server):
     token = new_token(hive_server)
     hive_server.client.pause_queue("forgotten")
-    with frozen(hive_server):  # so that the node finds the connection closed
-        RawConnection(port_of(hive_server.url), resume_text("forgotten", token=token)).socket.close()
+    # Frozen, so that the node finds the connection closed.
+    eventually(lambda: resume_and_leave(hive_server, "forgotten", token, frozen), "the node has read a fresh request")
     eventually(lambda: not is_paused(hive_server, "forgotten"), "the queue is resumed")
 
 
@@ -107,7 +116,7 @@ def test_a_follower_without_a_leader_drops_a_call_whose_client_has_given_up():
         leader.kill()
         other.kill()
         with RawConnection(port_of(follower.url), resume_text("abandoned", str(uuid.uuid4()), token)):
-            RawConnection(port_of(follower.url), resume_text("forgotten", token=token)).socket.close()
+            eventually(lambda: resume_and_leave(follower, "forgotten", token), "the node has read a fresh request")
             awaited = RawConnection(port_of(follower.url), resume_text("awaited"))
             ask(follower, "GET", "/whoami")  # the node has read the requests
         other.start()
