@@ -26,7 +26,7 @@ def receiver() -> Iterator[Receiver]:
 @pytest.fixture
 def hive_server(receiver: Receiver) -> Iterator[Server]:
     """A node that may post to the receiver, and that stops before the receiver does."""
-    with Server(["--set", "webhooks.allow_private_addresses=true"]) as server:
+    with Server(["--set", "webhooks.allow_private_addresses=true", "--set", "workers.grace_ms=120000"]) as server:
         yield server
 
 

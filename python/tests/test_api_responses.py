@@ -20,8 +20,8 @@ LONG = "n" * 300
 
 
 @pytest.fixture
-def api(hive_server):
-    with closing(Connection(hive_server.url)) as made:
+def api():
+    with Server(["--set", "workers.grace_ms=120000"]) as server, closing(Connection(server.url)) as made:
         yield made
 
 

@@ -30,7 +30,8 @@ def test_an_http_worker_keeps_its_task_when_the_node_stalls_between_two_claims()
 
 
 def test_an_http_worker_keeps_its_task_when_its_follower_stalls():
-    settings = {"HIVE_WORKERS_GRACE_MS": f"{GRACE_SECONDS * 1000:.0f}", "HIVE_WORKERS_HEARTBEAT_INTERVAL_MS": "50"}
+    grace_seconds = 4  # also bounds each pause between this test's requests
+    settings = {"HIVE_WORKERS_GRACE_MS": f"{grace_seconds * 1000}", "HIVE_WORKERS_HEARTBEAT_INTERVAL_MS": "50"}
     with Cluster(settings) as cluster:
         leader = cluster.leader()
         follower = next(node for node in cluster.nodes if node is not leader)
@@ -38,7 +39,7 @@ def test_an_http_worker_keeps_its_task_when_its_follower_stalls():
             session = Session(api, "work")
             task_id = session.begin()
             follower._process.send_signal(signal.SIGSTOP)
-            time.sleep(GRACE_SECONDS + 1)
+            time.sleep(grace_seconds + 1)
             follower._process.send_signal(signal.SIGCONT)
             api.ask("HeartbeatOfSession", {}, session_id=session.id)
             task = leader.client.get_task(task_id)
