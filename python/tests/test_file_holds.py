@@ -1,5 +1,7 @@
 """Files live as long as a stored value names them, whichever client stored it."""
 
+from typing import Optional
+
 import pytest
 from file_rig import Rig
 from raw_http import ask
@@ -15,7 +17,7 @@ def written(ctx, text):
 
 
 @task(max_attempts=1)
-def rounds(ctx: Context, state: File | None = None) -> File:
+def rounds(ctx: Context, state: Optional[File] = None) -> File:
     if state is None:
         ctx.step("scratch", written, ctx, "scratch")
         ctx.restart(state=written(ctx, "state"))
@@ -35,7 +37,7 @@ def returns(value: dict) -> dict:
 
 @pytest.fixture(scope="module")
 def server():
-    with Server(["--set", "files.hold_ms=2000"]) as started:
+    with Server(["--set", "files.hold_ms=4000"]) as started:
         yield started
 
 
@@ -58,7 +60,7 @@ def test_files_outlive_their_upload_in_payloads_and_go_with_an_erased_journal(se
         eventually(lambda: server.client.get_task(function).reason == "suspended", "the function has restarted")
         unnamed = upload(server, tmp_path, "unnamed")
         eventually(lambda: not is_stored(server, unnamed), "the holds of all uploads have ended")
-        assert rig.totals()["trees"] == 2  # "named" and "state", but not "scratch"
+        rig.wait_for_total("trees", 2)  # "named" and "state", but not "scratch"
         rig.ctl("task", "signal", function, "ending", '"ful"')
         result = server.client.get_task(function, wait=20).result
     assert File.of(result, client=server.client).path().read_text() == "stateful"

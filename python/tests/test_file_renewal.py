@@ -1,6 +1,7 @@
 """A File that is passed on after its upload has expired is uploaded again, or refused."""
 
 import asyncio
+from typing import Optional
 
 import pytest
 from file_rig import Rig
@@ -39,7 +40,7 @@ async def give_async(name: str) -> File:
 
 
 @task(max_attempts=1)
-def durable(ctx: Context, use: str, source: File | None = None) -> str:
+def durable(ctx: Context, use: str, source: Optional[File] = None) -> str:
     if use == "child":
         return ctx.call(read, FILES[use])
     if use == "step":
@@ -63,6 +64,9 @@ def server(tmp_path_factory):
         FILES["remote"] = File.of(FILES["remote"].reference())
         (folder / "changed").write_text("CHANGED")
         eventually(lambda: all(ask(node, "GET", f"/files/{tree}").status == 404 for tree in trees), "they have expired")
+        node.stop()
+        node._arguments.clear()  # from here on nothing expires, however long a test takes
+        node.start()
         with Worker(tasks=[read, give, give_async, durable], url=node.url):
             yield node
 
@@ -130,7 +134,7 @@ SMALL_AND_LARGE = {"argv": ["sh", "-c", "printf small > small; head -c 600000 /d
 
 @pytest.mark.parametrize("kind", ["result", "outputs", "process"])
 def test_a_file_that_expires_while_the_next_one_waits_for_room_is_uploaded_again(tmp_path, kind):
-    settings = ["--set", "files.hold_ms=2000", "--set", "files.bytes_max=1048576"]
+    settings = ["--set", "files.hold_ms=4000", "--set", "files.bytes_max=1048576"]
     with Server(settings) as node, Rig([node], tmp_path) as rig, Worker(tasks=[small_and_large], url=node.url):
         (tmp_path / "filler").write_bytes(b"f" * 600_000)
         filler = node.client.create_task("unserved", File(tmp_path / "filler", client=node.client))
@@ -141,7 +145,7 @@ def test_a_file_that_expires_while_the_next_one_waits_for_room_is_uploaded_again
         if kind != "result":
             spec["outputs"] = [{"name": "a", "path": "small"}, {"name": "b", "path": "large"}]
         task_id = ask(node, "POST", "/tasks", spec).json()["task_id"]
-        rig.wait_for_total("trees", 2)
+        eventually(lambda: "waiting for the file store" in rig.ctl("task", "explain", task_id), "the large file waits")
         rig.wait_for_total("trees", 1)
         rig.ctl("task", "cancel", filler)
         rig.ctl("task", "purge", filler)

@@ -94,7 +94,7 @@ def test_an_old_backup_finds_its_pieces_in_a_newer_store(tmp_path):
     store = SeaweedStore(tmp_path) if "HIVE_TEST_WEED" in os.environ else FolderStore(tmp_path)
     with closing(store):
         store.start()
-        with Server(environment={**store.settings, "HIVE_FILES_HOLD_MS": "1000"}) as node, Rig([node], tmp_path) as rig:
+        with Server(environment={**store.settings, "HIVE_FILES_HOLD_MS": "4000"}) as node, Rig([node], tmp_path) as rig:
             rig.start_worker()
             text = "steps: [{name: make, run: echo same > f, outputs: {f: f}}]"
             plan, _ = rig.run(text)

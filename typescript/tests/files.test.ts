@@ -51,8 +51,9 @@ test("an upload that does not fit into the store takes no space", async () => {
 });
 
 test("an upload that has expired is repeated when it is passed on, or refused if its source has changed", async () => {
-  const { url } = await ownNode({ env: { HIVE_FILES_HOLD_MS: "2000" } });
-  const own = new Client({ url, token: "" });
+  const env = { HIVE_FILES_HOLD_MS: "4000" };
+  const node = await ownNode({ env });
+  const own = new Client({ url: node.url, token: "" });
   const folder = temporaryFolder();
   const files: Record<string, FileRef> = {};
   const file = (name: string) => files[name] as FileRef;
@@ -63,6 +64,8 @@ test("an upload that has expired is repeated when it is passed on, or refused if
   writeFileSync(join(folder, "changed"), "CHANGED");
   const stored = () => Promise.allSettled(Object.values(files).map((one) => own.files.list(one)));
   await expect.poll(async () => (await stored()).some(({ status }) => status === "fulfilled")).toBe(false);
+  env.HIVE_FILES_HOLD_MS = "600000"; // from here on nothing expires, however long the test takes
+  await node.restart();
 
   const read = task("read", async (source: FileRef, ctx) => String(await ctx.files.read(source)));
   const give = task("give", (name: string) => file(name));
@@ -116,7 +119,7 @@ test("a worker with only its own role reads the files of its task, and returns n
 });
 
 test("a restart keeps the files in its input, and releases those of the erased journal", async () => {
-  const own = new Client({ url: (await ownNode({ args: ["--set", "files.hold_ms=2000"] })).url, token: "" });
+  const own = new Client({ url: (await ownNode({ args: ["--set", "files.hold_ms=4000"] })).url, token: "" });
   const made: FileRef[] = [];
   const rounds = task("rounds", async (input: { state?: FileRef }, ctx) => {
     if (!input.state) {
