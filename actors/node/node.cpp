@@ -9,6 +9,7 @@
 #include "core/queries/restore_hold.hpp"
 #include "core/queries/webhook_views.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/views/type_counts.hpp"
 #include "metrics/activity.hpp"
 
 namespace hive {
@@ -77,6 +78,7 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   const auto snapshot = context.store->read();
   v1::StatusResponse status = core::summarize(*snapshot);
   core::add_limits(*snapshot, context.usage->report(), status);
+  core::combine_rare_types(status);
   core::add_webhooks(*snapshot, status);
   status.set_is_paused(core::is_paused_by_restore(*snapshot));
   if (snapshot->get(core::table::meta, core::file_ledger_key)) {
