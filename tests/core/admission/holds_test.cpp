@@ -146,6 +146,19 @@ TEST_CASE("a queue timeout counts anew from the release of what held the task") 
   }
 }
 
+TEST_CASE("a tiny queue timeout of a held task fires once a second, not without pause") {
+  hold_fixture hive;
+  REQUIRE(is_ok(hive.hold(GENERATE("label:team=web", "queue:default")).status()));
+  auto wanted = hold_fixture::of_team("web");
+  wanted.mutable_timeouts()->set_queue_ms(1);
+  const auto id = hive.created(wanted);
+  hive.now += 1;
+  REQUIRE(is_ok(hive.tick().status()));
+  CHECK(hive.status(id).state() == v1::TASK_STATE_QUEUED);
+  CHECK(hive.rules.next_due_unix_ms(hive.tables) == hive.now + 1'000);
+  hive.check_tables();
+}
+
 TEST_CASE("a hold is listed with who made it and why, paused queues too, and a wrong name is refused") {
   hold_fixture hive;
   for (const char* const name : {"type:a", "label:team=web", "queue:night"}) REQUIRE(is_ok(hive.hold(name).status()));

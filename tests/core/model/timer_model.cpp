@@ -52,7 +52,8 @@ void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
     case timer_kind::queue_timeout:
       if (task.state == v1::TASK_STATE_QUEUED && timeouts.queue_ms() > 0) {
         const auto since = limits_and_queues_.waits_since(task.spec, task.queued);
-        const std::int64_t due = since.value_or(now_) + timeouts.queue_ms();
+        const std::int64_t wait_ms_min = !since && rules_level_ >= 21 ? 1'000 : 0;
+        const std::int64_t due = since.value_or(now_) + std::max(timeouts.queue_ms(), wait_ms_min);
         if (since && due <= now_) {
           finish(id, v1::TASK_STATE_FAILED, v1::REASON_QUEUE_TIMEOUT);
         } else {
