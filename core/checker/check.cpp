@@ -33,54 +33,59 @@ void collect_backlog(check_run& run) {
   });
 }
 
+/// False if the kind is unknown. The switch has no default, so that the compiler asks about a new kind.
+bool collect_timer(check_run& run, std::string_view at, std::string_view value) {
+  const auto kind = static_cast<timer_kind>(at.size() == timer_row_bytes ? at[8] : 0);
+  switch (kind) {
+    case timer_kind::total_timeout:  // of a step: counts from the start of its plan
+    case timer_kind::plan_sweep:
+    case timer_kind::sub_plan:
+    case timer_kind::sub_plan_sweep:
+    case timer_kind::signal_wait:
+    case timer_kind::plan_upload:
+    case timer_kind::release:
+    case timer_kind::event_retention:
+    case timer_kind::worker_retention:
+    case timer_kind::array_sweep:
+    case timer_kind::journal_due:  // continues a cancel or a retry
+    case timer_kind::journal_purge:
+    case timer_kind::ancestor_check:
+    case timer_kind::family_turn:
+    case timer_kind::child_sweep:
+    case timer_kind::child_end:
+    case timer_kind::schedule_start:
+    case timer_kind::queue_timeout:  // armed anew while its task is held
+    case timer_kind::bulk_change:
+    case timer_kind::call_expiry:
+    case timer_kind::array_gather:
+      run.timers[{kind, read_u64(at, 9)}] = value;
+      return true;
+    case timer_kind::retention:
+      for (const std::uint64_t id : retained_tasks(at, value)) run.timers[{kind, id}] = {};
+      return true;
+    case timer_kind::limit_key:
+      run.key_timers.emplace(static_cast<std::int64_t>(read_u64(at, 0)), value);
+      return true;
+    case timer_kind::ready:
+    case timer_kind::run_timeout:
+    case timer_kind::cancel_grace:
+    case timer_kind::plan_deadline:
+    case timer_kind::token_expiry:
+    case timer_kind::hold_retention:
+    case timer_kind::queue_sort:
+    case timer_kind::files:
+    case timer_kind::plan_line:
+    case timer_kind::recovery:
+      return true;
+  }
+  return false;
+}
+
 void collect_timers(check_run& run) {
   collect_backlog(run);
   scan_timers(run.tables, [&](std::string_view at, std::string_view value) {
-    const auto kind = static_cast<timer_kind>(at.size() == timer_row_bytes ? at[8] : 0);
-    switch (kind) {
-      case timer_kind::total_timeout:  // of a step: counts from the start of its plan
-      case timer_kind::plan_sweep:
-      case timer_kind::sub_plan:
-      case timer_kind::sub_plan_sweep:
-      case timer_kind::signal_wait:
-      case timer_kind::plan_upload:
-      case timer_kind::release:
-      case timer_kind::event_retention:
-      case timer_kind::worker_retention:
-      case timer_kind::array_sweep:
-      case timer_kind::journal_due:  // continues a cancel or a retry
-      case timer_kind::journal_purge:
-      case timer_kind::ancestor_check:
-      case timer_kind::family_turn:
-      case timer_kind::child_sweep:
-      case timer_kind::child_end:
-      case timer_kind::schedule_start:
-      case timer_kind::queue_timeout:  // armed anew while its task is held
-      case timer_kind::bulk_change:
-      case timer_kind::call_expiry:
-      case timer_kind::array_gather:
-        run.timers[{kind, read_u64(at, 9)}] = value;
-        break;
-      case timer_kind::retention:
-        for (const std::uint64_t id : retained_tasks(at, value)) run.timers[{kind, id}] = {};
-        break;
-      case timer_kind::limit_key:
-        run.key_timers.emplace(static_cast<std::int64_t>(read_u64(at, 0)), value);
-        break;
-      case timer_kind::ready:
-      case timer_kind::run_timeout:
-      case timer_kind::cancel_grace:
-      case timer_kind::plan_deadline:
-      case timer_kind::token_expiry:
-      case timer_kind::hold_retention:
-      case timer_kind::queue_sort:
-      case timer_kind::files:
-      case timer_kind::plan_line:
-      case timer_kind::recovery:
-        break;
-      default:
-        run.violate(check_run::row_name(table::timer, at) + ": not a timer that this version knows");
-    }
+    if (!collect_timer(run, at, value))
+      run.violate(check_run::row_name(table::timer, at) + ": not a timer that this version knows");
     return !run.is_full();
   });
 }

@@ -35,9 +35,33 @@ timer_class class_of_timer(timer_kind kind) {
     case timer_kind::token_expiry:
     case timer_kind::schedule_start:
       return timer_class::deadline;
-    default:
-      return timer_class::background;
+    // No default, so that the compiler asks for the class of a new kind.
+    case timer_kind::retention:
+    case timer_kind::plan_sweep:
+    case timer_kind::plan_upload:
+    case timer_kind::release:
+    case timer_kind::event_retention:
+    case timer_kind::worker_retention:
+    case timer_kind::array_sweep:
+    case timer_kind::hold_retention:
+    case timer_kind::queue_sort:
+    case timer_kind::plan_line:
+    case timer_kind::bulk_change:
+    case timer_kind::journal_purge:
+    case timer_kind::child_sweep:
+    case timer_kind::child_end:
+    case timer_kind::sub_plan:
+    case timer_kind::sub_plan_sweep:
+    case timer_kind::signal_wait:
+    case timer_kind::files:
+    case timer_kind::call_expiry:
+    case timer_kind::recovery:
+    case timer_kind::array_gather:
+    case timer_kind::ancestor_check:
+    case timer_kind::family_turn:
+      break;
   }
+  return timer_class::background;
 }
 
 /// Finds the owners of the timers that one tick moves.

@@ -1,7 +1,6 @@
 #include "tests/core/scenarios/scenario.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <map>
 #include <memory>
@@ -127,13 +126,75 @@ std::string change_text(const record& before, const record& after) {
 }
 
 const char* name_of(timer_kind kind) {
-  constexpr std::array names{"none",         "ready",           "queue_timeout",    "run_timeout",  "total_timeout",
-                             "cancel_grace", "retention",       "plan_deadline",    "plan_sweep",   "plan_upload",
-                             "release",      "event_retention", "worker_retention", "token_expiry", "array_sweep",
-                             "limit_key",    "schedule_start",  "hold_retention",   "queue_sort",   "bulk_change",
-                             "plan_line",    "journal_due",     "journal_purge",    "child_sweep",  "child_end",
-                             "sub_plan",     "sub_plan_sweep",  "signal_wait",      "files",        "call_expiry"};
-  return names.at(static_cast<std::size_t>(kind));
+  switch (kind) {  // no default, so that the compiler asks for the name of a new kind
+    case timer_kind::ready:
+      return "ready";
+    case timer_kind::queue_timeout:
+      return "queue_timeout";
+    case timer_kind::run_timeout:
+      return "run_timeout";
+    case timer_kind::total_timeout:
+      return "total_timeout";
+    case timer_kind::cancel_grace:
+      return "cancel_grace";
+    case timer_kind::retention:
+      return "retention";
+    case timer_kind::plan_deadline:
+      return "plan_deadline";
+    case timer_kind::plan_sweep:
+      return "plan_sweep";
+    case timer_kind::plan_upload:
+      return "plan_upload";
+    case timer_kind::release:
+      return "release";
+    case timer_kind::event_retention:
+      return "event_retention";
+    case timer_kind::worker_retention:
+      return "worker_retention";
+    case timer_kind::token_expiry:
+      return "token_expiry";
+    case timer_kind::array_sweep:
+      return "array_sweep";
+    case timer_kind::limit_key:
+      return "limit_key";
+    case timer_kind::schedule_start:
+      return "schedule_start";
+    case timer_kind::hold_retention:
+      return "hold_retention";
+    case timer_kind::queue_sort:
+      return "queue_sort";
+    case timer_kind::plan_line:
+      return "plan_line";
+    case timer_kind::bulk_change:
+      return "bulk_change";
+    case timer_kind::journal_due:
+      return "journal_due";
+    case timer_kind::journal_purge:
+      return "journal_purge";
+    case timer_kind::child_sweep:
+      return "child_sweep";
+    case timer_kind::child_end:
+      return "child_end";
+    case timer_kind::sub_plan:
+      return "sub_plan";
+    case timer_kind::sub_plan_sweep:
+      return "sub_plan_sweep";
+    case timer_kind::signal_wait:
+      return "signal_wait";
+    case timer_kind::files:
+      return "files";
+    case timer_kind::call_expiry:
+      return "call_expiry";
+    case timer_kind::recovery:
+      return "recovery";
+    case timer_kind::array_gather:
+      return "array_gather";
+    case timer_kind::ancestor_check:
+      return "ancestor_check";
+    case timer_kind::family_turn:
+      return "family_turn";
+  }
+  return "unknown";
 }
 
 const Message& body_of(const v1::Event& event) {
