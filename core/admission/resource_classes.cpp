@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/admission/admission.hpp"
+#include "core/admission/signature_budget.hpp"
 #include "core/machine/rules.hpp"
 
 namespace hive::core {
@@ -13,7 +14,7 @@ constexpr std::array<std::uint32_t, 6> finer_bit_steps{0, 2, 4, 8, 16, exact_cla
 
 std::uint32_t failures_of(const v1::TaskStatus& status) { return status.is_array() ? 0 : status.failures(); }
 
-/// Classes leave a quarter of all signatures to new tasks.
+/// Classes leave a quarter of signatures_max to new tasks. Beyond that, they are charged to their owner.
 bool has_room_for_class(const context& on) {
   const std::uint32_t count_max = on.state.limits.signatures_max;
   return on.state.signatures.in_use() < count_max - (count_max / 4);
@@ -23,8 +24,10 @@ void move_to_class(context& on, task_id id, v1::TaskStatus& status, const v1::Ta
                    const v1::WorkerNeeds& needs) {
   v1::Signature record = worker_signature_of(on.state, status.signature_id()).record;
   *record.mutable_needs() = needs;
+  const bool is_charged = !has_room_for_class(on);
   stand_elsewhere(on, id, status, [&] {
     take_changed_signature(on, status, record);
+    if (is_charged && needs_charge(on, status.signature_id())) charge_signature(on, asker_of_task(on, status, id));
     ask_for_limits(on, id, status, &spec);
   });
 }
@@ -51,7 +54,7 @@ std::vector<resource_request> variants_of(const v1::TaskSpec& spec, const v1::Ta
 }
 
 bool narrow_class(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec, const worker_room& room) {
-  if (!has_room_for_class(on)) return false;
+  if (!has_room_for_class(on) && !has_budget_for_class(on, id, status)) return false;
   const signature_table::entry& present = worker_signature_of(on.state, status.signature_id());
   for (const std::uint32_t bits : finer_bit_steps) {
     const v1::WorkerNeeds needs = finer_needs_of(spec, failures_of(status), bits);
@@ -67,7 +70,7 @@ bool narrow_class(context& on, task_id id, v1::TaskStatus& status, const v1::Tas
 bool make_class_exact(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec) {
   const v1::WorkerNeeds needs = finer_needs_of(spec, failures_of(status), exact_class_bits);
   if (is_within(needs, worker_signature_of(on.state, status.signature_id()).record.needs())) return true;
-  if (on.state.signatures.in_use() >= on.state.limits.signatures_max) return false;
+  if (!is_below_signatures_max(on, 1) && !has_budget_for_class(on, id, status)) return false;
   move_to_class(on, id, status, spec, needs);
   return true;
 }

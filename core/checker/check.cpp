@@ -4,6 +4,7 @@
 #include "core/queries/queries.hpp"
 #include "core/records/event_rows.hpp"
 #include "core/records/retention_rows.hpp"
+#include "core/records/signature_charges.hpp"
 #include "core/records/timer_rows.hpp"
 
 namespace hive::core {
@@ -184,7 +185,22 @@ void check_events_and_meta(check_run& run) {
   check_next(table::signature, "next_signature", ~0ULL, 4);
 }
 
+/// The size of a charge follows from no other row, but its owner must exist, and the owners must add up.
+void count_signature_charges(check_run& run) {
+  run.tables.scan(table::counter, signature_charge_counter(0), [&](std::string_view name, std::string_view value) {
+    if (!name.starts_with(charged_owners_counter)) return false;
+    const auto charge = static_cast<std::int64_t>(read_u64(value, 0));
+    const std::string_view owner = name.substr(charged_owners_counter.size());
+    if (charge > 0 && (run.has(table::task_status, owner) || run.has(table::plan_status, owner))) {
+      run.counted[std::string{name}] = charge;
+      ++run.counted[std::string{charged_owners_counter}];
+    }
+    return true;
+  });
+}
+
 void check_counters(check_run& run) {
+  count_signature_charges(run);
   run.tables.scan(table::counter, "", [&](std::string_view name, std::string_view value) {
     const auto stored = static_cast<std::int64_t>(read_u64(value, 0));
     const auto entry = run.counted.find(name);

@@ -5,6 +5,7 @@
 #include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
+#include "core/admission/signature_budget.hpp"
 #include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/files/file_uses.hpp"
@@ -233,6 +234,7 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   if (!names_files(spec)) hold_spec_files(on, task_owner(id), spec);  // otherwise insert_spec() has done this
 
   v1::TaskStatus status = new_status(on, spec);
+  charge_new_task(on, plan.id, status);
   status.set_state(v1::TASK_STATE_BLOCKED);
   status.set_reason(v1::REASON_DEPENDENCIES);
   // `finally` steps wait for the end of all others, too.
@@ -292,6 +294,7 @@ bool create_parent(context& on, const plan_record& plan, task_id after) {
   const v1::TaskSpec& spec = plan.spec.staged_parent();
   insert_spec(on, id, spec);
   v1::TaskStatus status = new_status(on, spec);
+  charge_new_task(on, id, status);
   ask_for_limits(on, id, status, &spec);
   status.set_is_plan_parent(true);
   status.set_is_sub_plan(plan.spec.parent_step_id() != 0);

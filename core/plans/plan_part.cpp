@@ -6,6 +6,7 @@
 
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
+#include "core/admission/signature_budget.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_record.hpp"
 #include "core/validation/text_rules.hpp"
@@ -83,13 +84,16 @@ std::optional<error> check_step(const context& on, const arrival& to, std::uint3
   std::string canonical = signature_table::canonical(task);
   if (on.state.signatures.has_tasks(canonical)) return std::nullopt;
   names.new_signatures.insert(std::move(canonical));
-  if (on.state.signatures.in_use() + names.new_signatures.size() > limits.signatures_max) {
+  if (is_below_signatures_max(on, names.new_signatures.size())) return std::nullopt;
+  if (!on.has_level_21()) {
     return error{errc::resource_exhausted,
                  "there would be tasks of more than " + std::to_string(limits.signatures_max) +
                      " combinations of type, capabilities and worker selector",
                  path + "task"};
   }
-  return std::nullopt;
+  auto failure = check_signature_budget(on, asker_of_new(on, to.plan), names.new_signatures.size());
+  if (failure) failure->field = path + "task";
+  return failure;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "core/admission/signature_budget.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/arrays/item_retry.hpp"
 #include "core/calls/remembered_calls.hpp"
@@ -325,6 +326,7 @@ void erase_head(context& on, const plan_record& plan, bool is_purge) {
   if (!is_purge && plan.spec.has_staged_parent()) release_files(on, task_owner(plan.id));
   on.tables.erase(table::plan, plan_key(plan.id));
   on.tables.erase(table::plan_status, plan_key(plan.id));
+  release_signature_charge(on, plan.id);
 }
 
 }  // namespace

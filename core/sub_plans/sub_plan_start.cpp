@@ -195,6 +195,7 @@ result<void> start_or_retry(context& on, const plan_record& outer, task_id id, v
     return is_ok(retried.status()) ? result<void>{} : to_error(retried.status());
   }
   drop_sub_plan(on, status);
+  const creating_below below{on, id, status};
   const auto begun = begin_sub_plan(on, outer, id, spec, number, *std::move(document));
   if (!begun) return begun.failure();
   status.mutable_sub_plan()->set_plan_id(begun->value);

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/wording.hpp"
+#include "core/admission/signature_budget.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/journal/journal.hpp"
 #include "core/machine/rules.hpp"
@@ -114,20 +115,6 @@ std::optional<error> check_items(const context& on, const v1::TaskSpec& spec, co
                        reworded("an array cannot have a queue timeout", "items wait as long as they must"));
 }
 
-std::optional<error> check_signature(const context& on, const v1::TaskSpec& spec) {
-  const std::uint32_t count_max = on.state.limits.signatures_max;
-  if (on.state.signatures.in_use() < count_max) return std::nullopt;
-  if (on.state.signatures.has_tasks(signature_table::canonical(spec))) return std::nullopt;
-  return error{
-      errc::resource_exhausted,
-      reworded("the limit of " + std::to_string(count_max) +
-                   " different combinations of type, capabilities and worker selector has been reached; finished "
-                   "tasks count too, so purge the tasks or plans that use many combinations",
-               "there are tasks of " + std::to_string(count_max) +
-                   " different combinations of type, capabilities and worker selector already"),
-      "type"};
-}
-
 namespace {
 
 /// What the spec asks of a worker; counts one more task that does.
@@ -152,8 +139,10 @@ std::uint32_t add_signature(context& on, const v1::TaskSpec& spec) {
 }  // namespace
 
 std::optional<error> change_signature(context& on, v1::TaskStatus& status, const v1::TaskSpec& spec) {
-  if (auto failure = check_signature(on, spec)) return error{failure->code, failure->message, "requires"};
+  if (auto failure = check_changed_signature(on, status, spec))
+    return error{failure->code, failure->message, "requires"};
   const std::uint32_t signature = add_signature(on, spec);
+  if (needs_charge(on, signature)) charge_signature(on, asker_of_task(on, status));
   on.state.signatures.count_task(status.signature_id(), -1, on.state.counters);
   status.set_signature_id(signature);
   if (status.state() == v1::TASK_STATE_QUEUED && status.has_journal()) sign_for_queue(on, status);
@@ -207,6 +196,7 @@ std::int64_t total_since(const v1::TaskStatus& status) {
 v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, std::uint64_t content_hash,
                            const item_values* items, task_id after) {
   v1::TaskStatus status = new_status(on, spec);
+  charge_new_task(on, id, status);
   const key row = key{}.u64(id.value);
   insert_spec(on, id, spec);
   if (items != nullptr) {

@@ -3,6 +3,7 @@
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
+#include "core/admission/signature_budget.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/machine/rules.hpp"
 #include "core/plans/plan_record.hpp"
@@ -163,7 +164,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
     spec.clear_delay_ms();
   }
   if (has_other_queue) {
-    if (const auto failure = check_signature(on, spec)) return refuse(*failure);
+    if (const auto failure = check_changed_signature(on, *status, spec)) return refuse(*failure);
   }
   change_place(on, id, *status, spec, has_other_queue);
   change_spec(on, id, *status, spec);

@@ -8,6 +8,7 @@
 #include "core/admission/lingering.hpp"
 #include "core/admission/resource_classes.hpp"
 #include "core/admission/resource_offer.hpp"
+#include "core/admission/signature_budget.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/calls/remembered_calls.hpp"
 #include "core/children/children.hpp"
@@ -226,6 +227,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   if (const std::uint32_t untaken = status.journal().untaken_signals(); untaken != 0 && how.text.empty())
     set_reason_text(status, hive_text(on, "signals that it never took: " + std::to_string(untaken), "untaken"));
   forget_limits(on, status);
+  release_signature_charge(on, id);
   release_unique_key(on, id, status, v1::Unique::ACTIVE);
   if (status.has_cache() || status.is_array()) keep_outputs(on, id, status);
   const task_id successor{status.successor_task_id()};
@@ -437,6 +439,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   on.tables.erase(table::task_payload, row);
   on.tables.erase(table::task_status, row);
   on.state.signatures.count_task(status.signature_id(), -1, on.state.counters);
+  release_signature_charge(on, id);
 }
 
 }  // namespace hive::core

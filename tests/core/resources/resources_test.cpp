@@ -140,6 +140,22 @@ TEST_CASE("without signatures to spare, an offer looks behind oversized tasks") 
   node.restart();
 }
 
+TEST_CASE("a task gets a narrower class although finished tasks have filled the signatures") {
+  core_limits limits;
+  limits.signatures_max = 200;
+  resource_fixture node{limits};
+  for (std::uint32_t i = 0; i < limits.signatures_max; ++i)
+    REQUIRE(is_ok(node.cancel(node.created(resource_fixture::spec("type-" + std::to_string(i)))).status()));
+  const auto worker = node.offering({{"memory", "1030"}});
+  const auto oversized = node.ask({{"memory", "1031"}});
+  const auto fitting = node.ask({{"memory", "1030"}});
+  const std::uint32_t shared_class = node.status(fitting).signature_id();
+  REQUIRE(node.status(oversized).signature_id() == shared_class);
+  CHECK(node.fill(worker) == resource_fixture::task_ids{fitting});
+  CHECK(node.status(oversized).signature_id() != shared_class);
+  node.restart();
+}
+
 TEST_CASE_METHOD(resource_fixture, "a request that has outgrown the workers starts over after a retry by hand") {
   const auto worker = offering({{"memory", "250"}});
   v1::TaskSpec made = asking({{"memory", "100 * attempt"}});
