@@ -33,7 +33,12 @@ v1::Outcome pause(context& on, plan_record& plan, const stored_text& message) {
 
 v1::Outcome unpause(context& on, plan_record& plan, const stored_text& message) {
   if (plan.status.state() == v1::PLAN_STATE_RUNNING) return accept_plan(plan, true);
-  if (plan.status.state() != v1::PLAN_STATE_PAUSED) return refuse_action(plan, "resumed");
+  if (plan.status.state() != v1::PLAN_STATE_PAUSED) {
+    if (!plan.status.is_paused()) return refuse_action(plan, "resumed");
+    plan.status.clear_is_paused();  // a sub-plan that would have been paused again at its retry
+    store_plan(on, plan);
+    return accept_plan(plan);
+  }
   set_plan_state(on, plan, v1::PLAN_STATE_RUNNING);
   set_reason_text(plan.status, {});
   emit_plan(on, "plan.resumed", plan, message.cut(on.state.limits.reason_text_bytes_max));
@@ -161,7 +166,8 @@ bool reopen_plan(context& on, plan_record& plan, v1::TaskStatus& parent, const s
   ask_for_limits(on, plan.id, parent, nullptr);
   const v1::Reason obstacle = find_plan_obstacle(on, parent);
   const bool runs = obstacle == v1::REASON_UNSPECIFIED;
-  set_plan_state(on, plan, runs ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_WAITING);
+  const v1::PlanState open_state = plan.status.is_paused() ? v1::PLAN_STATE_PAUSED : v1::PLAN_STATE_RUNNING;
+  set_plan_state(on, plan, runs ? open_state : v1::PLAN_STATE_WAITING);
   plan.status.set_retries_items_only(has_completed);
   // A completed plan keeps its early end, because the steps that this skipped do not run.
   if (!has_completed || plan.status.early_end() == v1::PLAN_END_UNSPECIFIED) {
@@ -208,6 +214,7 @@ void begin_canceling(context& on, plan_record& plan, v1::Reason reason, const st
     leave_plan_line(on, plan.id);
   }
   set_plan_state(on, plan, v1::PLAN_STATE_CANCELING);
+  if (reason == v1::REASON_CANCELED_BY_CLIENT) plan.status.clear_is_paused();
   plan.status.set_reason(reason);
   set_reason_text(plan.status, text.cut(on.state.limits.reason_text_bytes_max));
   emit_plan(on, "plan.canceling", plan, reason_text_of(plan.status));

@@ -58,7 +58,7 @@ void for_each_waiting_plan(const machine_state& state, const table_reader& table
 
 void begin(context& on, plan_record& plan, v1::TaskStatus& parent) {
   adopt_parent(on, plan.id, parent);
-  set_plan_state(on, plan, v1::PLAN_STATE_RUNNING);
+  set_plan_state(on, plan, plan.status.is_paused() ? v1::PLAN_STATE_PAUSED : v1::PLAN_STATE_RUNNING);
   if (!plan.status.retries_items_only()) plan.status.clear_early_end();
   emit_plan(on, "plan.started", plan);
   // Of one that is run again what did not end well is set back first.

@@ -64,13 +64,17 @@ v1::Outcome accept_plan(const plan_record& plan, bool is_replay) {
 void set_plan_state(context& on, plan_record& plan, v1::PlanState to) {
   tell_sub_plans(on, plan);
   if (plan.status.state() == to) return;
+  // A sub-plan that fails while a client has it paused remembers that, because its step may retry it.
+  const bool keeps_pause = on.has_level_21() && plan.spec.parent_step_id() != 0 && plan.status.is_paused() &&
+                           !plan.status.is_paused_by_parent() && to != v1::PLAN_STATE_RUNNING &&
+                           to != v1::PLAN_STATE_COMPLETED;
   plan.status.clear_is_paused_by_parent();
   const auto is_counted = [](v1::PlanState state) {
     return state != v1::PLAN_STATE_STAGED && state != v1::PLAN_STATE_UNSPECIFIED;
   };
   if (is_counted(plan.status.state())) count_plan(on, plan.status.state(), -1);
   plan.status.set_state(to);
-  plan.status.set_is_paused(to == v1::PLAN_STATE_PAUSED);
+  plan.status.set_is_paused(to == v1::PLAN_STATE_PAUSED || keeps_pause);
   if (is_counted(to)) count_plan(on, to, 1);
 }
 

@@ -132,6 +132,74 @@ TEST_CASE("a sub-plan that is paused after the plan above stays paused when that
   CHECK(hive.run() == step_paths{"child/a"});
 }
 
+namespace {
+
+/// A client has paused a sub-plan while its first step runs. The sub-plan's step has a second attempt.
+struct paused_sub_plan : nested_plans {
+  explicit paused_sub_plan(std::uint32_t level = level_21, const std::string& of_step = {}) : nested_plans{{}, level} {
+    files["child.yaml"] = "defaults: {type: t, retry: {max_attempts: 1}}\nsteps: [{name: a}, {name: b, needs: a}]";
+    submit("steps: [{name: child, plan: child.yaml, retry: {max_attempts: 2, backoff: 1s}, " + of_step + "}]");
+    child = child_of("child");
+    REQUIRE(take() == step_paths{"child/a"});
+    REQUIRE(is_ok(control_other(child, v1::ControlPlan::ACTION_PAUSE).status()));
+  }
+  void fail_first_step() {
+    failing = {"child/a"};
+    finish("child/a");
+    failing.clear();
+    tick_all();
+    REQUIRE(state_of(child) == v1::PLAN_STATE_FAILED);
+  }
+  void check_paused_until_resumed(const step_paths& left) {
+    CHECK(take().empty());
+    CHECK(at("child").attempt() == 2);
+    CHECK(state_of(child) == v1::PLAN_STATE_PAUSED);
+    CHECK(is_ok(control_other(child, v1::ControlPlan::ACTION_RESUME).status()));
+    CHECK(run() == left);
+    CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+  }
+  std::uint64_t child = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a sub-plan that fails while it is paused is still paused at its retry") {
+  const std::uint32_t level = GENERATE(level_20, level_21);
+  paused_sub_plan hive{level};
+  hive.fail_first_step();
+  hive.advance(2000);
+  if (level == level_21) {
+    hive.check_paused_until_resumed({"child/a", "child/b"});
+  } else {
+    CHECK(hive.run() == step_paths{"child/a", "child/b"});
+  }
+}
+
+TEST_CASE("a sub-plan that times out while it is paused is still paused at its retry") {
+  paused_sub_plan hive{level_21, "timeouts: {run: 10s}"};
+  hive.finish("child/a");
+  hive.advance(10'000);
+  hive.advance(2000);
+  hive.check_paused_until_resumed({"child/b"});
+}
+
+TEST_CASE("a paused sub-plan that has failed can be resumed before its retry") {
+  paused_sub_plan hive;
+  hive.fail_first_step();
+  CHECK(is_ok(hive.control_other(hive.child, v1::ControlPlan::ACTION_RESUME).status()));
+  hive.advance(2000);
+  CHECK(hive.run() == step_paths{"child/a", "child/b"});
+}
+
+TEST_CASE("a cancel ends the pause of a sub-plan") {
+  paused_sub_plan hive;
+  hive.finish("child/a");
+  hive.cancel();
+  hive.tick_all();
+  hive.retry();
+  CHECK(hive.run() == step_paths{"child/b"});
+}
+
 TEST_CASE_METHOD(guarded_sub_plan, "a sub-plan is canceled, retried and purged only through its step") {
   start();
   ids["parent"] = child_of("child");
