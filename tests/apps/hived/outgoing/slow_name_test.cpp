@@ -73,7 +73,9 @@ TEST_CASE("a slow name lookup does not delay an aborted call to S3") {
   auto read = std::async(std::launch::async, [&store] { return store->get("name"); });
   CHECK(wait_for_lookup([] { return slow_lookups_begun == 1; }));
   store->abort_calls();
-  CHECK(read.get().failure().code == hive::errc::unavailable);
+  const auto aborted = read.get();
+  CHECK(aborted.failure().code == hive::errc::unavailable);
+  CHECK_THAT(aborted.failure().message, Catch::Contains("aborted"));  // and not timed out
   CHECK(slow_lookups_ended == 0);
   may_slow_lookups_end = true;
   CHECK(wait_for_lookup([] { return slow_lookups_ended == slow_lookups_begun; }));
