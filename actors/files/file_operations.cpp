@@ -35,6 +35,11 @@ error not_announced(const std::string& hash) {
 }
 
 error over_limit(const service_context& context, std::uint64_t bytes) {
+  if (bytes > context.file_bytes_max)
+    return {errc::resource_exhausted,
+            "the upload needs " + std::to_string(bytes) + " bytes, but the whole store holds only " +
+                std::to_string(context.file_bytes_max) + "; raise files.bytes_max, or store less",
+            {}};
   return {errc::resource_exhausted,
           "the upload needs " + std::to_string(bytes) + " bytes, and " +
               std::to_string(core::read_file_ledger(*context.store->read()).totals().bytes()) + " of " +

@@ -126,7 +126,8 @@ def make_many_files(path):
 def test_a_refused_upload_takes_no_space(tmp_path, make, bytes_max):
     make(tmp_path / "large")
     with Server(environment={"HIVE_FILES_BYTES_MAX": str(bytes_max)}) as node, Rig([node], tmp_path) as rig:
-        assert "raise files.bytes_max" in rig.try_ctl("file", "put", "large").stderr
+        refusal = rig.try_ctl("file", "put", "large").stderr
+        assert f"the whole store holds only {bytes_max}; raise files.bytes_max" in refusal
         with pytest.raises(ResourceExhaustedError), Transfer(node.client.settings) as transfer:
             transfer.put(tmp_path / "large")
         assert rig.totals().get("bytes", 0) == 0
