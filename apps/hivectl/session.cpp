@@ -122,7 +122,7 @@ int fail(const session& from, const error& failure) {
   if (failure.field.starts_with("client.tls_"))
     return fail(failure,
                 "check the certificates with hivectl tls show; to issue new ones, see docs/operate/security.md");
-  if (failure.field.starts_with("client.")) return fail(failure, std::string{});
+  if (failure.field.starts_with("client.") || failure.field == "files.store") return fail(failure, std::string{});
   if (failure.code == errc::resource_exhausted && failure.field == "storage")
     return fail(failure, "free some disk space, or purge finished tasks: hivectl task purge --finished-before 1d");
   if (failure.field == "quota") return fail(failure, "remove one that is no longer needed, or raise the maximum");

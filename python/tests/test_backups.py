@@ -118,6 +118,14 @@ def test_a_rerun_does_not_reuse_an_output_that_a_backup_has_found_lost(rig):
     assert rig.runs() == ["make"]
 
 
+def test_a_backup_without_its_store_does_not_blame_the_connection(rig):
+    put_files(rig)
+    shutil.rmtree(rig.store)
+    refusal = rig.try_ctl("backup", "copy", "--with-files").stderr
+    assert "the file store is unavailable" in refusal
+    assert "is hived running" not in refusal
+
+
 def test_a_damaged_piece_in_a_backup_leaves_the_folder_unchanged(rig, tmp_path):
     put_files(rig)
     rig.ctl("backup", "copy", "--with-files")

@@ -16,9 +16,8 @@ inline void on_connected(CLI::App& command, session& context, std::function<resu
       const result<int> status = run(*connection);
       if (status) return *status;
       const error& failure = status.failure();
-      // The usual advice is about the node, not about a local file or the store.
-      const bool says_it_all =
-          failure.field == "path" || failure.field == "files.store" || failure.code == errc::data_loss;
+      // The usual advice is about the node, not about a local file or its content.
+      const bool says_it_all = failure.field == "path" || failure.code == errc::data_loss;
       return says_it_all ? fail(failure, {}) : fail(context, failure);
     };
   });
