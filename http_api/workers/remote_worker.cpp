@@ -175,12 +175,32 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
     if (task.assignment.session() != session_) lost.insert(id);
   }
   for (const auto& task : reply->kept()) lost.erase({task.task_id(), task.attempt()});
-  for (const key& id : lost) cancel(id);
+  for (const key& id : lost) {
+    held_task& task = held_.at(id);
+    task.is_lost = true;
+    return_repeated_lease(id, task);
+    cancel(id);
+  }
   if (const auto first = std::exchange(on_first_, nullptr)) {
     silence_->note_heard();
     first(reply);
   }
   serve_claim();
+}
+
+/// A node that was restored from a backup can lease an attempt with the same number as one that the worker has lost
+/// and is still stopping. Reports cannot tell the two apart, so the task goes back and gets the next number.
+void remote_worker::return_repeated_lease(const key& id, held_task& task) {
+  if (stage_ != stage::registered || !task.is_lost || !std::exchange(task.is_leased_again, false)) return;
+  v1::ReportTasksRequest request;
+  request.set_worker_id(worker_id_);
+  request.set_session(session_);
+  v1::TaskReport& returned = *request.add_reports();
+  returned.set_task_id(id.first);
+  returned.set_attempt(id.second);
+  returned.mutable_returned()->set_why("the worker still had an earlier run with this attempt number");
+  returned.mutable_returned()->set_is_untouched(true);
+  ask<v1::ReportTasksResponse>(&node_directory::dispatcher, std::move(request), [](const auto&) {});
 }
 
 void remote_worker::send_heartbeat() {
@@ -215,7 +235,11 @@ void remote_worker::on_push(caf::message& content) {
       // Of an older session: the node has queued it again. A newer one is that of a registration not answered yet.
       if (assignment.session() < session_) continue;
       const auto [at, is_new] = held_.try_emplace({assignment.task_id(), assignment.attempt()});
-      if (!is_new) continue;
+      if (!is_new) {
+        at->second.is_leased_again = true;
+        return_repeated_lease(at->first, at->second);
+        continue;
+      }
       add_trace_parent(assignment);
       at->second.assignment = std::move(assignment);
       fresh_.push_back(at->first);

@@ -73,7 +73,9 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
     bool is_delivered = false;
     silence_clock::hold::weak_type delivery;  // lasts while the response with this task is being written
     bool is_canceled = false;
-    steady_time told_at;  // of the cancel
+    bool is_lost = false;          // a registration has found that the node no longer leases it to this worker
+    bool is_leased_again = false;  // see return_repeated_lease
+    steady_time told_at;           // of the cancel
   };
   struct waiting_claim {
     work_callback done;
@@ -99,6 +101,7 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   void set_draining(bool is_draining);
 
   void cancel(const key& id);
+  void return_repeated_lease(const key& id, held_task& task);
   void compare(const held_list& held);
   [[nodiscard]] work take_tasks(std::size_t tasks_max);
   [[nodiscard]] work take_work(std::size_t tasks_max);

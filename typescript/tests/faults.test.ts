@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
@@ -160,6 +160,33 @@ test("a worker says so when it has lost tasks while it was away", async () => {
   await node.restart();
   await stopped.opened;
   expect(warnings).toContainEqual(expect.stringContaining("has lost 1 of its tasks"));
+});
+
+test("a restored node does not get the result of a run that the worker has lost", async () => {
+  const node = await ownNode();
+  const [data, backup] = [join(node.folder, "data"), join(node.folder, "backup")];
+  const [started, stopped, released] = [gate(), gate(), gate()];
+  let runs = 0;
+  const stubborn = task("stubborn", async (_, ctx) => {
+    if (++runs > 1) return "new";
+    ctx.abortSignal.addEventListener("abort", () => stopped.open());
+    started.open();
+    await released.opened;
+    return "old";
+  });
+  const handle = await node.client.submit(stubborn);
+  await node.stop();
+  cpSync(data, backup, { recursive: true });
+  await node.restart();
+  await work([stubborn], { client: new Client({ url: node.url, token: "", logger }), slots: 2 });
+  await started.opened;
+  await node.kill();
+  rmSync(data, { recursive: true });
+  renameSync(backup, data);
+  await node.restart();
+  await stopped.opened;
+  released.open();
+  expect(await handle.result()).toBe("new");
 });
 
 /**

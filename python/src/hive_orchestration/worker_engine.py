@@ -12,12 +12,10 @@ import threading
 import time
 from concurrent.futures import Future
 from contextlib import ExitStack
-from typing import Any, Callable, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Set
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set
 
-from .blocking import Opened
 from .durable.link import Services
 from .errors import HiveError, InternalError, InvalidArgumentError
-from .exchange import Request
 from .forks import renew_in_children
 from .resources.held_shares import HeldShares
 from .tasks import TaskFunction
@@ -25,11 +23,11 @@ from .tracing import continuing_trace, has_opentelemetry
 from .worker_capture import capturing, capturing_all_threads, start_capture, stop_capture
 from .worker_hooks import Around, Hooks
 from .worker_options import WorkerOptions
-from .worker_outbox import Outbox, Report
+from .worker_outbox import Batch, Outbox, Report
 from .worker_processes import Processes
 from .worker_reports import name_of
 from .worker_run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
-from .worker_session import Registration, Session
+from .worker_session import Registration
 from .worker_slots import Slots
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -49,16 +47,6 @@ _UNHURRIED_SECONDS = min(365 * 86_400.0, threading.TIMEOUT_MAX / 2)  # for the t
 _UNCONNECTED_IDLE_SECONDS = 30.0  # a slow start or a failover must not look like a lack of work
 _NOT_OURS = ("failed_precondition", "not_found")  # another worker has the task, or it has ended
 _RESULT_REFUSED = ("invalid_argument", "resource_exhausted")
-
-
-class _Batch(NamedTuple):
-    """Reports in one request. ``sent``: its connection, if it is already on its way."""
-
-    reports: List[Report]
-    session: Session
-    request: Request
-    made_at: float
-    sent: Optional[Opened] = None
 
 
 class Engine:
@@ -92,8 +80,8 @@ class Engine:
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._released: Set[str] = set()  # what has left _held since the current claim was sent
         self._sending = threading.Lock()  # one batch of reports at a time, so that they stay in order
-        self._unanswered: Optional[_Batch] = None  # left by an event loop for the next thread that sends
-        self._registration = Registration(settings, spec, lambda: list(self._held))
+        self._unanswered: Optional[Batch] = None  # left by an event loop for the next thread that sends
+        self._registration = Registration(settings, spec, lambda: list(self._held), self._stop_lost)
         self._stops_at: Optional[float] = None  # once it ends: when what still runs is canceled
         self._last_resort: Optional[threading.Timer] = None  # ends it where no node can be reached
         self._busy_at = time.monotonic()
@@ -245,6 +233,12 @@ class Engine:
             if not has_news and time.monotonic() - asked_at < _NO_NEWS_SECONDS:
                 self.done.wait(_NO_NEWS_SECONDS)  # the node repeats what is known here
 
+    def _stop_lost(self, kept: Set[str]) -> None:
+        for run in list(self._held.values()):
+            if run.name not in kept and not run.has_ended:
+                run.is_lost = True
+                self._slots.stop(run, CANCELED)
+
     def _log_start(self, url: str) -> None:
         unit = "processes" if self._options.processes else "slots"
         types = ",".join(sorted(self._functions))
@@ -302,6 +296,8 @@ class Engine:
     def _ended(self, run: Run, report: bytes, is_idle: bool = False) -> None:
         """On the thread that ran it. ``is_idle``: that thread's slot has no next task."""
         run.has_ended = True
+        if run.is_lost:  # a restored node can lease the same attempt number again, and must not get this outcome
+            report = run.report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
         self._outbox.put_quietly(Report(run, "end", report))
         if is_idle:
             self._send_here(lambda: self._send_reports(keep=1))
@@ -403,7 +399,7 @@ class Engine:
         for run in runs:
             self._ended(run, run.report("returned", {"why": why, "is_untouched": True}))
 
-    def _take_batch(self, wait: float) -> Optional[_Batch]:
+    def _take_batch(self, wait: float) -> Optional[Batch]:
         """The next request, if there are reports, and a session within ``wait`` seconds."""
         reports = self._outbox.take_batch()
         if not reports:
@@ -417,7 +413,7 @@ class Engine:
             reports = [report._replace(text=report.run.without_details(report.text)) for report in reports]
         prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
         request = session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
-        return _Batch(reports, session, request, time.monotonic())
+        return Batch(reports, session, request, time.monotonic())
 
     def _send_reports(self, keep: int = 0) -> None:
         batch, self._unanswered = self._unanswered or self._take_batch(_LOOK_SECONDS), None
@@ -434,7 +430,7 @@ class Engine:
         else:
             self._unanswered = batch._replace(sent=sent)
 
-    def _exchange(self, batch: _Batch, keep: int, *, may_pause: bool) -> None:
+    def _exchange(self, batch: Batch, keep: int, *, may_pause: bool) -> None:
         reports, session = batch.reports, batch.session
         try:
             answer = session.report(batch.request, batch.sent)

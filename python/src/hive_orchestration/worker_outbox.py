@@ -9,8 +9,11 @@ from collections import deque
 from concurrent.futures import Future
 from typing import Any, Deque, Dict, List, NamedTuple, Optional
 
+from .blocking import Opened
 from .errors import UnavailableError
+from .exchange import Request
 from .worker_run import Run
+from .worker_session import Session
 
 _BATCH_MAX = 1000
 _ASKS_MAX = 200  # each can create a child, and the node serves nobody else while it applies a batch
@@ -27,6 +30,16 @@ class Report(NamedTuple):
     kind: str
     text: bytes
     answer: Optional[Future[Dict[str, Any]]] = None
+
+
+class Batch(NamedTuple):
+    """Reports in one request. ``sent``: its connection, if it is already on its way."""
+
+    reports: List[Report]
+    session: Session
+    request: Request
+    made_at: float
+    sent: Optional[Opened] = None
 
 
 class Outbox:

@@ -62,6 +62,7 @@ class Run(Context):
         "function",
         "has_ended",
         "has_grant",
+        "is_lost",
         "is_overdue",
         "name",
         "note_cancel",
@@ -91,6 +92,8 @@ class Run(Context):
         self.has_grant = "grant" in assignment
         self.stop_reason = ""
         """Why the task was asked to stop; empty if it was not. Unlike is_canceled, reading it has no effect."""
+        self.is_lost = False
+        """Whether a new session of the worker has not kept it."""
         self.is_overdue = False
         """Whether the worker has dealt with its failure to stop."""
         self.task: Optional[asyncio.Task[Any]] = None

@@ -9,7 +9,7 @@ import math
 import threading
 import time
 from contextlib import suppress
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence
+from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set
 
 from .blocking import BlockingConnections, Opened
 from .context import Context
@@ -26,6 +26,7 @@ from .errors import (
 from .exchange import API, Reply, Request, Steps, encode, get, in_path, once
 from .retries import Nodes, NotReachedError
 from .settings import Settings
+from .worker_reports import name_of
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -46,6 +47,8 @@ class Session:
         self.url = url
         self._path = f"{API}/sessions/{in_path(answer['session_id'], 'session_id')}"
         self.grace: float = answer["grace_ms"] / 1000
+        self.kept = {name_of(attempt) for attempt in answer.get("kept", ())}
+        """The runs from earlier sessions that the node still leases to this worker."""
         self._silent_since: Optional[float] = None
         self.heard_at = -math.inf
         """When the last reports that the node has answered were sent."""
@@ -112,9 +115,16 @@ class Session:
 
 
 class Registration:
-    """The session that a worker has now. One thread opens it, others use it. ``held`` names what the worker has."""
+    """The session that a worker has now. One thread opens it, others use it. ``held`` names what the worker has.
+    ``on_opened`` gets the names that a new session has kept, before anything is reported in it."""
 
-    def __init__(self, settings: Settings, spec: Mapping[str, Any], held: Callable[[], Sequence[str]]) -> None:
+    def __init__(
+        self,
+        settings: Settings,
+        spec: Mapping[str, Any],
+        held: Callable[[], Sequence[str]],
+        on_opened: Callable[[Set[str]], None],
+    ) -> None:
         self._settings = settings
         self._nodes = Nodes(settings.urls)
         self._connections = BlockingConnections(settings, self._nodes)
@@ -126,6 +136,7 @@ class Registration:
         """Whether the worker knows another node to move to."""
         self._patience = _GRACE_SECONDS / 4  # how long a node may take to answer before the worker moves
         self._held = held
+        self._on_opened = on_opened
         self._changed = threading.Condition()
         self._session: Optional[Session] = None
         self.is_closed = False
@@ -140,6 +151,7 @@ class Registration:
         if session is not None:
             return session
         session = self._open()
+        self._on_opened(session.kept)
         with self._changed:
             if not self.is_closed:
                 self._session = session

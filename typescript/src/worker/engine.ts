@@ -27,6 +27,7 @@ const START_MS = 5; // of a task that ends sooner, only the end is reported
 const OVERTIME_MS = 1000; // the node ends a task whose time is over; so does the worker, if it cannot hear the node
 const STOP_MS = 5000; // for handlers to stop after the drain timeout
 const IDLE_WITHOUT_SESSION_MS = 30_000;
+const LOST: Body = { returned: { why: "the worker had lost this attempt", is_workers_cause: true } };
 
 export interface EngineOptions {
   connection: Connection;
@@ -61,6 +62,8 @@ export class Engine implements Services {
   readonly #held = new Map<string, Attempt>();
   /** The attempts that have left `#held` since the open claim was sent. That claim may deliver them again. */
   readonly #released = new Set<string>();
+  /** Attempts that were lost before they ended. A restored node can lease their numbers again, to run them anew. */
+  readonly #abandoned = new WeakSet<Attempt>();
   readonly #begun = new Queue<Attempt>();
   readonly #startedAt = performance.now();
   #busyAt = this.#startedAt;
@@ -174,6 +177,10 @@ export class Engine implements Services {
     for (const attempt of lost) attempt.isLost = attempt.phase === "ended";
     const unfinished = lost.filter(({ phase }) => phase !== "ended");
     this.#warnOfLoss(unfinished.length, "tasks");
+    for (const attempt of unfinished) {
+      this.#abandoned.add(attempt);
+      attempt.stop("canceled");
+    }
     this.#heedCancels(unfinished.map(({ name }) => name));
     this.#busyAt = performance.now();
     this.#opened.ring();
@@ -283,7 +290,8 @@ export class Engine implements Services {
     this.#end(attempt, { returned: { why, is_untouched: true } });
   }
 
-  #end(attempt: Attempt, body: Body, isLastResort = false): void {
+  #end(attempt: Attempt, outcome: Body, isLastResort = false): void {
+    const body: Body = this.#abandoned.has(attempt) ? LOST : outcome;
     attempt.phase = "ended";
     if (body.failed) {
       const { task_id, attempt: number } = attempt.assignment;
