@@ -6,6 +6,7 @@
 #include "actors/front/front_actor.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/history.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive {
@@ -121,7 +122,7 @@ bool purger_state::is_erasing() const {
 std::uint64_t purger_state::purgeable_events_end(const core::table_reader& tables, std::int64_t unix_ms) const {
   if (context->rules_level < core::level_20) return 0;  // older members do not know the command
   const core::event_span kept = core::events_since(tables, unix_ms);
-  const std::uint64_t end = std::min(kept.first, kept.end - std::min(kept.end, events_min));
+  const std::uint64_t end = std::min(kept.first, core::event_numbering{tables}.before(kept.end, events_min));
   return current == stage::all_events ? end : std::min(end, core::first_undelivered_event(tables));
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/checker/check_run.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/records/event_rows.hpp"
 #include "core/records/retention_rows.hpp"
 #include "core/records/signature_charges.hpp"
@@ -152,6 +153,7 @@ void check_events_and_meta(check_run& run) {
     const auto value = run.tables.get(table::meta, name);
     return value ? read_u64(*value, 0) : 0;
   };
+  const event_numbering numbers{run.tables};
   std::uint64_t expected = 0;
   scan_events(run.tables, 0, [&](const v1::Event& event) {
     const auto seq = event.seq();
@@ -163,7 +165,7 @@ void check_events_and_meta(check_run& run) {
       run.violate("the first event is " + std::to_string(seq) + ", but meta first_event says " +
                   std::to_string(meta("first_event")));
     }
-    expected = seq + 1;
+    expected = numbers.after(seq, 1);
     return !run.is_full();
   });
   if (expected != 0 && meta("next_event") != expected) {

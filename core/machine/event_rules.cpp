@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "core/machine/rules.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/records/event_rows.hpp"
 #include "core/time/event_purge.hpp"
 #include "core/validation/text_rules.hpp"
@@ -89,15 +90,16 @@ void on_event_retention(context& on, bool is_extra) {
   const core_limits& limits = on.state.limits;
   const meta_values& meta = on.state.meta;
   const std::uint64_t batch = std::uint64_t{limits.purge_batch_max} * (on.has_level_19() ? events_per_purged_task : 1);
-  const std::uint64_t batch_end = meta.first_event + batch;
-  const std::uint64_t excess_end = meta.next_event - std::min<std::uint64_t>(meta.next_event, limits.events_max);
+  const event_numbering numbers{on.tables};
+  const std::uint64_t batch_end = numbers.after(meta.first_event, batch);
+  const std::uint64_t excess_end = numbers.before(meta.next_event, limits.events_max);
   std::uint64_t kept_from = std::clamp(excess_end, meta.first_event, batch_end);
   // The extra timer never empties the table: the hourly one, which is armed as well, would not know.
   if (!is_extra) {
     scan_events(on.tables, kept_from, [&](const v1::Event& event) {
       if (kept_from == batch_end || purge_due(on, event.time_unix_ms(), limits.event_retention_ms) > on.now)
         return false;
-      kept_from = event.seq() + 1;
+      kept_from = numbers.after(event.seq(), 1);
       return true;
     });
   }

@@ -18,6 +18,7 @@ void event_writer::load(const table_reader& tables) {
     open_first_ = read_u64(at, 0);
     const bool fits = scan_event_row(open_first_, row, 0, [&](v1::Event& event) {
       split_.assign(event);
+      open_end_ = event.seq() + 1;
       return open_.add(split_);
     });
     if (!fits) open_.clear();
@@ -27,12 +28,13 @@ void event_writer::load(const table_reader& tables) {
 
 void event_writer::add(v1::Event& event, table_transaction& tables) {
   split_.assign(event);
-  if (open_.bytes().empty() || !open_.add(split_)) {
+  if (open_.bytes().empty() || event.seq() != open_end_ || !open_.add(split_)) {
     flush(tables);
     open_.clear();
     open_first_ = event.seq();
     open_.add(split_);
   }
+  open_end_ = event.seq() + 1;
   has_changes_ = true;
 }
 

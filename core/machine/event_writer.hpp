@@ -34,6 +34,7 @@ class event_writer {
 
   event_row open_;
   std::uint64_t open_first_ = 0;  // the number of its first event
+  std::uint64_t open_end_ = 0;    // the number after its last; an event with another one starts a new row
   bool has_changes_ = false;
   split_event split_;  // of the last add()
 };

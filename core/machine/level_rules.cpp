@@ -4,9 +4,23 @@
 #include "core/files/hold_sweep.hpp"
 #include "core/machine/rules.hpp"
 #include "core/machine/rules_level.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/recovery/failed_rules.hpp"
 
 namespace hive::core {
+namespace {
+
+void apply_pending_event_skip(context& on) {
+  const std::uint64_t next = pending_event_skip(on.tables);
+  if (next == 0) return;
+  meta_values& meta = on.state.meta;
+  const event_span log = skip_event_numbers(on.tables, {meta.first_event, meta.next_event}, next);
+  meta.first_event = log.first;
+  meta.next_event = log.end;
+  on.tables.erase(table::meta, pending_event_skip_key);
+}
+
+}  // namespace
 
 void check_level(std::uint64_t level) {
   if (level != rules_level_min && level < level_19) {
@@ -30,7 +44,10 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
   const bool had_level_20 = on.has_level_20();
   const bool had_level_21 = on.has_level_21();
   on.state.meta.rules_level = command.level();
-  if (!had_level_21 && on.has_level_21()) start_hold_sweep(on);
+  if (!had_level_21 && on.has_level_21()) {
+    apply_pending_event_skip(on);
+    start_hold_sweep(on);
+  }
   if (!had_level_20 && on.has_level_20()) raise_admission(on);
   for (auto& [id, worker] : on.state.workers) match_signatures(on.state, worker);  // what fits may follow other rules
   arm_failed_timers(on);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/machine/rules.hpp"
+#include "core/time/event_purge.hpp"
 
 namespace hive::core {
 namespace {
@@ -108,9 +109,7 @@ v1::Outcome apply_set_limits(context& on, const v1::SetLimits& command) {
     on.tables.put(table::meta, key_of(row), key{}.u64(static_cast<std::uint64_t>(row.get(limits))));
   on.state.limits = limits;
   on.state.are_limits_stored = true;
-  const meta_values& meta = on.state.meta;
-  if (on.has_level_19() && meta.next_event - meta.first_event > limits.events_max)
-    arm_timer(on, on.now, timer_kind::event_retention, 1);
+  if (on.has_level_19() && has_excess_events(on)) arm_timer(on, on.now, timer_kind::event_retention, 1);
   return {};
 }
 

@@ -14,6 +14,7 @@
 #include "core/machine/event_writer.hpp"
 #include "core/machine/row_caches.hpp"
 #include "core/machine/rules.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/recovery/failed_rules.hpp"
 #include "core/tables/noted_transaction.hpp"
 #include "core/time/timer_lanes.hpp"
@@ -87,7 +88,11 @@ struct machine::state : machine_state {
   /// Makes table::event follow a command that has succeeded. `before`: the numbers as they were before it.
   void store_events(const meta_values& before, effects& out, table_transaction& tables, content_hash* digest) {
     if (meta.rules_level < level_20) return;
-    events.append(std::span{out.events}.last(meta.next_event - before.next_event), tables, digest);
+    // Only a raise of the level can skip numbers.
+    const std::uint64_t count = meta.rules_level == before.rules_level
+                                    ? meta.next_event - before.next_event
+                                    : event_numbering{tables}.count(before.next_event, meta.next_event);
+    events.append(std::span{out.events}.last(count), tables, digest);
     if (meta.first_event == before.first_event) return;
     events.erase_before(meta.first_event, tables);
     if (digest != nullptr) digest->add(meta.first_event);

@@ -10,6 +10,7 @@
 #include "core/records/serialize.hpp"
 #include "core/records/spec_rows.hpp"
 #include "core/tasks/annotations.hpp"
+#include "core/time/event_purge.hpp"
 #include "core/time/retention.hpp"
 
 namespace hive::core {
@@ -199,7 +200,7 @@ event_seq seal_newest_event(context& on) {
   }
   v1::Event& event = on.out.events.back();
   const event_seq seq{meta.next_event++};
-  if (seq.value % events_checked_every == 0 && meta.next_event - meta.first_event > on.state.limits.events_max) {
+  if (seq.value % events_checked_every == 0 && has_excess_events(on)) {
     arm_timer(on, on.now, timer_kind::event_retention, 1);
   }
   event.set_seq(seq.value);

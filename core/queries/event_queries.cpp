@@ -2,6 +2,7 @@
 
 #include "base/utf8.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/records/event_rows.hpp"
 #include "core/records/record_reader.hpp"
 
@@ -163,11 +164,12 @@ result<v1::ReadEventsResponse> read_events(const table_reader& tables, const v1:
   const auto next = tables.get(table::meta, "next_event");
   response.set_last_seq(next && read_u64(*next, 0) > 0 ? read_u64(*next, 0) - 1 : 0);
   const event_span stored = stored_events(tables);
-  if (stored.count() != 0) response.set_last_seq(stored.end - 1);
+  const event_numbering numbers{tables};
+  if (stored.count() != 0) response.set_last_seq(std::max(stored.end - 1, numbers.last_skipped()));
   const std::uint64_t first = stored.count() != 0 ? stored.first : response.last_seq() + 1;
   if (request.after_seq() >= response.last_seq()) return response;
   // 0 is no event that somebody has seen, but the start of what is kept.
-  if (request.after_seq() != 0 && request.after_seq() + 1 < first) {
+  if (request.after_seq() != 0 && numbers.count(request.after_seq() + 1, first) != 0) {
     return error{errc::failed_precondition,
                  "events after " + std::to_string(request.after_seq()) +
                      " have been purged; the first one available is " + std::to_string(first),
@@ -187,6 +189,8 @@ result<v1::ReadEventsResponse> read_events(const table_reader& tables, const v1:
     response.set_cursor(seq);
     return true;
   });
+  // A reader that has seen every event also moves past the numbers that a restore has skipped.
+  if (numbers.count(response.cursor() + 1, response.last_seq() + 1) == 0) response.set_cursor(response.last_seq());
   return response;
 }
 

@@ -7,6 +7,7 @@
 #include "base/utf8.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/records/event_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
@@ -156,6 +157,8 @@ v1::StatusResponse summarize(const table_reader& tables) {
     response.set_event_seq_first(events.first);
     response.set_event_seq_last(events.end - 1);
   }
+  // Subscribers may have a cursor among the numbers that a restore has skipped.
+  response.set_event_seq_last(std::max(response.event_seq_last(), event_numbering{tables}.last_skipped()));
   return response;
 }
 

@@ -126,7 +126,8 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   const std::uint64_t event = on.state.meta.next_event;  // of this change: no other one has it
   schedule.set_revision(std::to_string(event));
   if (!known) {
-    schedule.set_id(make_id(on.state.shard, event));
+    // After a restore, event numbers can have more bits than an id's sequence.
+    schedule.set_id(make_id(on.state.shard, event % (1ULL << id_sequence_bits)));
     schedule.mutable_status()->set_created_unix_ms(on.now);
     schedule.mutable_status()->set_created_by(std::string{on.by});
     on.tables.put(table::schedule_name, key{}.bytes(name), key{}.u64(schedule.id()));

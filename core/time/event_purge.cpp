@@ -3,10 +3,18 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "core/records/event_numbering.hpp"
+
 namespace hive::core {
 
+bool has_excess_events(const context& on) {
+  const meta_values& meta = on.state.meta;
+  return event_numbering{on.tables}.count(meta.first_event, meta.next_event) > on.state.limits.events_max;
+}
+
 void purge_events_before(context& on, std::uint64_t first_kept) {
-  for (std::uint64_t& first = on.state.meta.first_event; first < first_kept; ++first) {
+  const event_numbering numbers{on.tables};
+  for (std::uint64_t& first = on.state.meta.first_event; first < first_kept; first = numbers.after(first, 1)) {
     if (on.has_level_20()) {
       on.state.undo.count_row();  // the event_writer erases it when the command has succeeded
     } else {
@@ -21,9 +29,11 @@ v1::Outcome apply_purge_events(context& on, const v1::PurgeEvents& command) {
   const meta_values& meta = on.state.meta;
   const std::uint64_t batch = events_per_task * on.state.limits.purge_batch_max;
   // The retention timer is armed exactly while the table has rows, so one event must stay.
-  const std::uint64_t end = std::min({command.before_seq(), meta.next_event - 1, meta.first_event + batch});
+  const event_numbering numbers{on.tables};
+  const std::uint64_t end =
+      std::min({command.before_seq(), numbers.before(meta.next_event, 1), numbers.after(meta.first_event, batch)});
   v1::Outcome outcome;
-  outcome.set_count(static_cast<std::uint32_t>(end - std::min(end, meta.first_event)));
+  outcome.set_count(static_cast<std::uint32_t>(numbers.count(meta.first_event, end)));
   purge_events_before(on, end);
   return outcome;
 }

@@ -7,6 +7,7 @@
 
 #include "base/wording.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/event_numbering.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/webhooks/webhook_url.hpp"
 
@@ -88,7 +89,7 @@ std::uint32_t refusals_in_a_row(const v1::Webhook& webhook) {
 void give_up(const context& on, v1::Webhook& webhook, const v1::WebhookPost& post, std::uint64_t cursor) {
   append(*webhook.mutable_given_up(), post);
   // Nobody can tell any more which of the purged events the filter would have let through.
-  const std::uint64_t purged = post.last_seq() < post.first_seq() ? 0 : post.last_seq() - post.first_seq() + 1;
+  const std::uint64_t purged = event_numbering{on.tables}.count(post.first_seq(), post.last_seq() + 1);
   if (on.has_level_20())
     webhook.set_events_given_up(webhook.events_given_up() + (post.events() != 0 ? post.events() : purged));
   webhook.set_cursor(cursor);

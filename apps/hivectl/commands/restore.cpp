@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -19,6 +20,7 @@
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
+#include "core/machine/restored_sequences.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/backup_pieces.hpp"
 #include "core/queries/restore_hold.hpp"
@@ -273,6 +275,12 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, cons
       ledger.clear_mark();
       const auto change = (*store)->write();
       change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
+      done = change->commit();
+    }
+    if (done) {
+      const auto now = std::chrono::system_clock::now().time_since_epoch();
+      const auto change = (*store)->write();
+      core::skip_used_sequences(*change, std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
       done = change->commit();
     }
     if (done) done = apply_to(**store, restore_commands(*facts, mark, is_paused), *facts);

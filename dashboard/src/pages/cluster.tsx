@@ -2,7 +2,7 @@ import { cluster, status } from "../api/live";
 import type { Member } from "../api/types";
 import { Facts, Missing, Page } from "../parts/page";
 import { State } from "../parts/state";
-import { Table, type Column } from "../parts/table";
+import { type Column, Table } from "../parts/table";
 import { bytes, count, duration, words } from "../parts/text";
 
 const columns: Column<Member>[] = [
@@ -53,7 +53,7 @@ export function ClusterPage() {
           ["Uptime", duration(told.uptime_ms)],
           ["Data directory", <code>{told.data_dir}</code>],
           ["Storage", `${bytes(told.storage_used_bytes)} of ${bytes(told.storage_map_bytes)}${told.is_storage_full ? " (full: new work is rejected)" : ""}`],
-          ["Total events", count(told.event_seq_last)],
+          ["Last event number", count(told.event_seq_last)],
           ["Raft log", !isAlone && `${count(node.applied_index)} of ${count(node.log_last)} entries applied, term ${node.term}`],
         ]}
       />

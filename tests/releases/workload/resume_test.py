@@ -7,7 +7,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from hive_orchestration.testing import find_program
+from hive_orchestration import EventBus, TaskEvent
+from hive_orchestration.testing import Server, find_program
 from scene import CHECKOUT, STEP_RECORD, running_scene, wait_until
 
 RELEASES = Path(__file__).parents[1]
@@ -146,3 +147,15 @@ def test_a_backup_that_is_restored_paused_continues_once_it_is_released(release,
         assert scene.result(work["gated"]) == "kept"
         scene.run("debug", "check")
         scene.run("file", "check")
+
+
+@pytest.mark.parametrize("release", WITH_JOURNALS)
+def test_a_subscriber_from_after_a_backup_continues_on_the_restored_node(release, tmp_path):
+    unpack(f"{release}-backup", tmp_path)
+    hivectl = Path(find_program()).with_name("hivectl")
+    subprocess.run([hivectl, "restore", "backup.mdb", "--data-dir", "restored"], cwd=tmp_path, check=True)
+    with Server(data_dir=tmp_path / "restored") as node:
+        bus = EventBus(node.client)
+        with bus.subscribe("my.*", after="e1000000") as subscription:
+            bus.publish(TaskEvent("some-task", "my.event"))
+            assert next(iter(subscription)).event_type == "my.event"

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <cstdint>
+
+#include "core/tables/table.hpp"
+
+namespace hive::core {
+
+/// Moves the sequences of task ids, worker ids and event numbers in a restored backup past those that outsiders may
+/// know from the original node, or from an earlier restore. Call it while no machine has these tables loaded.
+///
+/// Nothing tells how far those nodes got, so the new values follow from the time of the restore: they grow faster than
+/// a node uses numbers on average. Each restore therefore starts beyond all earlier ones, from whichever backup.
+void skip_used_sequences(table_transaction& tables, std::int64_t now_unix_ms);
+
+}  // namespace hive::core
