@@ -208,6 +208,7 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
       } else {
         if (level == core::level_20 && command.has_tick()) keep_files(made, *command.mutable_tick());
         name_quota(write.outcomes.emplace_back(execute(made, command, request.session_actor != nullptr)));
+        if (auto reclaim = reclaim_if_abandoned(made.tables, command)) execute(made, *reclaim);
       }
     }
     // A lack of room is no final answer: the same call may succeed in a moment.

@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "core/records/abandoned_rows.hpp"
+
 namespace hive {
 namespace {
 
@@ -61,6 +63,23 @@ void account_slots(credit_book& book, const v1::Command& command, const v1::Outc
     default:
       return;
   }
+}
+
+std::optional<v1::Command> reclaim_if_abandoned(const core::table_reader& tables, const v1::Command& command) {
+  const v1::TaskReport& report = command.report();
+  const worker_id worker{command.reporting_worker_id()};
+  if (!is_end(report) ||
+      !tables.get(core::table::meta, core::abandoned_key(worker, {report.task_id()}, report.attempt())))
+    return std::nullopt;
+  const auto record = core::views::read_record<v1::Worker>(tables, core::table::worker, core::key{}.u64(worker.value));
+  v1::Command reclaim;
+  v1::ReclaimLeases& body = *reclaim.mutable_reclaim_leases();
+  body.set_worker_id(worker.value);
+  body.set_session(record ? record->session() : 0);
+  v1::TaskAttempt& ended = *body.add_tasks();
+  ended.set_task_id(report.task_id());
+  ended.set_attempt(report.attempt());
+  return reclaim;
 }
 
 void update_sessions(session_table& sessions, const entry_result& entry) {

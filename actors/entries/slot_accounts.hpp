@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <span>
 
 #include "actors/context/session_table.hpp"
@@ -13,6 +14,10 @@ namespace hive {
 /// ended. `has_session`: a worker that it registers has a connection to this node.
 void account_slots(credit_book& book, const v1::Command& command, const v1::Outcome& outcome,
                    std::span<const core::freed_slot> freed, bool has_session);
+
+/// For a report that has been applied: if it ends an abandoned attempt, the command that releases its resources. The
+/// report cannot do that, because it is refused like any other that comes too late.
+std::optional<v1::Command> reclaim_if_abandoned(const core::table_reader& tables, const v1::Command& command);
 
 /// After the commit: whoever pushes to sessions finds those that the entry has opened, and slots as they are behind it.
 void update_sessions(session_table& sessions, const entry_result& entry);

@@ -14,6 +14,7 @@
 #include "actors/workers/registration.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/abandoned_rows.hpp"
 #include "core/tables/keys.hpp"
 #include "core/workers/attempts_max.hpp"
 
@@ -173,7 +174,8 @@ caf::result<v1::HeartbeatResponse> worker_registry_state::on_heartbeat(const v1:
 
 void worker_registry_state::reconcile(worker_id worker, live_worker& live, const v1::HeartbeatRequest& request,
                                       v1::HeartbeatResponse& response) {
-  const auto leases = leases_of(*context->store->read(), worker);
+  const auto tables = context->store->read();
+  const auto leases = leases_of(*tables, worker);
   std::set<lease> named;
   std::set<lease> working;
   for (const auto& task : request.running()) {
@@ -189,6 +191,9 @@ void worker_registry_state::reconcile(worker_id worker, live_worker& live, const
     std::set_difference(session->stopping.begin(), session->stopping.end(), working.begin(), working.end(),
                         std::inserter(missing, missing.end()));
   }
+  core::for_each_abandoned(*tables, core::abandoned_key(worker), [&](task_id id, const v1::TaskStatus& row) {
+    if (const lease one{id, {row.attempt()}}; !working.contains(one)) missing.insert(one);
+  });
   std::vector<v1::TaskAttempt> lost;
   std::map<lease, std::uint64_t> unnamed;
   for (const auto& one : missing) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/wording.hpp"
+#include "core/admission/abandoned_grants.hpp"
 #include "core/admission/fairness.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
@@ -375,6 +376,7 @@ void load_admission(machine_state& state, const table_reader& tables) {
     return true;
   });
   for_each_lingering(tables, count_held);
+  for (const auto& worker : state.workers) count_abandoned(state, tables, {worker.first});
   for_each_offering_array(tables, [&](const v1::Array& array, std::uint32_t items) {
     signatures.at(array.signature_id()).queue().surplus_items += surplus_of(items);
   });

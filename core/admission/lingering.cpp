@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/admission/abandoned_grants.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/records/lingering_rows.hpp"
@@ -42,7 +43,8 @@ bool linger(context& on, task_id id, const v1::TaskStatus& status, worker_id wor
   row.set_attempt(status.attempt());
   row.set_leased_unix_ms(status.leased_unix_ms());
   row.set_due_unix_ms(due_after(on.now, on.state.limits.cancel_grace_ms));
-  if (status.has_grant()) *row.mutable_grant() = status.grant();
+  abandon_grant(on, id, status, worker);
+  if (status.has_grant() && !on.has_level_21()) *row.mutable_grant() = status.grant();
   count_grant(on.state, row, 1, /*is_lease=*/false);
   put_message(on, table::meta, lingering_key(id, row.attempt()), row);
   on.state.signatures.count_task(row.signature_id(), 1, on.state.counters);  // keeps the signature's number
@@ -51,8 +53,10 @@ bool linger(context& on, task_id id, const v1::TaskStatus& status, worker_id wor
 }
 
 bool end_lingering(context& on, worker_id worker, task_id id, std::uint32_t attempt_number) {
-  return free_lingering(on, lingering_key(id, attempt_number),
-                        [worker](task_id, const v1::TaskStatus& row) { return row.worker_id() == worker.value; });
+  const auto is_of_worker = [worker](task_id, const v1::TaskStatus& row) { return row.worker_id() == worker.value; };
+  if (!free_lingering(on, lingering_key(id, attempt_number), is_of_worker)) return false;
+  release_abandoned(on, worker, id, attempt_number);
+  return true;
 }
 
 void end_lingering(context& on, worker_id worker, const google::protobuf::RepeatedPtrField<v1::TaskAttempt>& running) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/admission/abandoned_grants.hpp"
 #include "core/admission/resource_classes.hpp"
 #include "core/admission/worker_reservations.hpp"
 
@@ -52,7 +53,9 @@ resource_offer::resource_offer(context& on, const worker_entry& worker, const v1
 bool resource_offer::begin_prefetch() {
   const worker_entry& worker = room_.worker();
   if (room_.is_prefetching || room_.skips_requests || worker.reserved_signature != 0) return false;
-  room_.is_prefetching = worker.resources.lane_count() != 0 && worker.resources.followers() < prefetch_;
+  // A task that was prefetched for the lane of an abandoned attempt might never get its turn.
+  room_.is_prefetching = worker.resources.lane_count() != 0 && worker.resources.followers() < prefetch_ &&
+                         !has_abandoned(on_, {worker.record.id()});
   return room_.is_prefetching;
 }
 

@@ -9,7 +9,7 @@
 /// Internal to core: grants of a worker's resources, from rules level 20 on.
 ///
 /// A grant is part of its task's status. It holds resources while the task has a row in table::lease or its attempt
-/// lingers, so what is free follows from the tables.
+/// lingers or is abandoned, so what is free follows from the tables.
 ///
 /// A worker with `grants_max` runs such tasks beside its slots, each in a lane. When it has no room left, it can be
 /// sent further tasks with the same request for the same lanes, so prefetching does not overbook it.

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "core/checker/check_run.hpp"
+#include "core/records/abandoned_rows.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/lingering_rows.hpp"
 #include "core/records/signature_table.hpp"
@@ -130,6 +131,22 @@ void check_lingering(check_run& run) {
   });
 }
 
+void check_abandoned(check_run& run) {
+  for_each_abandoned(run.tables, abandoned_prefix, [&](task_id id, const v1::TaskStatus& row) {
+    const std::string subject = to_string(id) + ", abandoned attempt " + std::to_string(row.attempt());
+    run.expect(run.has(table::meta, abandoned_key({row.worker_id()}, id, row.attempt())) && row.has_grant(), subject,
+               "has no grant, or is stored under another worker or attempt");
+    run.expect(run.has_timer(row.due_unix_ms(), timer_kind::worker_retention, row.worker_id()), subject,
+               "has no timer");
+    const auto worker = read_record<v1::Worker>(run.tables, table::worker, key{}.u64(row.worker_id()));
+    run.expect(worker && worker->state() != v1::WORKER_STATE_GONE, subject,
+               "holds resources of a worker that has left");
+    const auto status = read_status(run.tables, id.value);
+    const bool has_lease = run.has(table::lease, key{}.u64(row.worker_id()).u64(id.value));
+    run.expect(!status || !has_lease || status->attempt() != row.attempt(), subject, "still has its lease");
+  });
+}
+
 void count_offered_items(check_run& run) {
   if (!has_level_20(run.tables)) return;
   run.for_each<v1::Array>(table::array, [&](std::string_view, const v1::Array& array) {
@@ -146,6 +163,7 @@ void check_limits(check_run& run) {
   check_loans(run);
   check_shares(run);
   check_lingering(run);
+  check_abandoned(run);
   count_offered_items(run);
   check_unique_keys(run);
   run.for_each<v1::LimitKey>(table::limit_key, [&](std::string_view row, const v1::LimitKey& state) {

@@ -6,6 +6,7 @@
 
 #include "base/duration.hpp"
 #include "core/explain/worker_fit.hpp"
+#include "core/records/abandoned_rows.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/views/worker_resources.hpp"
@@ -35,6 +36,15 @@ std::string describe_shortage(const resource_book& book, const std::vector<resou
   return parts.empty() ? "offers no resources" : views::join(parts);
 }
 
+/// ", and has not yet stopped task-0008000000001", or nothing.
+std::string describe_abandoned(const table_reader& tables, worker_id worker) {
+  std::vector<task_id> tasks;
+  for_each_abandoned(tables, abandoned_key(worker), [&](task_id id, const v1::TaskStatus&) { tasks.push_back(id); });
+  if (tasks.empty()) return {};
+  const std::string others = tasks.size() == 1 ? "" : " and " + std::to_string(tasks.size() - 1) + " more";
+  return ", and has not yet stopped " + to_string(tasks.front()) + others;
+}
+
 /// How far a worker that matches a task's other requirements is from starting it; the nearest first.
 enum class distance : std::uint8_t { none, slot, reserved, room, size, lifetime };
 
@@ -58,7 +68,8 @@ worker_verdict judge_worker(const table_reader& tables, const v1::Worker& worker
   if (!task.variants.empty()) {
     const resource_book book = views::read_resources(tables, worker);
     if (book.find_holdable(task.variants) == nullptr) return {distance::size, describe_shortage(book, task.variants)};
-    if (!book.has_room(task.variants)) return {distance::room, describe_shortage(book, task.variants)};
+    if (!book.has_room(task.variants))
+      return {distance::room, describe_shortage(book, task.variants) + describe_abandoned(tables, {worker.id()})};
     if (reserved_for != 0 && reserved_for != task.id.value)
       return {distance::reserved, "is reserved for " + to_string(task_id{reserved_for})};
     if (grants_max != 0 && book.lane_count() >= grants_max)

@@ -2,6 +2,7 @@
 #include <stdexcept>
 
 #include "base/wording.hpp"
+#include "core/admission/abandoned_grants.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
 #include "core/admission/key_state.hpp"
@@ -58,6 +59,12 @@ void count_lease(context& on, const v1::TaskStatus& status, std::int32_t delta) 
 
 std::int64_t run_time(const context& on, const v1::TaskStatus& status) {
   return status.started_unix_ms() == 0 ? 0 : on.now - status.started_unix_ms();
+}
+
+/// The lease is about to end, although the worker may still run the attempt.
+void abandon_attempt(context& on, task_id id, const v1::TaskStatus& status, v1::Reason reason) {
+  revoke(on, id, status, reason);
+  abandon_grant(on, id, status, {status.worker_id()});
 }
 
 }  // namespace
@@ -222,7 +229,7 @@ void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reas
 
 void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how) {
   const bool was_held = is_held(status.state());
-  if (how.is_revoked && was_held) revoke(on, id, status, how.reason);
+  if (how.is_revoked && was_held) abandon_attempt(on, id, status, how.reason);
   transition(on, id, status, how.state, how.reason, how.text);
   if (const std::uint32_t untaken = status.journal().untaken_signals(); untaken != 0 && how.text.empty())
     set_reason_text(status, hive_text(on, "signals that it never took: " + std::to_string(untaken), "untaken"));
@@ -361,7 +368,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
                            : backoff_ms(spec.retry(), on.state.limits, status.failures(), id, status.attempt());
     const std::int64_t due = due_after(on.now, delay_ms);
     if (status.failures() < attempts_of(spec.retry(), on.state.limits) && is_in_retry_time(on, status, due)) {
-      if (how.is_revoked) revoke(on, id, status, how.reason);
+      if (how.is_revoked) abandon_attempt(on, id, status, how.reason);
       const std::int64_t run_ms = run_time(on, status);
       transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_RETRY_BACKOFF, how.text);
       if (!status.past_attempts().empty()) status.mutable_past_attempts()->rbegin()->set_reason(how.reason);

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "core/records/abandoned_rows.hpp"
 #include "core/records/lingering_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
@@ -18,6 +19,9 @@ resource_book read_resources(const table_reader& tables, const v1::Worker& worke
   for_each_lingering(tables, [&](task_id, const v1::TaskStatus& row) {
     if (row.worker_id() == worker.id()) book.take(row.grant());
   });
+  if (worker.state() == v1::WORKER_STATE_LOST) return book;  // its grants count again if it returns
+  for_each_abandoned(tables, abandoned_key({worker.id()}),
+                     [&book](task_id, const v1::TaskStatus& row) { book.take(row.grant()); });
   return book;
 }
 

@@ -9,7 +9,7 @@
 
 namespace hive::core::views {
 
-/// The worker's pools, with the grants of its leases and of its lingering attempts.
+/// The worker's pools, with the grants of its leases and of its lingering and abandoned attempts.
 resource_book read_resources(const table_reader& tables, const v1::Worker& worker);
 
 /// The parts of a task's signature that serves_but_for_resources() reads.

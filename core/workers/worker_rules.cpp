@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/wording.hpp"
+#include "core/admission/abandoned_grants.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/admission/worker_reservations.hpp"
@@ -178,6 +179,7 @@ std::optional<v1::Worker> find_ended_worker(const context& on) {
 }
 
 void purge_worker(context& on, const v1::Worker& record) {
+  release_abandoned(on, {record.id()}, {});
   count_worker(on, record.state(), -1);
   on.tables.erase(table::worker_name, record.spec().name());
   on.tables.erase(table::worker, key{}.u64(record.id()));
@@ -266,6 +268,7 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
 
   v1::Outcome outcome;
   const worker_id id{record.id()};
+  if (known && !is_live(known->state())) count_abandoned(on.state, on.tables, id);
   std::map<std::uint64_t, std::uint32_t> running;
   for (const auto& task : command.running()) running.insert_or_assign(task.task_id(), task.attempt());
   const std::vector<task_id> leases = leases_of(on, id);
@@ -283,7 +286,10 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
       outcome.set_count(outcome.count() + 1);
     }
   }
-  end_lingering(on, id, is_same_process ? command.running() : google::protobuf::RepeatedPtrField<v1::TaskAttempt>{});
+  const auto still_running =
+      is_same_process ? command.running() : google::protobuf::RepeatedPtrField<v1::TaskAttempt>{};
+  end_lingering(on, id, still_running);
+  release_abandoned(on, id, still_running);
   emit_worker(on, "worker.registered", record, outcome.count());
   outcome.set_id(id.value);
   *outcome.mutable_worker() = std::move(record);
@@ -338,10 +344,16 @@ v1::Outcome apply_end_worker(context& on, const v1::EndWorker& command) {
   store_worker(on, *record);
   arm_timer(on, due_after(on.now, on.state.limits.retention_ms), timer_kind::worker_retention, id.value);
   const std::vector<task_id> leases = leases_of(on, id);
+  if (command.is_lost() && !record->spec().resources().empty()) {
+    for (const task_id task : leases) {
+      if (const auto status = load_status(on, task)) abandon_grant(on, task, *status, id);
+    }
+  }
   for (const task_id task : leases) {
     if (take_away(on, id, task, command.is_lost(), leases.size() == 1)) outcome.set_count(outcome.count() + 1);
   }
   end_lingering(on, id, {});
+  if (!command.is_lost()) release_abandoned(on, id, {});
   emit_worker(on, command.is_lost() ? "worker.lost" : "worker.deregistered", *record, outcome.count());
   *outcome.mutable_worker() = std::move(*record);
   return outcome;
@@ -365,6 +377,7 @@ v1::Outcome apply_reclaim_leases(context& on, const v1::ReclaimLeases& command) 
   outcome.set_id(id.value);
   for (const auto& task : command.tasks()) {
     end_lingering(on, id, task_id{task.task_id()}, task.attempt());
+    release_abandoned(on, id, task_id{task.task_id()}, task.attempt());
     const auto status = load_status(on, task_id{task.task_id()});
     if (!status || status->attempt() != task.attempt()) continue;
     if (take_away(on, id, task_id{task.task_id()}, /*is_lost=*/false)) outcome.set_count(outcome.count() + 1);
@@ -373,6 +386,7 @@ v1::Outcome apply_reclaim_leases(context& on, const v1::ReclaimLeases& command) 
 }
 
 void on_worker_retention(context& on, worker_id id) {
+  release_overdue_abandoned(on, id);  // they share this kind of timer
   const auto record = load_worker(on, id);
   if (!record || is_live(record->state())) return;  // it came back
   const std::int64_t due = purge_due(on, record->ended_unix_ms(), on.state.limits.retention_ms);

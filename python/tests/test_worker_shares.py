@@ -259,7 +259,7 @@ def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeou
         order.append(name)
 
     with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as node:
-        worker = Worker(url=node.url, slots=4, resources=pools)
+        worker = Worker(url=node.url, name="w", slots=4, resources=pools)
         worker.task("stuck")(hold)
         worker.task("next")(hold_async if is_async else hold)
         client = node.client
@@ -272,6 +272,8 @@ def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeou
             stuck = client.create_task("stuck", {"name": "stuck"}, resources=share, run_timeout=0.3, max_attempts=1)
             assert client.get_task(stuck, wait=SECONDS).state == "failed"
             assert client.get_task(start("beside", gpus=0.4, memory="0.5GiB"), wait=SECONDS).state == "completed"
+            # A namesake makes the node forget the function, so that only the worker can protect its share.
+            assert ask(node, "POST", "/sessions", {"name": "w"}).json()["session_id"]
             waiting = [start("gpu", gpus=0.5), start("memory", memory="513MiB")]
             eventually(lambda: all(client.get_task(one).state == "running" for one in waiting), "both have arrived")
             monkeypatch.setattr("hive_orchestration.worker_slots.PATIENCE_SECONDS", 0)
@@ -280,3 +282,59 @@ def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeou
             may_end.set()
             assert [client.get_task(one, wait=SECONDS).state for one in waiting] == ["completed"] * 2
     assert order[:2] == ["beside", "stuck"]
+
+
+def test_a_canceled_function_that_still_runs_leaves_the_other_gpu_to_later_tasks():
+    has_begun, may_end = threading.Event(), threading.Event()
+
+    def train(ctx: Context, is_stuck):
+        if is_stuck:
+            has_begun.set()
+            may_end.wait()
+        return ctx.resources["gpus"].items
+
+    with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as node:
+        client, worker = node.client, Worker(url=node.url, slots=4, resources={"gpus": ["a", "b"]})
+        worker.task("train")(train)
+
+        def start(gpus, is_stuck=False):
+            return client.create_task("train", {"is_stuck": is_stuck}, resources={"gpus": gpus})
+
+        with worker:
+            try:
+                stuck = start(1, is_stuck=True)
+                assert has_begun.wait(SECONDS)
+                client.cancel_task(stuck)
+                assert ended_task(node, stuck)["state"] == "canceled"
+                assert client.get_task(start(1), wait=SECONDS).result == ["b"]
+                both = start(2)
+                assert f"has 1 of 2 gpus free, and has not yet stopped {stuck}." in hivectl(
+                    node, "task", "explain", both
+                )
+            finally:
+                may_end.set()
+            assert client.get_task(both, wait=SECONDS).result == ["a", "b"]
+            assert client.get_task(both).attempt == 1
+
+
+@pytest.mark.parametrize("ending", ["report", "list"])
+def test_an_http_worker_frees_the_gpu_of_an_abandoned_attempt(ending):
+    """A late result frees it although it is refused. So does a list of attempts without it."""
+    with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as node:
+        spec = {"name": "w", "slots": 2, "grace_ms": 60_000, "resources": {"gpus": "1"}}
+        session = "/sessions/" + ask(node, "POST", "/sessions", spec).json()["session_id"]
+
+        def claim(*held):
+            return ask(node, "POST", f"{session}/claim?wait=200ms", {"running": held}).json()["tasks"]
+
+        first = {"task_id": node.client.create_task("train", resources={"gpus": 1}), "attempt": 1}
+        eventually(claim, "the first task arrives")
+        second = node.client.create_task("train", resources={"gpus": 1})
+        node.client.cancel_task(first["task_id"])
+        eventually(lambda: claim(first) or node.client.get_task(first["task_id"]).state == "canceled", "it is canceled")
+        assert node.client.get_task(second).state == "queued"
+        if ending == "report":
+            answer = ask(node, "POST", f"{session}/reports", {"reports": [{**first, "completed": {}}]}).json()
+            assert answer["items"][0]["status"]["code"] == "failed_precondition"
+            assert node.client.get_task(second).state == "leased"
+        eventually(lambda: [task["task_id"] for task in claim()] == [second], "the second task arrives")

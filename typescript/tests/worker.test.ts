@@ -176,10 +176,13 @@ test.each(offers)("a task waits for an abandoned attempt's %o", async (pools) =>
     if (name === "first") await opened;
     order.push(name);
   });
-  await work([hold], { client: own, resources: pools });
+  await work([hold], { client: own, name: "w", resources: pools });
   const first = await own.submit(hold, "first");
   await reaches(first, "running");
   await first.cancel();
+  await reaches(first, "canceled");
+  // A namesake makes the node forget the attempt, so that only the worker can protect its share.
+  await own.request("POST", "/sessions", { body: { name: "w" } });
   const second = await own.submit(hold, "second");
   await expect.poll(async () => (await second.get()).status.state).toMatch(/running|completed/);
   open();

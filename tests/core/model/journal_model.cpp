@@ -211,7 +211,10 @@ void task_model::fire_journal_timer(std::uint64_t id) {
   const model_task* const task = visible_task(id);
   if (task == nullptr || is_final(task->state)) return;
   model_journal& journal = tasks_.at(id).journal;
-  if (journal.stop && journal.stop->due <= now_) return finish_undo(id);
+  if (journal.stop && journal.stop->due <= now_) {
+    abandon(id);
+    return finish_undo(id);
+  }
   std::set<std::pair<std::int64_t, model_entry_key>> due;
   for (const auto& [key, entry] : journal.entries) {
     if (entry.is_open() && entry.due != 0 && entry.due <= now_) due.emplace(entry.due, key);

@@ -222,14 +222,18 @@ void task_model::linger(std::uint64_t id) {
   for (const auto& asked : limit_model::asks_of(task.spec))
     is_bounded = is_bounded || limits_and_queues_.settings_of(asked.first).max_running != 0;
   if (!has_level_20() || !is_bounded) return;
-  lingering_.push_back({task.spec, id, task.worker, task.attempt, now_ + limits_.cancel_grace_ms, task.grant});
+  abandon(id);
+  lingering_.push_back({task.spec, id, task.worker, task.attempt, now_ + limits_.cancel_grace_ms,
+                        rules_level_ < 21 ? task.grant : model_grant{}});
   arm(lingering_.back().due, core::timer_kind::cancel_grace, id);
 }
 
 bool task_model::end_lingering(std::uint64_t worker, std::uint64_t id, std::uint32_t attempt) {
-  return std::erase_if(lingering_, [&](const model_lingering& one) {
-           return one.worker == worker && one.task == id && one.attempt == attempt;
-         }) != 0;
+  const auto count = std::erase_if(lingering_, [&](const model_lingering& one) {
+    return one.worker == worker && one.task == id && one.attempt == attempt;
+  });
+  if (count != 0) release_abandoned(worker, id, attempt);
+  return count != 0;
 }
 
 expectation task_model::limit_command(const v1::Command& command) {

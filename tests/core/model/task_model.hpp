@@ -82,6 +82,15 @@ struct model_lingering {
   model_grant grant;
 };
 
+/// An attempt that was ended without its worker. It still holds its resources.
+struct model_abandoned {
+  std::uint64_t task = 0;
+  std::uint64_t worker = 0;
+  std::uint32_t attempt = 0;
+  std::int64_t due = 0;
+  model_grant grant;
+};
+
 struct model_key {
   std::uint64_t id = 0;
   std::uint64_t content_hash = 0;
@@ -138,6 +147,8 @@ class task_model {
   /// What tasks hold of limits and queues.
   [[nodiscard]] std::map<limit_name, std::uint64_t> used() const;
   void linger(std::uint64_t id);
+  void abandon(std::uint64_t id);
+  void release_abandoned(std::uint64_t worker, std::uint64_t id, std::uint32_t attempt);
   bool end_lingering(std::uint64_t worker, std::uint64_t id, std::uint32_t attempt);
 
   /// The answer to a command whose key is known.
@@ -233,6 +244,7 @@ class task_model {
   std::map<std::uint64_t, model_worker> workers_;
   std::map<std::uint64_t, model_plan> plans_;
   std::vector<model_lingering> lingering_;
+  std::vector<model_abandoned> abandoned_;
   std::map<std::uint64_t, std::vector<std::uint64_t>> unwanted_children_;  // by parent; the next tick cancels them
   // Never disarmed: what fires for nothing does nothing.
   std::set<std::tuple<std::int64_t, core::timer_kind, std::uint64_t>> timers_;

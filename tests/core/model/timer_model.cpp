@@ -76,6 +76,7 @@ void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
       }
       break;
     case timer_kind::cancel_grace:
+      if ((task.reason == v1::REASON_TIMED_OUT || task.is_cancel_requested) && task.due <= now_) abandon(id);
       if (task.reason == v1::REASON_TIMED_OUT && task.due <= now_) end_timed_out(id, task.timeout);
       if (task.is_cancel_requested && task.due <= now_) finish(id, v1::TASK_STATE_CANCELED, task.cancel_reason);
       break;
@@ -99,6 +100,8 @@ expectation task_model::tick() {
     } else if (kind == core::timer_kind::child_sweep) {
       fire_child_timer(id);
     } else if (kind == core::timer_kind::worker_retention) {
+      std::erase_if(abandoned_,
+                    [this, owner = id](const model_abandoned& one) { return one.worker == owner && one.due <= now_; });
       const auto worker = workers_.find(id);
       const bool has_ended = worker != workers_.end() && (worker->second.state == v1::WORKER_STATE_LOST ||
                                                           worker->second.state == v1::WORKER_STATE_GONE);

@@ -122,12 +122,14 @@ expectation task_model::register_worker(const v1::RegisterWorker& command) {
     }
     if (!is_same_process || !is_claimed) take_away(task_id, !is_same_process, was_alone);
   }
-  std::erase_if(lingering_, [&](const model_lingering& one) {
+  const auto has_stopped = [&](const auto& one) {
     const bool is_claimed = std::any_of(command.running().begin(), command.running().end(), [&](const auto& claim) {
       return claim.task_id() == one.task && claim.attempt() == one.attempt && !claim.has_ended();
     });
     return one.worker == id && !(is_same_process && is_claimed);
-  });
+  };
+  std::erase_if(lingering_, has_stopped);
+  std::erase_if(abandoned_, has_stopped);
   return accept(id);
 }
 
@@ -156,8 +158,12 @@ expectation task_model::end_worker(const v1::EndWorker& command) {
   const bool was_alone = leases_of(command.worker_id()) == 1;
   arm(now_ + limits_.retention_ms, core::timer_kind::worker_retention, command.worker_id());
   for (auto& [id, task] : tasks_) {
-    if (is_held(task.state) && task.worker == command.worker_id()) take_away(id, command.is_lost(), was_alone);
+    if (!is_held(task.state) || task.worker != command.worker_id()) continue;
+    if (command.is_lost()) abandon(id);
+    take_away(id, command.is_lost(), was_alone);
   }
+  if (!command.is_lost())
+    std::erase_if(abandoned_, [&](const model_abandoned& one) { return one.worker == command.worker_id(); });
   std::erase_if(lingering_, [&](const model_lingering& one) { return one.worker == command.worker_id(); });
   return accept(command.worker_id());
 }
@@ -168,12 +174,26 @@ expectation task_model::reclaim_leases(const v1::ReclaimLeases& command) {
   if (command.session() != found->second.session) return refuse(errc::failed_precondition);
   for (const auto& lease : command.tasks()) {
     end_lingering(command.worker_id(), lease.task_id(), lease.attempt());
+    release_abandoned(command.worker_id(), lease.task_id(), lease.attempt());
     const auto task = tasks_.find(lease.task_id());
     if (task == tasks_.end() || !is_held(task->second.state)) continue;
     if (task->second.worker != command.worker_id() || task->second.attempt != lease.attempt()) continue;
     take_away(lease.task_id(), false);
   }
   return accept(command.worker_id());
+}
+
+void task_model::abandon(std::uint64_t id) {
+  const model_task& task = tasks_.at(id);
+  if (rules_level_ < 21 || !is_held(task.state) || task.worker == 0 || !has_request(task.spec)) return;
+  abandoned_.push_back({id, task.worker, task.attempt, now_ + 86'400'000, task.grant});
+  arm(abandoned_.back().due, core::timer_kind::worker_retention, task.worker);
+}
+
+void task_model::release_abandoned(std::uint64_t worker, std::uint64_t id, std::uint32_t attempt) {
+  std::erase_if(abandoned_, [&](const model_abandoned& one) {
+    return one.worker == worker && one.task == id && one.attempt == attempt;
+  });
 }
 
 std::size_t task_model::leases_of(std::uint64_t worker) const {
@@ -192,6 +212,9 @@ std::optional<model_grant> task_model::find_room(std::uint64_t worker, const mod
     if (is_held(other.state) && other.worker == worker) taken.add(other.grant);
   }
   for (const model_lingering& one : lingering_) {
+    if (one.worker == worker) taken.add(one.grant);
+  }
+  for (const model_abandoned& one : abandoned_) {
     if (one.worker == worker) taken.add(one.grant);
   }
   return allot(task.spec, task.failures, taker.spec, taken);
