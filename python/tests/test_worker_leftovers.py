@@ -99,8 +99,7 @@ def test_a_stopped_task_ends_with_its_processes_and_spares_earlier_daemons(node,
 
 
 @pytest.mark.parametrize("is_canceled", [True, False])
-def test_a_thread_keeps_the_gpu_only_if_its_async_task_was_stopped(is_canceled, monkeypatch):
-    monkeypatch.setattr("hive_orchestration.worker_slots.PATIENCE_SECONDS", 0)
+def test_a_thread_keeps_the_gpu_only_if_its_async_task_was_stopped(is_canceled):
     has_begun, may_end = threading.Event(), threading.Event()
 
     def train():
@@ -115,7 +114,7 @@ def test_a_thread_keeps_the_gpu_only_if_its_async_task_was_stopped(is_canceled, 
         if is_canceled:
             await job
 
-    with Server() as server:
+    with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as server:
         client, worker = server.client, Worker(url=server.url, slots=2, resources={"gpus": ["a"]})
         worker.task("first")(first)
         worker.task("second")(has_thread_ended)
@@ -126,8 +125,10 @@ def test_a_thread_keeps_the_gpu_only_if_its_async_task_was_stopped(is_canceled, 
                 second = client.create_task("second", resources={"gpus": 1})
                 if is_canceled:
                     client.cancel_task(task)
-                    eventually(lambda: "still uses its" in hivectl(server, "task", "get", second), "it goes back")
+                    assert ended_task(server, task)["state"] == "canceled"
+                    assert f"has not yet stopped {task}" in hivectl(server, "task", "explain", second)
                     may_end.set()
                 assert client.get_task(second, wait=SECONDS).result is is_canceled
+                assert client.get_task(second).attempt == 1
             finally:
                 may_end.set()

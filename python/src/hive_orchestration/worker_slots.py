@@ -226,15 +226,17 @@ class Slots:
             if report := _give_up_waiting(run):
                 return report
             await asyncio.sleep(_SHARES_POLL_SECONDS)
-        report = b""
         try:
             report = await run.execute_async()
-        finally:
             if run.was_stopped(report):
-                self._thread_jobs.call_after(run, lambda: self._shares.release(shares))
-            else:
-                self._shares.release(shares)
-        return report
+                # The report frees the shares at the node, so it waits for the threads that may still use them.
+                jobs_ended = threading.Event()
+                self._thread_jobs.call_after(run, jobs_ended.set)
+                while not jobs_ended.is_set():
+                    await asyncio.sleep(_SHARES_POLL_SECONDS)
+            return report
+        finally:
+            self._shares.release(shares)
 
     def _note_start(self, run: Run) -> None:
         current.set(run)
