@@ -15,13 +15,13 @@
 #include <utility>
 #include <vector>
 
+#include "apps/hivectl/commands/restore_commands.hpp"
 #include "apps/hivectl/commands/restore_files.hpp"
 #include "base/store_mark.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
 #include "core/machine/restored_sequences.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/backup_pieces.hpp"
 #include "core/queries/restore_hold.hpp"
 #include "core/records/file_rows.hpp"
@@ -224,20 +224,6 @@ result<restored_store> check_tables(const core::table_reader& tables) {
   return facts;
 }
 
-/// The commands that give the file store its mark and pause the data, as far as these are wanted.
-std::vector<v1::Command> restore_commands(const restored_store& facts, const std::string& mark, bool is_paused) {
-  std::vector<v1::Command> commands;
-  if (facts.pieces_named != 0 && !mark.empty()) commands.emplace_back().mutable_change_files()->set_set_mark(mark);
-  if (!is_paused) return commands;
-  // The hold needs this level, which also makes an older node refuse the folder instead of ignoring the pause.
-  if (facts.rules_level < core::level_21) commands.emplace_back().mutable_raise_rules()->set_level(core::level_21);
-  v1::HoldTasks& hold = *commands.emplace_back().mutable_hold_tasks();
-  hold.set_name(std::string{core::restore_hold});
-  hold.set_is_held(true);
-  hold.set_message("the data was restored with --paused");
-  return commands;
-}
-
 result<void> apply_to(persistence::store& store, const std::vector<v1::Command>& commands, restored_store& facts) {
   if (commands.empty()) return {};
   const auto change = store.write();
@@ -247,7 +233,8 @@ result<void> apply_to(persistence::store& store, const std::vector<v1::Command>&
   core::effects unused;
   for (const v1::Command& command : commands) {
     const v1::Outcome outcome = rules.apply(command, *change, unused);
-    if (!is_ok(outcome.status())) return to_error(outcome.status());
+    if (!is_ok(outcome.status()) && !command.has_report()) return to_error(outcome.status());
+    unused.clear();
   }
   rules.flush(*change);
   facts.rules_level = rules.rules_level();
@@ -277,13 +264,15 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, cons
       change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
       done = change->commit();
     }
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    const std::int64_t now_unix_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
     if (done) {
-      const auto now = std::chrono::system_clock::now().time_since_epoch();
       const auto change = (*store)->write();
-      core::skip_used_sequences(*change, std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+      core::skip_used_sequences(*change, now_unix_ms);
       done = change->commit();
     }
-    if (done) done = apply_to(**store, restore_commands(*facts, mark, is_paused), *facts);
+    const auto commands = restore_commands(*(*store)->read(), *facts, mark, is_paused, now_unix_ms);
+    if (done) done = apply_to(**store, commands, *facts);
     facts->is_paused = core::is_paused_by_restore(*(*store)->read());
     if (done) done = (*store)->close();  // only data.mdb is taken from it
     if (!done) return done.failure();
