@@ -46,6 +46,11 @@ std::string webhooks_text(const v1::StatusResponse& status) {
   return given_up == 0 ? text : text + ", " + plural(given_up, "event") + " given up";
 }
 
+std::string events_text(const v1::StatusResponse& status) {
+  if (status.event_seq_first() == 0) return "none stored";
+  return std::to_string(status.event_seq_first()) + " to " + std::to_string(status.event_seq_last());
+}
+
 /// "12 MiB of 100 MiB"; empty if no file was ever stored.
 std::string files_text(const v1::StatusResponse& status) {
   if (!status.has_files()) return {};
@@ -80,8 +85,7 @@ int show_status(session& context) {
                      : std::to_string(status->slots_used()) + " of " + std::to_string(status->slots_total()) + " used"},
        {"held up", held_up_text(*status)},
        {"plans", counts_text(*status)},
-       {"events", std::to_string(status->event_seq_first()) + " to " + std::to_string(status->event_seq_last()) + ", " +
-                      plural(status->subscribers(), "subscriber")},
+       {"events", events_text(*status) + ", " + plural(status->subscribers(), "subscriber")},
        {"webhooks", webhooks_text(*status)},
        {"storage", byte_count(status->storage_used_bytes()) + " of " + byte_count(status->storage_map_bytes()) +
                        (status->is_storage_full() ? "  FULL: new work is refused" : "") + "  in " + status->data_dir()},

@@ -35,10 +35,14 @@ void warn_of_filter(const v1::Webhook& webhook) {
   for (const std::string& warning : webhook.warnings()) std::cerr << "warning: " << warning << "\n";
 }
 
+std::string count_events(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " event" : " events"); }
+
 /// "200 in 12ms", "no answer: Connection refused".
 std::string describe(const v1::WebhookPost& post) {
-  return std::to_string(post.events()) + (post.events() == 1 ? " event" : " events") + " from " +
-         std::to_string(post.first_seq()) + " to " + std::to_string(post.last_seq()) + ": " + outcome_of(post);
+  // Purged events are not counted, because nobody knows which of them would have passed the filter.
+  const bool is_uncounted = post.events() == 0 && post.last_seq() != 0;
+  return (is_uncounted ? "events" : count_events(post.events())) + " from " + std::to_string(post.first_seq()) +
+         " to " + std::to_string(post.last_seq()) + ": " + outcome_of(post);
 }
 
 int print(const session& context, const result<v1::Webhook>& changed, const std::string& line) {
@@ -114,7 +118,7 @@ int show(session& context, const std::string& name) {
        {"state", state_of(one)},
        {"why", one.pause_text()},
        {"delivered", std::to_string(one.events_delivered()) + " events, up to " + std::to_string(one.cursor())},
-       {"given up", one.events_given_up() == 0 ? "" : std::to_string(one.events_given_up()) + " events"},
+       {"given up", one.events_given_up() == 0 ? "" : count_events(one.events_given_up())},
        {"failing", one.failures() == 0 ? ""
                                        : "since " + short_time(one.failing_since_unix_ms()) + ", " +
                                              std::to_string(one.failures()) + " times"},
