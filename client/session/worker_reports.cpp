@@ -118,6 +118,7 @@ void worker_session::report_end(const running_task_ptr& task, task_outcome outco
       // It is not held any more: all that it says is that its slot is free.
       body = make_report(*task);
       body.mutable_canceled();
+      stopped_.push_back(task);
       settled_.notify_all();
     }
     if (std::exchange(task->has_resources, false)) {
@@ -323,6 +324,7 @@ void worker_session::on_reports_answered(std::uint64_t session, steady_time sent
     const bool is_whole = reply && static_cast<std::size_t>(reply->items_size()) == sent.size();
     for (std::size_t i = 0; i < sent.size(); ++i) {
       sent[i]->task->is_reporting = false;
+      if (is_end(sent[i]->body)) std::erase(stopped_, sent[i]->task);
       if (sent[i]->task->is_dropped) continue;
       if (is_whole)
         settle_report(lock, sent[i], reply->items(static_cast<int>(i)), again);

@@ -151,6 +151,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   // worker_tasks.cpp: assignments and handlers
   void on_assign(v1::AssignTasks& message);
   void accept(lock_type& lock, v1::TaskAssignment&& assignment);
+  [[nodiscard]] bool repeats_dropped_run(const v1::TaskAssignment& assignment) const;
   void cancel(const v1::TaskAttempt& task, stop_cause why);
   void ask_to_stop(const running_task_ptr& task, stop_cause why = stop_cause::asked);
   void drop(lock_type& lock, const running_task_ptr& task);
@@ -235,6 +236,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   steady_time busy_at_ = started_at_;  // when it last held a task or registered
   bool is_retiring_ = false;
   std::vector<running_task_ptr> stopping_;  // dropped, and their handlers still run
+  std::vector<running_task_ptr> stopped_;   // dropped, and the report of their end is not answered yet
   // What running handlers use, whether the node still counts them or not.
   resource_book used_resources_{make_spec().resources()};
   task_line waiting_{options_.slots};

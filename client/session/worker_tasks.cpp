@@ -68,6 +68,15 @@ void worker_session::on_assign(v1::AssignTasks& message) {
   if (must_report) send_reports();
 }
 
+/// A node that was restored from a backup can lease an attempt with the number of one that this worker has dropped.
+/// Reports cannot tell the two apart, so such a task must go back and get the next number.
+bool worker_session::repeats_dropped_run(const v1::TaskAssignment& assignment) const {
+  const auto is_same = [&](const running_task_ptr& task) {
+    return task->assignment.task_id() == assignment.task_id() && task->assignment.attempt() == assignment.attempt();
+  };
+  return std::ranges::any_of(stopping_, is_same) || std::ranges::any_of(stopped_, is_same);
+}
+
 void worker_session::accept(lock_type& lock, v1::TaskAssignment&& assignment) {
   if (assignment.session() != session_) return;  // of an older session: the node has queued it again
   const std::pair key{assignment.task_id(), assignment.attempt()};
@@ -77,6 +86,8 @@ void worker_session::accept(lock_type& lock, v1::TaskAssignment&& assignment) {
   task->assigned_at = steady_clock::now();
   busy_at_ = task->assigned_at;
   held_.emplace(key, task);
+  if (repeats_dropped_run(task->assignment))
+    return give_back(lock, {task}, "the worker still had an earlier run with this attempt number");
   const char* refused = nullptr;
   if (is_drain_requested_) refused = "the worker is draining";
   if (is_resting_) refused = "the worker is backing off after failing to run a task";

@@ -2,8 +2,10 @@
 
 import shutil
 import threading
+from datetime import datetime, timezone
 
 import pytest
+from cluster import free_ports
 from fake_node import FakeNode
 from file_rig import Rig
 from outgoing_peers import Peer, api
@@ -15,15 +17,16 @@ from hive_orchestration.testing import Server
 
 @pytest.fixture
 def node():
-    with Server(["--set", "webhooks.allow_private_addresses=true"]) as started:
+    (port,) = free_ports(1)  # hive-worker must find the node again
+    with Server(["--listen", f"127.0.0.1:{port}", "--set", "webhooks.allow_private_addresses=true"]) as started:
         yield started
 
 
-def restore(node, rig):
+def restore(node, rig, *options):
     """Replaces the node's data with the backup, at the same address."""
     node.kill()
     shutil.rmtree(node.folder / "data")
-    rig.ctl("restore", "copy", "--data-dir", node.folder / "data")
+    rig.ctl("restore", "copy", "--data-dir", node.folder / "data", *options)
     node.start()
 
 
@@ -135,3 +138,84 @@ def test_a_worker_does_not_report_the_result_of_a_run_that_its_new_session_has_n
     with FakeNode(answer) as fake, Worker(tasks=[stubborn], url=fake.url, token=""):
         assert ended.wait(SECONDS)
     assert [report.keys() - {"task_id", "attempt"} for report in ends] == [{"returned"}]
+
+
+@pytest.mark.parametrize("options", [(), ("--paused",)])
+def test_a_function_that_runs_during_a_restore_replays_from_the_restored_journal(node, tmp_path, options):
+    reserving, backed_up, paying, restored = (threading.Event() for _ in range(4))
+    reservations = []
+
+    def reserve():
+        reserving.set()
+        backed_up.wait(SECONDS)
+        reservations.append(f"seat {len(reservations) + 1}")
+        return reservations[-1]
+
+    def pay(seat):
+        paying.set()
+        restored.wait(2 * SECONDS)
+        return f"paid {seat}"
+
+    @task
+    def order(ctx):
+        seat = ctx.step("reserve", reserve)
+        return [seat, ctx.step("pay", pay, seat)]
+
+    rig = Rig([node], tmp_path)
+    task_id = node.client.create_task("order")
+    with Worker(tasks=[order], url=node.url, token="", slots=2):
+        try:
+            assert reserving.wait(SECONDS)
+            rig.ctl("backup", "copy")
+            backed_up.set()
+            assert paying.wait(SECONDS)
+            restore(node, rig, *options)
+        finally:
+            restored.set()
+        if options:
+            rig.ctl("hold", "release", "restore")
+        assert node.client.get_task(task_id, wait=SECONDS).result == ["seat 2", "paid seat 2"]
+    status = api(node, "GET", f"/tasks/{task_id}")["status"]
+    assert [status.get(count, 0) for count in ("attempt", "failures", "workers_lost")] == [2, 0, 0]
+    rig.check_tables()
+
+
+def test_hive_worker_keeps_a_listed_process_and_never_starts_an_attempt_beside_its_stale_run(node, tmp_path):
+    def create(name):
+        # It ignores the request to stop, so a stale run is still there when the task is leased again.
+        script = f"trap '' TERM; echo {name} $HIVE_ATTEMPT >> {runs}; until [ -e {gate} ]; do sleep 0.05; done"
+        return rig.ctl("task", "create", "--queue", name, "--", "sh", "-c", script).split()[0]
+
+    def wait_for_runs(count):
+        eventually(lambda: runs.exists() and len(runs.read_text().splitlines()) >= count, f"{count} runs have begun")
+
+    runs, gate = tmp_path / "runs", tmp_path / "gate"
+    with Rig([node], tmp_path) as rig:
+        try:
+            rig.start_worker()
+            rig.ctl("queue", "pause", "stale")
+            tasks = [create("listed"), create("stale")]
+            wait_for_runs(1)
+            rig.ctl("backup", "copy")
+            rig.ctl("queue", "resume", "stale")
+            wait_for_runs(2)
+            restore(node, rig)
+            rig.ctl("queue", "resume", "stale")
+            wait_for_runs(3)
+        finally:
+            gate.touch()
+        assert [node.client.get_task(one, wait=SECONDS).status for one in tasks] == ["completed"] * 2
+        assert rig.runs() == ["listed 1", "stale 1", "stale 2"]
+
+
+def test_the_events_of_a_restore_have_its_time(node, tmp_path):
+    def now():
+        return datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+    rig = Rig([node], tmp_path)
+    publish(node, "my.old")
+    rig.ctl("backup", "copy")
+    began = now()
+    restore(node, rig, "--paused")
+    (event,) = api(node, "GET", "/events?name=hold.created")["events"]
+    assert began <= event["time_at"] <= now()
