@@ -1,5 +1,6 @@
 #include "apps/hive-worker/task_files.hpp"
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <system_error>
@@ -17,12 +18,28 @@ constexpr int upload_passes_max = 3;
 /// With the default --kill-grace of 5 s, the report still arrives within the node's default grace period of 10 s.
 constexpr std::chrono::seconds upload_time_after_timeout{4};
 
+/// The size of a file, or of the files in a folder. What cannot be read is left to the upload to report.
+std::uint64_t bytes_at(const std::filesystem::path& path) {
+  const auto bytes_of_file = [](const std::filesystem::path& file) -> std::uint64_t {
+    std::error_code failure;
+    const std::uint64_t bytes = std::filesystem::file_size(file, failure);
+    return failure ? 0 : bytes;
+  };
+  std::uint64_t bytes = bytes_of_file(path);
+  std::error_code failure;
+  for (std::filesystem::recursive_directory_iterator at{path, failure}, end; !failure && at != end;
+       at.increment(failure))
+    bytes += bytes_of_file(at->path());
+  return bytes;
+}
+
 }  // namespace
 
-task_files::task_files(task_context& task, const file_client& files, const std::string& workplace,
-                       const std::string& cwd)
+task_files::task_files(task_context& task, const file_client& files, file_connections& connections,
+                       const std::string& workplace, const std::string& cwd)
     : task_(task),
       files_(files.for_task(task.id(), task.attempt())),
+      connections_(connections),
       folder_(cwd.empty() ? workplace + "/" + to_string(task.id()) + "-" + std::to_string(task.attempt().value) : cwd),
       is_own_folder_(cwd.empty()) {}
 
@@ -80,12 +97,21 @@ std::optional<task_outcome> task_files::stage_inputs() {
 }
 
 result<std::vector<v1::NamedFile>> task_files::upload_outputs(bool has_succeeded) {
-  std::vector<v1::NamedFile> files;
+  std::vector<std::pair<std::uint64_t, const v1::OutputSpec*>> wanted;
   for (const v1::OutputSpec& output : task_.spec().outputs()) {
+    if (has_succeeded || output.is_always()) wanted.emplace_back(bytes_at(folder_ / output.path()), &output);
+  }
+  // A timeout may cut the uploads short, and a large output must not cost the small ones.
+  if (!has_succeeded)
+    std::stable_sort(wanted.begin(), wanted.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::vector<v1::NamedFile> files;
+  for (const auto& [bytes, spec] : wanted) {
+    const v1::OutputSpec& output = *spec;
     std::error_code ignored;
     const bool is_there = std::filesystem::exists(folder_ / output.path(), ignored);
-    if ((!has_succeeded && !output.is_always()) || (!is_there && output.is_optional())) continue;
-    const auto file = is_there ? files_.put(folder_ / output.path(), options_for("storing " + output.name()))
+    if (!is_there && output.is_optional()) continue;
+    const file_client through = stop_.stop_requested() ? files_ : connections_.for_upload(files_, bytes);
+    const auto file = is_there ? through.put(folder_ / output.path(), options_for("storing " + output.name()))
                                : error{errc::not_found, "the step did not create " + output.path(), {}};
     if (file) {
       v1::NamedFile& named = files.emplace_back();
@@ -95,6 +121,11 @@ result<std::vector<v1::NamedFile>> task_files::upload_outputs(bool has_succeeded
       return error{file.failure().code, "output '" + output.name() + "': " + file.failure().message, {}};
     }
   }
+  const auto place_of = [&outputs = task_.spec().outputs()](const v1::NamedFile& file) {
+    return std::find_if(outputs.begin(), outputs.end(), [&](const auto& one) { return one.name() == file.name(); });
+  };
+  if (!has_succeeded)
+    std::sort(files.begin(), files.end(), [&](const auto& a, const auto& b) { return place_of(a) < place_of(b); });
   return files;
 }
 
@@ -118,6 +149,16 @@ result<std::vector<v1::NamedFile>> task_files::upload_outputs_after_timeout() {
   return upload_outputs(/*has_succeeded=*/false);
 }
 
+void task_files::log_dropped_outputs(const std::vector<v1::NamedFile>& stored) {
+  for (const v1::OutputSpec& output : task_.spec().outputs()) {
+    const auto is_it = [&output](const v1::NamedFile& file) { return file.name() == output.name(); };
+    std::error_code ignored;
+    if (output.is_always() && std::ranges::none_of(stored, is_it) &&
+        std::filesystem::exists(folder_ / output.path(), ignored))
+      task_.log(v1::TaskLogChunk::STREAM_STDERR, "\n[hive: output '" + output.name() + "' could not be stored]\n");
+  }
+}
+
 task_outcome task_files::store_outputs(task_outcome outcome) {
   if (auto* const output = std::get_if<task_output>(&outcome.value())) {
     auto files = upload_outputs_together(/*has_succeeded=*/true);
@@ -134,6 +175,7 @@ task_outcome task_files::store_outputs(task_outcome outcome) {
     // A timeout has stopped those uploads, before they began or midway.
     if (task_.is_time_over()) files = upload_outputs_after_timeout();
     if (files) failure->files = *std::move(files);
+    if (task_.is_time_over() || !task_.is_canceled()) log_dropped_outputs(failure->files);
   }
   return outcome;
 }

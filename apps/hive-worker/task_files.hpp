@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/hive-worker/file_connections.hpp"
 #include "client/files.hpp"
 #include "client/worker.hpp"
 
@@ -15,7 +16,8 @@ namespace hive::apps {
 class task_files {
  public:
   /// `cwd` is the payload's. If it is empty, the attempt gets an empty folder of its own below `workplace`.
-  task_files(task_context& task, const file_client& files, const std::string& workplace, const std::string& cwd);
+  task_files(task_context& task, const file_client& files, file_connections& connections, const std::string& workplace,
+             const std::string& cwd);
   /// Removes the attempt's folder, or the inputs that it put into `cwd`.
   ~task_files();
   task_files(const task_files&) = delete;
@@ -34,10 +36,13 @@ class task_files {
   result<std::vector<v1::NamedFile>> upload_outputs_together(bool has_succeeded);
   /// Uploads the outputs of a failure although the task was told to stop. Leaves out those that take too long.
   result<std::vector<v1::NamedFile>> upload_outputs_after_timeout();
+  /// Says in the task's log which outputs of a failure exist but are not among `stored`.
+  void log_dropped_outputs(const std::vector<v1::NamedFile>& stored);
 
   task_context& task_;
   std::stop_token stop_ = task_.cancel_token();  // ends the transfers
   const file_client files_;
+  file_connections& connections_;
   const std::filesystem::path folder_;
   const bool is_own_folder_;
   std::vector<std::filesystem::path> staged_;

@@ -7,7 +7,8 @@ import socket
 
 import pytest
 from cluster import Cluster
-from file_rig import MIB, Rig, objects_in
+from file_rig import MIB, Rig, objects_in, port_of
+from lossy_proxy import LossyProxy
 from raw_http import ask
 from waiting_for import eventually
 
@@ -332,3 +333,30 @@ def test_files_go_into_a_sub_plan_come_out_of_it_and_are_reused_by_a_rerun(share
     assert shared.ctl("task", "outputs", f"{again}/show") == "a\na\n"
     assert shared.ctl("file", "get", f"{again}/make/f", "-") == "a\n"
     assert shared.runs() == ["make"]
+
+
+def test_a_large_output_that_does_not_fit_after_a_timeout_costs_no_small_one(tmp_path):
+    with Server(["--set", f"files.bytes_max={MIB}"]) as node, Rig([node], tmp_path) as rig:
+        rig.start_worker()
+        for seconds in (1, 5, 25):  # on a busy machine, the step may time out before it has written its files
+            plan, _ = rig.run(f"""steps:
+  - name: slow
+    run: head -c {2 * MIB} /dev/zero > big; echo part > log; echo written >> $RUNS; exec sleep 600
+    timeouts: {{run: {seconds}s}}
+    retry: {{max_attempts: 1}}
+    outputs: {{big: {{path: big, always: true}}, log: {{path: log, always: true}}}}""")
+            if "written" in rig.runs():
+                break
+        assert rig.ctl("file", "get", f"{plan}/slow/log", "-") == "part\n"
+        logs = rig.try_ctl("task", "logs", rig.steps(plan)["slow"]["task_id"])
+        assert "output 'big' could not be stored" in logs.stdout + logs.stderr
+
+
+def test_a_large_output_does_not_share_the_connection_of_the_heartbeats(tmp_path):
+    with Server() as node, LossyProxy(f":{port_of(node, 'clients')}") as proxy, Rig([node], tmp_path) as rig:
+        rig.start_worker("--endpoint", proxy.url.removeprefix("http://"))
+        rig.run("steps: [{name: small, run: echo > o, outputs: {o: o}}]")
+        before = proxy.connections
+        plan, _ = rig.run(f"steps: [{{name: large, run: head -c {MIB} /dev/zero > o, outputs: {{o: o}}}}]")
+        assert len(rig.ctl("file", "get", f"{plan}/large/o", "-")) == MIB
+        assert proxy.connections > before
