@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { type Api, Client, task, Worker } from "hive-orchestration";
+import { type Api, Client, PlanBuilder, task, Worker } from "hive-orchestration";
 import { Server } from "hive-orchestration/testing";
 import { expect, onTestFinished, test } from "vitest";
 import type { Connection } from "../src/http/connection.js";
@@ -40,6 +40,17 @@ test("all tries of a change carry one call id, and the next call has another", a
   await client.pauseQueue("payments");
   expect(callIds).toEqual([expect.stringMatching(/^[\w-]{16,64}$/), callIds[0], expect.any(String)]);
   expect(callIds[2]).not.toBe(callIds[0]);
+});
+
+test("a plan is paused and resumed although the first responses are lost", async () => {
+  const client = new Client({ url: await lossyProxy(await ownNode()), token: "", logger });
+  const plan = new PlanBuilder("waiting");
+  plan.add({ name: "ask", wait: { is_approval: true } });
+  const run = await client.submitPlan(plan);
+  await run.pause();
+  expect(await client.request("GET", `/plans/${run.id}`)).toMatchObject({ plan: { status: { state: "paused" } } });
+  await run.resume();
+  expect(await client.request("GET", `/plans/${run.id}`)).toMatchObject({ plan: { status: { state: "running" } } });
 });
 
 test("after a lost response a create is repeated once, and an unsafe call is not", async () => {

@@ -201,11 +201,11 @@ export class PlanHandle extends Handle {
   }
 
   async pause(): Promise<void> {
-    await this.client.request("POST", `${this.#planPath}/pause`, { body: {} });
+    await this.client.request("POST", `${this.#planPath}/pause`, { body: {}, isRepeatable: true });
   }
 
   async resume(): Promise<void> {
-    await this.client.request("POST", `${this.#planPath}/resume`, { body: {} });
+    await this.client.request("POST", `${this.#planPath}/resume`, { body: {}, isRepeatable: true });
   }
 
   /** Runs the failed steps again, and those that they held back. */
