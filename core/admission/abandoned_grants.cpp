@@ -1,5 +1,6 @@
 #include "core/admission/abandoned_grants.hpp"
 
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,8 @@ namespace hive::core {
 namespace {
 
 constexpr std::int64_t abandoned_ms_max = 24LL * 3'600'000;
+/// An attempt that has been abandoned for this long is not expected to stop soon.
+constexpr std::int64_t stuck_after_ms = 60'000;
 
 /// Releases the grants under `prefix` that `has_stopped` selects.
 template <class Predicate>
@@ -71,6 +74,16 @@ bool has_abandoned(const context& on, worker_id worker) {
   bool is_found = false;
   for_each_abandoned(on.tables, abandoned_key(worker), [&](task_id, const v1::TaskStatus&) { is_found = true; });
   return is_found;
+}
+
+bool is_kept_out_by_stuck(const context& on, const v1::Worker& worker, const std::vector<resource_request>& variants) {
+  std::optional<resource_book> book;
+  for_each_abandoned(on.tables, abandoned_key({worker.id()}), [&](task_id, const v1::TaskStatus& row) {
+    if (row.due_unix_ms() - abandoned_ms_max + stuck_after_ms > on.now) return;
+    if (!book) book.emplace(worker.spec().resources());
+    book->take(row.grant());
+  });
+  return book && !book->has_room(variants);
 }
 
 }  // namespace hive::core

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
+#include "base/resources.hpp"
 #include "core/machine/machine_state.hpp"
 
 /// Internal to core: the resources of attempts that the node has ended without their worker, from rules level 21 on.
@@ -27,5 +29,7 @@ void release_overdue_abandoned(context& on, worker_id worker);
 /// Books the grants of a worker that has just become live.
 void count_abandoned(machine_state& state, const table_reader& tables, worker_id worker);
 bool has_abandoned(const context& on, worker_id worker);
+/// Whether the grants that were abandoned a minute ago or earlier leave no room for any of the variants.
+bool is_kept_out_by_stuck(const context& on, const v1::Worker& worker, const std::vector<resource_request>& variants);
 
 }  // namespace hive::core

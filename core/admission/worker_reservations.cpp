@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/admission/abandoned_grants.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/reservations.hpp"
@@ -80,7 +81,8 @@ bool lacks_only_worker(const context& on, const worker_room& room, task_id id, s
   // A queue that is merely full gets room when the worker's tasks end.
   if (beside.queue().bounds.is_paused || (own.has_limits() && !own.find_room())) return false;
   return fits_signature(room.worker(), beside.record.id()) && !room.outlasts(beside.record.needs().run_ms_min()) &&
-         find_hold(on, id, beside.record.type()) == nullptr;
+         find_hold(on, id, beside.record.type()) == nullptr &&
+         !is_kept_out_by_stuck(on, room.worker().record, beside.needs);
 }
 
 /// The reservations of one task.

@@ -92,6 +92,21 @@ TEST_CASE_METHOD(stuck_fixture, "an attempt that the node has given up keeps its
   restart();
 }
 
+TEST_CASE_METHOD(stuck_fixture, "a worker does not stay reserved for a task that a stuck attempt keeps out") {
+  ask({{"gpus", "2"}});
+  pass(500);
+  pass_grace();
+  pass(10'000);
+  const auto small = ask({{"gpus", "1"}});
+  CHECK(fill(worker).empty());
+  pass(60'000);
+  CHECK(fill(worker) == task_ids{small});
+  complete(worker, small);
+  pass(60'000);
+  const auto next = ask({{"gpus", "1"}});
+  CHECK(fill(worker) == task_ids{next});
+}
+
 TEST_CASE("the retry of a timed-out attempt that still runs gets another GPU") {
   stuck_fixture node{2};
   node.pass(500);
