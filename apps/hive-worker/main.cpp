@@ -65,7 +65,6 @@ struct run_settings {
   milliseconds kill_grace;
   std::string secrets_folder;
   file_client files;
-  apps::file_connections* connections;
   executor::memory_groups* memory_groups;  // null: memory requests are not enforced
   executor::lingering_processes* lingering;
 };
@@ -220,7 +219,7 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
     return task_returned{*std::move(conflict), /*must_rest=*/true};
   if (task.spec().input_files().empty() && task.spec().outputs().empty())
     return run_payload(task, place, settings, &*payload);
-  apps::task_files files{task, settings.files, *settings.connections, place.folder(), payload->cwd};
+  apps::task_files files{task, settings.files, place.folder(), payload->cwd};
   if (auto failure = files.stage_inputs()) return *std::move(failure);
   payload->cwd = files.folder().string();
   return files.store_outputs(run_payload(task, place, settings, &*payload));
@@ -356,15 +355,11 @@ int run(const worker_arguments& arguments) {
   const std::string who =
       options->name + " with " + std::to_string(options->slots) + (options->slots == 1 ? " slot" : " slots");
   executor::lingering_processes lingering;
-  apps::file_connections connections{*options->connection};
   worker process_worker{std::move(*options)};
   const std::string& folder = (*place)->folder();
-  const run_settings how{milliseconds{*kill_grace_ms},
-                         arguments.secrets_folder,
+  const run_settings how{milliseconds{*kill_grace_ms}, arguments.secrets_folder,
                          file_client{**connection}.with_cache(folder + "/pieces", piece_cache_bytes(folder)),
-                         &connections,
-                         groups->get(),
-                         &lingering};
+                         groups->get(), &lingering};
   process_worker.on("process", [&](task_context& task) { return execute(task, **place, how); });
   const std::jthread announcer{[&](const std::stop_token& stop) { announce_connection(**connection, who, stop); }};
   if (const auto ended = process_worker.run(); !ended) return fail(ended.failure());

@@ -35,11 +35,10 @@ std::uint64_t bytes_at(const std::filesystem::path& path) {
 
 }  // namespace
 
-task_files::task_files(task_context& task, const file_client& files, file_connections& connections,
-                       const std::string& workplace, const std::string& cwd)
+task_files::task_files(task_context& task, const file_client& files, const std::string& workplace,
+                       const std::string& cwd)
     : task_(task),
       files_(files.for_task(task.id(), task.attempt())),
-      connections_(connections),
       folder_(cwd.empty() ? workplace + "/" + to_string(task.id()) + "-" + std::to_string(task.attempt().value) : cwd),
       is_own_folder_(cwd.empty()) {}
 
@@ -110,8 +109,7 @@ result<std::vector<v1::NamedFile>> task_files::upload_outputs(bool has_succeeded
     std::error_code ignored;
     const bool is_there = std::filesystem::exists(folder_ / output.path(), ignored);
     if (!is_there && output.is_optional()) continue;
-    const file_client through = stop_.stop_requested() ? files_ : connections_.for_upload(files_, bytes);
-    const auto file = is_there ? through.put(folder_ / output.path(), options_for("storing " + output.name()))
+    const auto file = is_there ? files_.put(folder_ / output.path(), options_for("storing " + output.name()))
                                : error{errc::not_found, "the step did not create " + output.path(), {}};
     if (file) {
       v1::NamedFile& named = files.emplace_back();

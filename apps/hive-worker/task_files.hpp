@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "apps/hive-worker/file_connections.hpp"
 #include "client/files.hpp"
 #include "client/worker.hpp"
 
@@ -16,8 +15,7 @@ namespace hive::apps {
 class task_files {
  public:
   /// `cwd` is the payload's. If it is empty, the attempt gets an empty folder of its own below `workplace`.
-  task_files(task_context& task, const file_client& files, file_connections& connections, const std::string& workplace,
-             const std::string& cwd);
+  task_files(task_context& task, const file_client& files, const std::string& workplace, const std::string& cwd);
   /// Removes the attempt's folder, or the inputs that it put into `cwd`.
   ~task_files();
   task_files(const task_files&) = delete;
@@ -42,7 +40,6 @@ class task_files {
   task_context& task_;
   std::stop_token stop_ = task_.cancel_token();  // ends the transfers
   const file_client files_;
-  file_connections& connections_;
   const std::filesystem::path folder_;
   const bool is_own_folder_;
   std::vector<std::filesystem::path> staged_;

@@ -12,6 +12,7 @@
 #include "client/calls/backup_seal.hpp"
 #include "client/calls/channel.hpp"
 #include "client/calls/newer_fields.hpp"
+#include "client/calls/transfer_channel.hpp"
 #include "client/client.hpp"
 #include "wire/gate/access/sha256.hpp"
 
@@ -155,7 +156,8 @@ class backup_download {
 
   answer read(v1::ReadBackupRequest request) {
     request.set_backup_id(copy_.backup_id());
-    return ask<v1::ReadBackupResponse>(owner_, std::move(request));
+    // The answer waits behind those of the earlier reads. On a slow link, asking again would only lengthen that queue.
+    return ask<v1::ReadBackupResponse>(owner_, std::move(request), milliseconds{owner_.settings().total_timeout_ms});
   }
 
   result<void> write(const std::string& data) {
@@ -259,8 +261,9 @@ result<backup_summary> backup_once(channel& owner, const std::filesystem::path& 
 
 result<backup_summary> backup_with_retries(channel& owner, const std::filesystem::path& file, bool with_files,
                                            const backup_progress& on_progress) {
+  const transfer_channel through{owner};
   for (int tries = 1;; ++tries) {
-    auto made = backup_once(owner, file, with_files, on_progress);
+    auto made = backup_once(through.get(), file, with_files, on_progress);
     if (made || made.failure().code != errc::not_found || tries == tries_max) return made;
   }
 }

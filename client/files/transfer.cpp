@@ -52,7 +52,7 @@ result<void> write_part(const std::filesystem::path& path, std::uint64_t offset,
 }
 
 milliseconds transfer::request_patience() const {
-  const config::client_config& settings = connection_.settings();
+  const config::client_config& settings = connection_.get().settings();
   return milliseconds{std::max(settings.request_timeout_ms, settings.total_timeout_ms / 2)};
 }
 
@@ -73,13 +73,13 @@ bool transfer::may_pass(const error& failure) const {
 }
 
 result<void> transfer::keep_trying(const std::function<result<void>()>& step) {
-  steady_time deadline = connection_.total_deadline();
+  steady_time deadline = connection_.get().total_deadline();
   for (milliseconds pause = transfer_pause_min;; pause = std::min(2 * pause, transfer_pause_max)) {
     const std::uint64_t done_before = most_done_;
     auto done = step();
     if (done || is_stopped() || !may_pass(done.failure())) return done;
     if (most_done_ > done_before) {
-      deadline = connection_.total_deadline();
+      deadline = connection_.get().total_deadline();
       pause = transfer_pause_min;
     }
     if (!options_.waits_forever && std::chrono::steady_clock::now() + pause > deadline) return done;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/calls/single_call.hpp"
+#include "client/calls/transfer_channel.hpp"
 #include "client/files.hpp"
 
 /// What uploads and downloads share.
@@ -47,7 +48,8 @@ class transfer {
 
   template <class Response, class Request>
   std::future<result<Response>> send(Request request) {
-    return ask<Response>(connection_, front::cluster_manager, std::move(request), repeat::always, request_patience());
+    return ask<Response>(connection_.get(), front::cluster_manager, std::move(request), repeat::always,
+                         request_patience());
   }
   template <class Response>
   result<Response> await(std::future<result<Response>> answer) const {
@@ -69,7 +71,7 @@ class transfer {
   [[nodiscard]] milliseconds request_patience() const;
   [[nodiscard]] bool may_pass(const error& failure) const;
 
-  channel& connection_;
+  const transfer_channel connection_;
   const transfer_options& options_;
   std::uint64_t most_done_ = 0;
 };

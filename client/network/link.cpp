@@ -12,9 +12,6 @@
 
 #include <spdlog/logger.h>
 #include <caf/actor_cast.hpp>
-#include <caf/io/middleman.hpp>
-#include <caf/io/network/multiplexer.hpp>
-#include <caf/io/scribe.hpp>
 #include <caf/make_message.hpp>
 #include <caf/node_id.hpp>
 
@@ -22,6 +19,7 @@
 #include "config/logging.hpp"
 #include "wire/gate/access/greeting.hpp"
 #include "wire/messages/basp_workarounds.hpp"
+#include "wire/messages/large_frames.hpp"
 
 namespace hive {
 namespace {
@@ -35,6 +33,8 @@ constexpr milliseconds handshake_timeout{3'000};
 constexpr milliseconds hello_timeout{2'000};
 constexpr milliseconds ping_interval{2'000};
 constexpr milliseconds ping_timeout{3'000};
+/// A ping waits behind the pieces of a transfer. BASP's heartbeats still detect a frozen node in 2 s.
+constexpr milliseconds transfer_ping_timeout{30'000};
 constexpr milliseconds refused_pause{5'000};
 /// Of each of these steps while there are other nodes to try.
 constexpr milliseconds hasty_timeout{1'000};
@@ -422,7 +422,7 @@ result<caf::strong_actor_ptr> link::hand_over(int socket, std::uint16_t port, mi
     std::lock_guard lock(mutex_);
     socket_ = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
   }
-  auto scribe = runtime_->system().middleman().backend().new_scribe(socket);
+  auto scribe = make_socket_scribe(runtime_->system(), socket);
   expect_handshake(runtime_->system(), runtime_->basp(), scribe->hdl());
   auto reply = ask(caf::actor_cast<caf::strong_actor_ptr>(runtime_->basp()),
                    caf::make_message(caf::connect_atom::value, std::move(scribe), port), timeout);
@@ -470,7 +470,7 @@ std::pair<error, std::optional<v1::Leadership>> link::watch(const link_session& 
     v1::PingRequest ping;
     ping.set_nonce(nonce);
     requester_.request(session.node, caf::make_message(std::move(ping)),
-                       std::chrono::steady_clock::now() + ping_timeout,
+                       std::chrono::steady_clock::now() + (transfers_ > 0 ? transfer_ping_timeout : ping_timeout),
                        [this, generation = session.generation](result<caf::message> reply) {
                          std::lock_guard lock(mutex_);
                          if (!session_ || session_->generation != generation) return;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -101,6 +102,13 @@ class link {
   [[nodiscard]] runtime& shared() { return *runtime_; }
   [[nodiscard]] const std::shared_ptr<runtime>& shared_ptr() { return runtime_; }
 
+  /// Records that a worker sends its heartbeats here, so that transfers use another connection (transfer_channel).
+  void note_worker() { has_worker_ = true; }
+  [[nodiscard]] bool has_worker() const { return has_worker_; }
+  /// Between these two calls, pings get more time, because they wait behind the transfer's data.
+  void begin_transfer() { ++transfers_; }
+  void end_transfer() { --transfers_; }
+
   /// Drops the connection and connects anew.
   void reset(const error& why);
   /// The node of that session refused something with not_leader, and named this leader (empty: it knows none). A link
@@ -159,6 +167,8 @@ class link {
   trouble trouble_;
   std::vector<std::weak_ptr<link_observer>> observers_;
   log_time_estimate log_time_;
+  std::atomic<bool> has_worker_{false};
+  std::atomic<int> transfers_{0};
   std::uint64_t generation_ = 0;
   int socket_ = -1;  // a duplicate: BASP owns the other one
   bool stopping_ = false;

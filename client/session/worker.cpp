@@ -114,6 +114,7 @@ result<void> worker::start() {
   options_.connection->prefer = "leader";  // nobody else gives tasks out
   auto calls = channel::open(*options_.connection);
   if (!calls) return calls.failure();
+  (*calls)->connection().note_worker();
   worker_session::handler_table table;
   for (const auto& [type, handler] : handlers_) table[type] = handler;
   session_ = std::make_shared<worker_session>(*calls, options_, std::move(table), any_handler_);

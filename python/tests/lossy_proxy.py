@@ -16,7 +16,6 @@ class LossyProxy:
         self.url = f"http://127.0.0.1:{self._listener.getsockname()[1]}"
         self._to_lose = threading.Semaphore(0)
         self.lost = 0
-        self.connections = 0
         self.on_answer: Callable[[bytes], None] = lambda _: None
         """Gets each piece of an answer before it is passed on, and may block."""
         self.heard = b""
@@ -50,7 +49,6 @@ class LossyProxy:
                 client, _ = self._listener.accept()
             except OSError:
                 return
-            self.connections += 1
             self._clients.append(client)
             try:
                 node = socket.create_connection(self._node)

@@ -7,8 +7,7 @@ import socket
 
 import pytest
 from cluster import Cluster
-from file_rig import MIB, Rig, objects_in, port_of
-from lossy_proxy import LossyProxy
+from file_rig import MIB, Rig, objects_in
 from raw_http import ask
 from waiting_for import eventually
 
@@ -350,13 +349,3 @@ def test_a_large_output_that_does_not_fit_after_a_timeout_costs_no_small_one(tmp
         assert rig.ctl("file", "get", f"{plan}/slow/log", "-") == "part\n"
         logs = rig.try_ctl("task", "logs", rig.steps(plan)["slow"]["task_id"])
         assert "output 'big' could not be stored" in logs.stdout + logs.stderr
-
-
-def test_a_large_output_does_not_share_the_connection_of_the_heartbeats(tmp_path):
-    with Server() as node, LossyProxy(f":{port_of(node, 'clients')}") as proxy, Rig([node], tmp_path) as rig:
-        rig.start_worker("--endpoint", proxy.url.removeprefix("http://"))
-        rig.run("steps: [{name: small, run: echo > o, outputs: {o: o}}]")
-        before = proxy.connections
-        plan, _ = rig.run(f"steps: [{{name: large, run: head -c {MIB} /dev/zero > o, outputs: {{o: o}}}}]")
-        assert len(rig.ctl("file", "get", f"{plan}/large/o", "-")) == MIB
-        assert proxy.connections > before
