@@ -9,7 +9,10 @@ namespace hive::core {
 
 bool has_excess_events(const context& on) {
   const meta_values& meta = on.state.meta;
-  return event_numbering{on.tables}.count(meta.first_event, meta.next_event) > on.state.limits.events_max;
+  const std::uint64_t events_max = on.state.limits.events_max;
+  // Skipped numbers only lower the count, so a short log needs no read.
+  if (meta.next_event - meta.first_event <= events_max) return false;
+  return event_numbering{on.tables}.count(meta.first_event, meta.next_event) > events_max;
 }
 
 void purge_events_before(context& on, std::uint64_t first_kept) {
