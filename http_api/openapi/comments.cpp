@@ -17,6 +17,7 @@ class commented_schema {
     const auto bytes = commented_descriptors();
     google::protobuf::FileDescriptorSet set;
     set.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+    google::protobuf::FieldOptions::descriptor()->file()->CopyTo(set.add_file());  // common.proto imports it
     for (const auto& file : set.file()) files_.Add(file);
   }
 

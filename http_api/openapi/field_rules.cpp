@@ -1,6 +1,5 @@
 #include "http_api/openapi/field_rules.hpp"
 
-#include <cstdint>
 #include <map>
 #include <string_view>
 #include <vector>
@@ -11,98 +10,6 @@ namespace {
 using json = nlohmann::ordered_json;
 using field_lists = std::map<std::string_view, std::vector<const char*>>;
 
-/// The range of a number, or of the length of a string, list or map.
-struct field_bound {
-  const char* field;
-  std::int64_t least;
-  std::int64_t most;
-};
-
-const std::map<std::string_view, std::vector<field_bound>>& field_bounds() {
-  constexpr std::int64_t hour = 3'600'000;
-  constexpr std::int64_t day = 24 * hour;
-  constexpr std::int64_t duration = 3'650 * day;
-  constexpr std::int64_t name = 128;
-  constexpr std::int64_t million = 1'000'000;
-  static const std::map<std::string_view, std::vector<field_bound>> bounds{
-      {"TaskSpec",
-       {{"title", 0, 256},
-        {"type", 0, name},
-        {"content_type", 0, name},
-        {"idempotency_key", 0, name},
-        {"queue", 0, name},
-        {"stage", 0, name},
-        {"description", 0, 65'536},
-        {"delay_ms", 0, duration},
-        {"required_capabilities", 0, 32},
-        {"labels", 0, 32},
-        {"worker_selector", 0, 32},
-        {"annotations", 0, 64},
-        {"limits", 0, 8},
-        {"outputs", 0, 32},
-        {"resources", 0, 16},
-        {"resource_variants", 0, 8},
-        {"prefer", 0, 8}}},
-      {"RetryPolicy",
-       {{"max_attempts", 0, 1'000},
-        {"backoff_initial_ms", 0, duration},
-        {"backoff_max_ms", 0, duration},
-        {"backoff_multiplier_permille", 0, 100'000},
-        {"jitter_permille", 0, 1'000}}},
-      {"Timeouts", {{"queue_ms", 0, duration}, {"run_ms", 0, duration}, {"total_ms", 0, duration}}},
-      {"FanOut", {{"max_failures_percent", 0, 100}, {"range_digits", 0, 20}}},
-      {"LimitUse", {{"name", 1, name}, {"units", 0, million}}},
-      {"Fairness", {{"key", 1, name}, {"weight", 0, 1'000}}},
-      {"Unique", {{"key", 1, name}, {"for_ms", 0, duration}}},
-      {"TaskStatusUpdate", {{"progress_ppm", 0, million}, {"stage", 0, name}, {"annotations", 0, 64}}},
-      {"PlanDocument", {{"description", 0, 4'096}, {"deadline_ms", 0, duration}, {"parameters", 0, 1'000}}},
-      {"PlanStepSpec", {{"name", 1, name}}},
-      {"PlanParameter", {{"name", 1, name}}},
-      {"StepRepeat", {{"max_rounds", 1, 10'000}, {"every_ms", 0, duration}}},
-      {"StepWait", {{"timeout_ms", 0, duration}, {"approvers", 0, 100}}},
-      {"ExitRule", {{"exit_code", 0, 255}}},
-      {"ScheduleSpec",
-       {{"name", 1, name},
-        {"cron", 0, 16},
-        {"catch_up_max", 0, 1'000},
-        {"catch_up_window_ms", 0, duration},
-        {"jitter_ms", 0, duration}}},
-      {"Rate", {{"count", 1, million}, {"per_ms", 1, 366 * day}, {"burst", 0, million}}},
-      {"Limit", {{"name", 1, name}, {"keys", 0, 1'000}, {"reserve_after_ms", 0, 366 * day}}},
-      {"KeyLimit", {{"key", 0, 256}}},
-      {"Queue", {{"name", 1, name}, {"weight", 0, 1'000}, {"aging_ms", 0, 366 * day}, {"retention_ms", 0, duration}}},
-      {"BulkChange", {{"rate", 0, million}, {"grace_ms", 0, duration}}},
-      {"WorkerSpec",
-       {{"name", 1, name},
-        {"role", 0, 64},
-        {"slots", 0, 4'096},
-        {"grace_ms", 0, hour},
-        {"lifetime_ms", 0, duration},
-        {"capabilities", 0, 256},
-        {"task_types", 0, 256},
-        {"queues", 0, 256},
-        {"labels", 0, 64},
-        {"resources", 0, 16}}},
-      {"Webhook", {{"name", 1, name}, {"secret", 0, 256}}},
-      {"CreateTokenRequest", {{"name", 0, 63}}},
-      {"TaskEvent", {{"subject", 0, 256}}},
-      {"WorkflowEvent", {{"subject", 0, 256}}},
-      {"ListTasksRequest", {{"limit", 0, 1'000}, {"title_contains", 0, 256}}},
-      {"ListPlansRequest", {{"limit", 0, 1'000}, {"name_contains", 0, 256}}},
-      {"ListWorkersRequest", {{"limit", 0, 1'000}}},
-      {"ListLimitsRequest", {{"limit", 0, 1'000}}},
-      {"ListQueuesRequest", {{"limit", 0, 1'000}}},
-      {"ListHoldsRequest", {{"limit", 0, 1'000}}},
-      {"ListSchedulesRequest", {{"limit", 0, 1'000}}},
-      {"ListDefinitionsRequest", {{"limit", 0, 1'000}}},
-      {"ListBulkChangesRequest", {{"limit", 0, 1'000}}},
-      {"ListCacheRequest", {{"limit", 0, 1'000}}},
-      {"GetScheduleRequest", {{"next_count", 0, 1'000}}},
-      {"GetJournalRequest", {{"wait_ms", 0, 1'000}}},
-  };
-  return bounds;
-}
-
 json listed_fields(const field_lists& lists, const std::string& name) {
   json fields = json::array();
   if (const auto found = lists.find(name); found != lists.end())
@@ -111,23 +18,6 @@ json listed_fields(const field_lists& lists, const std::string& name) {
 }
 
 }  // namespace
-
-void add_bounds(const std::string& name, json& properties) {
-  const auto found = field_bounds().find(name);
-  if (found == field_bounds().end()) return;
-  for (const auto& bound : found->second) {
-    json& property = properties.at(bound.field);
-    const std::string type = property.at("type");
-    if (type == "integer") {
-      property["minimum"] = bound.least;
-      property["maximum"] = bound.most;
-      continue;
-    }
-    const std::string measure = type == "string" ? "Length" : type == "array" ? "Items" : "Properties";
-    if (bound.least > 0) property["min" + measure] = bound.least;
-    property["max" + measure] = bound.most;
-  }
-}
 
 void confine_bounds_to_requests(json& schemas) {
   const auto confine = [&schemas](const char* name, const char* field, const char* bound) {

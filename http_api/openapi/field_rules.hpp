@@ -7,9 +7,6 @@
 // What the OpenAPI document says beyond the .proto files. Schemas and fields have their JSON names here.
 namespace hive::gateway {
 
-/// Adds the node's limits to the properties of the schema `name`. python/tests/test_api_schemas.py proves each one.
-void add_bounds(const std::string& name, nlohmann::ordered_json& properties);
-
 /// Moves the bounds that a response can exceed to `x-bounds-in-requests`. Query parameters keep their own copies.
 void confine_bounds_to_requests(nlohmann::ordered_json& schemas);
 

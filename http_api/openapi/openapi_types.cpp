@@ -1,6 +1,7 @@
 #include "http_api/openapi/openapi_types.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <limits>
 #include <string_view>
 #include <utility>
@@ -8,6 +9,7 @@
 #include <google/protobuf/message.h>
 
 #include "base/ids.hpp"
+#include "hive/v1/common.pb.h"
 #include "http_api/openapi/comments.hpp"
 #include "http_api/openapi/field_rules.hpp"
 #include "wire/schema/json_fields.hpp"
@@ -67,6 +69,24 @@ json with_comment(json property, const std::string& comment) {
   return described(std::move(property), comment);
 }
 
+/// Adds the field's `bounds` option. python/tests/test_api_schemas.py checks that the node enforces each one.
+json with_bounds(json property, const FieldDescriptor& one) {
+  if (!one.options().HasExtension(v1::bounds)) return property;
+  constexpr std::int64_t day_ms = 86'400'000;
+  const v1::FieldBounds& bounds = one.options().GetExtension(v1::bounds);
+  const std::int64_t most = bounds.max_days() != 0 ? bounds.max_days() * day_ms : bounds.max();
+  const std::string type = property.at("type");
+  if (type == "integer") {
+    property["minimum"] = bounds.min();
+    property["maximum"] = most;
+    return property;
+  }
+  const std::string measure = type == "string" ? "Length" : type == "array" ? "Items" : "Properties";
+  if (bounds.min() > 0) property["min" + measure] = bounds.min();
+  property["max" + measure] = most;
+  return property;
+}
+
 /// The fields that every response has: those that JSON writes even for an empty message, and those that are never
 /// empty. Internal fields promise nothing.
 json returned_fields(const Descriptor& type, const std::string& name, const json& properties) {
@@ -100,9 +120,9 @@ json type_describer::message(const Descriptor& type) {
   json properties = json::object();
   for (int i = 0; i < type.field_count(); ++i) {
     const auto& one = *type.field(i);
-    if (!schema::is_hidden(one)) properties[schema::json_name(one)] = with_comment(field(one), comment_of(one));
+    if (schema::is_hidden(one)) continue;
+    properties[schema::json_name(one)] = with_bounds(with_comment(field(one), comment_of(one)), one);
   }
-  add_bounds(name, properties);
   json returned = returned_fields(type, name, properties);
   json made = describe_object(std::move(properties));
   made["required"] = required_in_requests(name);

@@ -140,7 +140,7 @@ def fields_of(message, proto):
         return []
     own = re.sub(r"(message|enum) \w+ {.*?}", "", body[2], flags=re.DOTALL)
     fields = []
-    for kind, name in re.findall(r"(\w+) (\w+) = \d+;", own):
+    for kind, name in re.findall(r"(\w+) (\w+) = \d+", own):
         fields += [f"{name}.{inner}" for inner in fields_of(kind, proto)] or [name.replace("_unix_ms", "_at")]
     return fields
 

@@ -94,7 +94,7 @@ def typescript(source: pathlib.Path) -> Iterator[str]:
 
 def protobuf(source: pathlib.Path) -> Iterator[str]:
     """The name, number and type of every field and enum value."""
-    token = re.compile(r"(message|enum|oneof)\s+(\w+)\s*\{|\}|([^;{}]*?\w+)\s*=\s*(\d+)\s*(?:\[[^\]]*\])?;")
+    token = re.compile(r"(message|enum|oneof|extend)\s+([\w.]+)\s*\{|\}|([^;{}]*?\w+)\s*=\s*(\d+)\s*(?:\[[^\]]*\])?;")
     for file in (source / "proto/hive/v1").glob("*.proto"):
         if file.stem in INTERNAL_PROTOS:
             continue
