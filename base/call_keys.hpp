@@ -42,8 +42,7 @@ inline std::optional<call_item> read_call_key(std::string_view key) {
   return is_id && item.call_id != key ? std::optional{item} : std::nullopt;
 }
 
-/// The id of the CallRecord that says that items of this call have been purged. In place of a hash, its request_hash
-/// has the highest such index plus one.
+/// The id of the CallRecord that says that items of this call have been purged.
 inline std::string purged_call_id(std::string_view call_id) { return std::string{call_id} + "/purged"; }
 
 }  // namespace hive

@@ -55,7 +55,7 @@ error call_id_is_taken() {
 
 /// Why this try cannot be given the record's outcomes.
 std::optional<error> refusal_from(const v1::CallRecord& record, const ledger_request& request) {
-  if (record.request_hash() != request.call->request_hash()) return call_id_is_taken();
+  if (record.request_hash() != request.call->request_hash() || record.purged_end() != 0) return call_id_is_taken();
   if (record.has_refusal()) return to_error(record.refusal());
   if (record.by() != request.commands.front().by()) return call_id_is_taken();
   if (static_cast<std::size_t>(record.outcomes_size()) == request.commands.size()) return std::nullopt;
@@ -85,7 +85,7 @@ bool was_purged(const core::table_reader& tables, const ledger_request& request)
   if (std::ranges::none_of(request.commands, may_have_call_key)) return false;
   const call_item first = read_call_item(request.call->id());
   const auto purged = core::read_call(tables, purged_call_id(first.call_id));
-  return purged && first.index < purged->request_hash();
+  return purged && first.index < purged->purged_end();
 }
 
 /// A webhook's URL often contains a secret too.

@@ -97,13 +97,13 @@ void remember_purged_call(context& on, std::string_view idempotency_key, std::in
   const std::string id = purged_call_id(item->call_id);
   const std::uint64_t purged_end = std::uint64_t{item->index} + 1;
   if (auto record = read_call(on.tables, id)) {
-    // 0: a client has chosen this id for a call. Any other value has the same size, so the totals stay right.
-    if (record->request_hash() == 0 || record->request_hash() >= purged_end) return;
-    record->set_request_hash(purged_end);
+    // 0: a client has chosen this id for a call.
+    if (record->purged_end() == 0 || record->purged_end() >= purged_end) return;
+    record->set_purged_end(purged_end);
     return put_message(on, table::call, call_record_key(id), *record);
   }
   v1::CallRecord record;
-  record.set_request_hash(purged_end);
+  record.set_purged_end(purged_end);
   record.set_had_effect(true);
   store_call(on, id, std::move(record));
 }

@@ -83,6 +83,10 @@ TEST_CASE_METHOD(repeated_call_fixture, "a purge refuses the parts of a batch th
   }
   CHECK_FALSE(send_part(0));
   CHECK(remembered() == 1);
+  const v1::CallRecord record = core::read_call(*store.read(), purged_call_id(call)).value();
+  CHECK(record.purged_end() == 2);
+  CHECK(record.request_hash() == 0);
+  CHECK(core::read_call_totals(*store.read()).bytes() == core::call_weight(record.ByteSizeLong()));
 
   coordinator.clock().advance_time(std::chrono::milliseconds{core::call_retention_ms});
   advance(std::chrono::seconds{2});
