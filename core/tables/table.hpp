@@ -79,7 +79,7 @@ enum class table : std::uint8_t {
   call,                 // see core/records/call_rows.hpp
   timer_backlog,        // lane | row of `timer` -> its value; due timers that take turns (core/records/timer_rows.hpp)
   family_load,          // outermost task -> FamilyLoad
-  family_throttled,     // outermost task | tier | task -> ""; work that waits until its family has less pending
+  family_throttled,     // outermost task | line | since | task -> ""; work that waits until less is pending
 };
 
 constexpr std::size_t table_count = 65;
