@@ -4,6 +4,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/tasks/change_one.hpp"
 #include "actors/tasks/task_manager.hpp"
+#include "base/label_search.hpp"
 #include "core/records/limit_table.hpp"
 
 namespace hive {
@@ -106,6 +107,7 @@ caf::result<v1::ReleaseHoldResponse> task_manager_state::on_release_hold(const v
 
 caf::result<v1::StartBulkChangeResponse> task_manager_state::on_start_bulk_change(
     const v1::StartBulkChangeRequest& request) {
+  if (!request.change().filter().label_contains().empty()) return make_error(label_search_in_bulk_change());
   return change_one<v1::StartBulkChangeResponse>(
       *this, request, true,
       [&](v1::Command& command) { *command.mutable_start_bulk_change()->mutable_change() = request.change(); },

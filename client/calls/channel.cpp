@@ -153,6 +153,9 @@ void channel::attempt(const call_ptr& one) {
     return finish(one, error{errc::unavailable, "the caller has closed its connection", {}});
   const link_session_ptr session = link_->current();
   if (!session) return park(one);
+  if (!knows_calls(*session)) {
+    if (const auto adapted = adapt_to_release_1_1(one->content); !adapted) return finish(one, adapted.failure());
+  }
   if (is_release_1_0(session->hello) && uses_newer_fields(one->content)) return finish(one, node_is_too_old());
   identify_try(*one, *session);
   ++one->tries;

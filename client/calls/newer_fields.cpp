@@ -6,7 +6,9 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 
+#include "base/label_search.hpp"
 #include "base/level_20_fields.hpp"
+#include "hive/v1/bulk.pb.h"
 #include "hive/v1/limit.pb.h"
 #include "hive/v1/plan.pb.h"
 #include "wire/messages/any_message.hpp"
@@ -68,6 +70,15 @@ bool has_newer_field(const Message& message) {
 }
 
 }  // namespace
+
+result<void> adapt_to_release_1_1(caf::message& request) {
+  const Message* const message = view_message(request);
+  const auto* const bulk = dynamic_cast<const v1::StartBulkChangeRequest*>(message);
+  if (bulk != nullptr && !bulk->change().filter().label_contains().empty()) return label_search_in_bulk_change();
+  if (dynamic_cast<const v1::ListTasksRequest*>(message) != nullptr)
+    move_label_search_to_labels(static_cast<v1::ListTasksRequest&>(edit_message(request)));
+  return {};
+}
 
 bool uses_newer_fields(const caf::message& request) {
   const auto unpacked = unpack_message(request);

@@ -2,15 +2,18 @@
 
 #include <caf/message.hpp>
 
-#include "base/errc.hpp"
+#include "base/result.hpp"
 #include "hive/v1/api.pb.h"
 
-/// A node of release 1.0.0 ignores the fields of a request that came later. A filter that it ignores would select every
-/// task, so the client refuses such a request itself.
+/// A node ignores the fields of a request that came after its release. A filter that it ignores would select every
+/// task, so the client rewrites such a request, or refuses it itself.
 namespace hive {
 
 /// Whether the node is of release 1.0.0 or older. Both releases report the version 0.1.0.
 inline bool is_release_1_0(const v1::HelloResponse& hello) { return hello.version() == "0.1.0"; }
+
+/// Rewrites the request for a node of release 1.1.0 or older. Fails if such a node could not be told all of it.
+result<void> adapt_to_release_1_1(caf::message& request);
 
 /// Whether the request uses a field that release 1.0.0 does not know.
 bool uses_newer_fields(const caf::message& request);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/label_search.hpp"
 #include "base/utf8.hpp"
 #include "core/listing/page_token.hpp"
 #include "core/listing/task_filter.hpp"
@@ -273,8 +274,10 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
 
 }  // namespace
 
-result<v1::ListTasksResponse> list_tasks(const table_reader& tables, const v1::ListTasksRequest& request,
+result<v1::ListTasksResponse> list_tasks(const table_reader& tables, const v1::ListTasksRequest& asked,
                                          std::int64_t now_unix_ms) {
+  v1::ListTasksRequest request = asked;
+  move_label_search_to_labels(request);
   const auto limit = checked_limit(request.limit(), 100, 1000);
   if (!limit) return limit.failure();
   if (auto checked = check_filter(request, /*allows_label_search=*/true); !checked) return checked.failure();

@@ -105,9 +105,6 @@ json parameters_of(const schema::operation& what, const std::string& path, bool 
       list.back()["description"] = "Has no effect. Put the name in the path instead.";
     }
   }
-  if (what.name == "ListTasks")
-    list.push_back(describe_parameter("label_contains", "query", {{"type", "string"}, {"maxLength", 256}},
-                                      "Only tasks with a label whose value contains this text, ignoring ASCII case."));
   add_common_parameters(what, has_body, list);
   return list;
 }

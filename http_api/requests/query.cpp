@@ -76,10 +76,6 @@ result<void> add_label(json& labels, const std::string& name, const std::string&
 /// Adds the field to the object that `descriptor` is read from; false if there is none of that name.
 result<bool> add_field(json& object, const google::protobuf::Descriptor& descriptor, const std::string& name,
                        const std::string& text) {
-  if (name == "label_contains" && descriptor.name() == "ListTasksRequest") {
-    if (!text.empty()) object["labels"][""] = text;  // a label without a key searches the values of all
-    return true;
-  }
   if (const auto* const field = find_field(descriptor, name); field != nullptr) {
     json& value = object[schema::json_name(*field)];
     if (field->is_repeated() && field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {

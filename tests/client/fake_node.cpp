@@ -131,6 +131,11 @@ caf::behavior make_front(caf::stateful_actor<front_state>* self, const script_pt
         script->held.push_back([promise] {});
         return promise;
       },
+      [script](const v1::ListTasksRequest& request) {
+        std::lock_guard lock(script->mutex);
+        script->last_list = request;
+        return v1::ListTasksResponse{};
+      },
       [script](const v1::CloseCallRequest& request) {
         std::lock_guard lock(script->mutex);
         script->closed_calls.push_back(request);

@@ -38,6 +38,7 @@ struct node_script {
   std::string version;
   std::int64_t now_unix_ms = 0;
   std::optional<error> check_refusal;
+  v1::ListTasksRequest last_list;
 
   // creates
   int creates_to_swallow = 0;       // taken, but never answered

@@ -254,8 +254,7 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
   request.set_type(options.type);
   request.set_queue(options.queue);
   request.set_title_contains(options.title_contains);
-  // A label without a key searches the values of all labels.
-  if (!options.label_contains.empty()) request.add_labels()->set_value(options.label_contains);
+  request.set_label_contains(options.label_contains);
   request.set_stage(options.stage);
   request.set_with_payload(options.with_payload);
   request.set_with_result(options.with_result);

@@ -74,6 +74,27 @@ TEST_CASE("tasks are listed by their title, and by when they were created and fi
   CHECK(list_tasks(fixture.tables, by_title, fixture.now).failure().field == "title_contains");
 }
 
+TEST_CASE("label_contains and a label without a key find the same tasks, and share their page tokens") {
+  machine_fixture fixture;
+  std::vector<std::uint64_t> ids;
+  for (const char* const value : {"Shop 1", "mail", "shop 2"}) {
+    auto spec = machine_fixture::spec();
+    spec.add_labels()->set_key("site");
+    spec.mutable_labels(0)->set_value(value);
+    ids.push_back(fixture.created(spec));
+  }
+  v1::ListTasksRequest by_field;
+  by_field.set_label_contains("SHOP");
+  CHECK(ids_of(list(fixture, by_field)) == std::vector{ids[0], ids[2]});
+  by_field.set_limit(1);
+  v1::ListTasksRequest by_label;
+  by_label.add_labels()->set_value("SHOP");
+  by_label.set_page_token(list(fixture, by_field).next_page_token());
+  CHECK(ids_of(list(fixture, by_label)) == std::vector{ids[2]});
+  by_field.set_label_contains(std::string(257, 'x'));
+  CHECK(list_tasks(fixture.tables, by_field, fixture.now).failure().field == "label_contains");
+}
+
 TEST_CASE("an hour ago is the same time on all pages of a list") {
   machine_fixture fixture;
   const auto ids = create_history(fixture, 10);
