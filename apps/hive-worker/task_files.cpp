@@ -59,7 +59,7 @@ transfer_options task_files::options_for(const std::string& activity) {
   options.on_progress = [report, activity](std::uint64_t done, std::uint64_t total) {
     if (total != 0) report(static_cast<double>(done) / static_cast<double>(total), activity);
   };
-  // explain recognizes the first words.
+  // Nodes of release 1.1.0 match the first words.
   options.on_wait = [report, last = std::string{}, this](const error& why) mutable {
     has_waited_ = true;
     const auto before = reported_at_;

@@ -35,9 +35,6 @@ void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1:
 void explain_files(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                    v1::ExplainTaskResponse& answer) {
   if (status.has_cache() && status.reason() != v1::REASON_DEPENDENCIES) explain_cache(tables, status, answer);
-  // Workers report this as progress, so it is known also while the node that is asked can reach the store.
-  if (status.state() == v1::TASK_STATE_RUNNING && status.progress_message().starts_with("waiting for the file store"))
-    answer.add_details("The worker is " + status.progress_message());
   if (status.state() == v1::TASK_STATE_COMPLETED) return;
   const v1::TaskSpec spec = views::read_spec_without_payload(tables, id.value).value_or(v1::TaskSpec{});
   for (const v1::FileInput& input : spec.input_files()) {

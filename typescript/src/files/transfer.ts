@@ -244,7 +244,7 @@ export class Files {
       } catch (error) {
         const mayPass = hasCode(error, "unavailable", "resource_exhausted") && error.field === "files.store";
         if (!this.#task || !mayPass) throw error;
-        if (!hasWaited) this.#task.report(`waiting for the file store: ${error.message}`); // explain knows these words
+        if (!hasWaited) this.#task.report(`waiting for the file store: ${error.message}`); // 1.1.0 matches these words
         await pause(STORE_PAUSE_MS, this.#task.signal());
       }
     }

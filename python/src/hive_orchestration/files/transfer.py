@@ -242,7 +242,7 @@ class Transfer:
             self._task.raise_if_canceled()
 
     def _tell(self, failure: HiveError | None) -> None:
-        message = f"waiting for the file store: {failure.message}" if failure else ""  # explain knows the first words
+        message = f"waiting for the file store: {failure.message}" if failure else ""  # 1.1.0 nodes match these words
         if self._task is not None and bool(message) != bool(self._told):
             self._told = message
             self._task.progress(0.0, message)
