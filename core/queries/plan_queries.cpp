@@ -231,6 +231,23 @@ std::uint64_t id_by_name(const table_reader& tables, plan_id plan, const v1::Pla
   return is_item ? array->array_id() + index : 0;
 }
 
+/// The failed step that the plan's reason names, or 0. From rules level 20, the reason's code is "step=NAME", followed
+/// by further codes after commas. A name can contain commas too.
+std::uint64_t find_failed_step(const table_reader& tables, const v1::Plan& plan) {
+  constexpr std::string_view mark = "step=";
+  std::string_view name = plan.status().reason_text_wording().code();
+  if (!name.starts_with(mark) || plan.status().state() == v1::PLAN_STATE_COMPLETED) return 0;
+  name.remove_prefix(mark.size());
+  for (std::size_t end = name.size(); end != std::string_view::npos; end = name.rfind(',')) {
+    name = name.substr(0, end);
+    const auto index = tables.get(table::plan_step_name, key{}.u64(plan.id()).bytes(name));
+    if (!index) continue;
+    const std::uint64_t id = plan.spec().first_step_task_id() + read_u32(*index, 0);
+    if (const auto step = read_status(tables, id); step && step->state() == v1::TASK_STATE_FAILED) return id;
+  }
+  return 0;
+}
+
 }  // namespace
 
 result<v1::GetPlanStatusResponse> get_plan_status(const table_reader& tables, const v1::GetPlanStatusRequest& request) {
@@ -247,6 +264,7 @@ result<v1::GetPlanStatusResponse> get_plan_status(const table_reader& tables, co
   std::optional<std::vector<std::uint64_t>> held;
   count_steps(tables, *plan, held);
   name_critical_path(tables, *plan);
+  plan->set_failed_step_task_id(find_failed_step(tables, *plan));
   if (request.with_steps()) add_steps(tables, *plan, request.steps_offset(), *limit, response);
   *response.mutable_plan() = *std::move(plan);
   return response;

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Optional
 
-from .answers import Step
+from .answers import Step, Task
 from .errors import InvalidArgumentError
 from .exchange import Steps, get, once
 from .handles import Handle
@@ -79,15 +79,21 @@ class PlanCreated(Record):
         """Waits for the plan, and returns the handle that has the wanted result or the plan's failure."""
         plan = yield from end_of(self.plan_id, timeout)
         name = str(step) or self._last_step
-        found: list[Step] = []
+        found: Optional[str] = None
         if plan.state == "failed":
-            steps = yield from steps_of(plan.id)
-            found = [one for one in steps if one.state == "failed" and f"step {one.name} " in plan.message]
+            answer = yield from once(get(f"/plans/{plan.id}"))
+            found = answer["plan"].get("failed_step_task_id") or (yield from _failed_step_by_released_words(plan))
         elif plan.state == "completed" and name:
-            found = [one for one in (yield from steps_of(plan.id)) if one.name == name]
+            found = next((one.id for one in (yield from steps_of(plan.id)) if one.name == name), None)
             if not found:
                 raise InvalidArgumentError(f"the plan has no step named {name!r}", field="step")
-        return Handle(found[0].id if found else plan.id, self._connected(), self._codecs.get(name))
+        return Handle(found or plan.id, self._connected(), self._codecs.get(name))
+
+
+def _failed_step_by_released_words(plan: Task) -> Steps[Optional[str]]:
+    """The failed step that the plan's message names. Nodes up to release 1.1.0 have no field for it."""
+    steps = yield from steps_of(plan.id)
+    return next((one.id for one in steps if one.state == "failed" and f"step {one.name} " in plan.message), None)
 
 
 def steps_of(plan_id: str) -> Steps[Items[Step]]:

@@ -297,3 +297,17 @@ TEST_CASE("workers are found by id and name, and counted with tasks and plans") 
     CHECK(counts.by_state(v1::TASK_STATE_QUEUED) == 1);
   }
 }
+
+TEST_CASE("a plan names the step that failed it, even if other steps have similar names") {
+  machine_fixture fixture;
+  fixture.raise_rules();
+  const auto plan = create_plan(fixture, {{"a", {}}, {"a,b", {}}});
+  const std::uint64_t first = plan.first_step_task_id + GENERATE(0U, 1U);
+  const std::uint64_t second = 2 * plan.first_step_task_id + 1 - first;
+  v1::GetPlanStatusRequest request;
+  request.set_plan_id(plan.id);
+  for (const auto step : {first, second}) update_by_hand(fixture, step, v1::TASK_STATE_RUNNING);
+  CHECK(get_plan_status(fixture.tables, request)->plan().failed_step_task_id() == 0);
+  for (const auto step : {first, second}) update_by_hand(fixture, step, v1::TASK_STATE_FAILED);
+  CHECK(get_plan_status(fixture.tables, request)->plan().failed_step_task_id() == first);
+}
