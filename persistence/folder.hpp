@@ -10,6 +10,9 @@
 
 namespace hive::persistence {
 
+/// The end of a message about damaged data. hivectl restore replaces it, because it reads a backup already.
+inline constexpr const char* restore_advice = "; restore a backup";
+
 /// A file descriptor that is closed with its owner.
 class file_descriptor {
  public:

@@ -411,10 +411,7 @@ result<void> link::greet(int socket, milliseconds timeout) const {
 error link::explain(const error& failure) const {
   if (failure.code != errc::unavailable) return failure;
   const std::string why = tunnel_ ? tunnel_->ended_by_peer() : std::string{};
-  if (!why.empty()) return {errc::unavailable, "the node ended the TLS connection: " + why, {}};
-  // BASP's word for it.
-  const bool is_hung_up = failure.message.find("disconnect_during_handshake") != std::string::npos;
-  return is_hung_up ? error{errc::unavailable, "the node closed the connection during the handshake", {}} : failure;
+  return why.empty() ? failure : error{errc::unavailable, "the node ended the TLS connection: " + why, {}};
 }
 
 result<caf::strong_actor_ptr> link::hand_over(int socket, std::uint16_t port, milliseconds timeout) {

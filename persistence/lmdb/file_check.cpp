@@ -67,7 +67,7 @@ struct meta {
 };
 
 error damaged(const std::filesystem::path& file, const std::string& what) {
-  return {errc::data_loss, file.string() + " is damaged: " + what + "; restore a backup", {}};
+  return {errc::data_loss, file.string() + " is damaged: " + what + restore_advice, {}};
 }
 
 /// One key and value of a leaf page, or one child of a branch page.

@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <limits>
 
+#include "persistence/folder.hpp"
+
 namespace hive::persistence {
 
 namespace {
@@ -54,7 +56,7 @@ error to_failure(int code, const std::string& doing, const std::filesystem::path
     return {errc::resource_exhausted, where + "the disk is full; free some space", {}};
   }
   if (is_damage_code(code)) {
-    return {errc::data_loss, where + "the file is damaged (" + ::mdb_strerror(code) + "); restore a backup", {}};
+    return {errc::data_loss, where + "the file is damaged (" + ::mdb_strerror(code) + ")" + restore_advice, {}};
   }
   if (code == MDB_PANIC) {
     return {errc::internal, where + "an earlier commit failed half-way; restart this node", {}};

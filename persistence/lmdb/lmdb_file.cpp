@@ -161,7 +161,7 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
     return error{errc::failed_precondition, file.string() + " is not a hive database: it has no table \"hive\"", {}};
   }
   const std::string row = get_row(transaction, handle, format_row);
-  if (row.size() != 4) return error{errc::data_loss, file.string() + " has no format version; restore a backup", {}};
+  if (row.size() != 4) return error{errc::data_loss, file.string() + " has no format version" + restore_advice, {}};
   const std::uint32_t found = core::read_u32(row, 0);
   if (found == format_version || found == former_format_version) return found;
   return error{errc::failed_precondition,

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/random.hpp"
+#include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
 #include "persistence/recent/checkpoint.hpp"
 
@@ -185,7 +186,7 @@ result<void> logged_store::recover() {
   recent_.newer = {std::make_shared<memtable>(), {}, *last + 1};
   if (found.rows.changes == 0 && file_->redo().is_partial)
     return error{
-        errc::data_loss, "the redo log beside " + file_->context().file.string() + " is missing; restore a backup", {}};
+        errc::data_loss, "the redo log beside " + file_->context().file.string() + " is missing" + restore_advice, {}};
   if (found.generation == checkpointed_) return {};
   // Also what was written and not yet synced when the process ended is on disk then.
   auto written = write_rows(found);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/tables/keys.hpp"
+#include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
 
 namespace hive::persistence {
@@ -269,7 +270,7 @@ result<std::uint64_t> redo_log::read(std::uint64_t checkpointed, const change_vi
   const auto damage = [&](std::size_t place, std::size_t offset) {
     return error{errc::data_loss,
                  path_of(place).string() + " is damaged at byte " + std::to_string(offset) +
-                     ": a committed record is unreadable, although later ones are intact; restore a backup",
+                     ": a committed record is unreadable, although later ones are intact" + restore_advice,
                  "storage.folder"};
   };
   const auto is_begun = [&](std::uint64_t generation) {

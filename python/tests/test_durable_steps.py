@@ -73,6 +73,21 @@ def test_a_value_that_cannot_be_stored_fails_its_step_for_good(scene):
     assert scene.notes() == ["ran"] * 4
 
 
+def test_a_value_that_needs_an_annotation_suggests_result_type(scene):
+    @scene.task
+    def function(ctx):
+        messages = []
+        for value in ({1}, {(1, 2): 3}):
+            try:
+                yield ctx.step("make", lambda made=value: made)
+            except StepFailed as failure:
+                messages.append(failure.message)
+        return messages
+
+    scene.work()
+    assert ["result_type=" in message for message in function.submit().result(SECONDS)] == [True, False]
+
+
 def test_an_attempt_that_is_over_gets_no_further(scene):
     @scene.task
     def function(ctx):

@@ -49,7 +49,6 @@ errc map_system_error(caf::sec code) {
     case sec::request_receiver_down:
     case sec::remote_linking_failed:
     case sec::no_actor_published_at_port:
-    case sec::disconnect_during_handshake:
     case sec::cannot_forward_to_invalid_actor:
     case sec::no_route_to_receiving_node:
     case sec::cannot_connect_to_node:
@@ -123,6 +122,8 @@ error to_error(const caf::error& failure) {
   }
   if (failure.category() == caf::atom("system")) {
     const auto code = static_cast<caf::sec>(failure.code());
+    if (code == caf::sec::disconnect_during_handshake)
+      return {errc::unavailable, "the node closed the connection during the handshake", {}};
     return {map_system_error(code), described(caf::to_string(code), context), {}};
   }
   if (failure.category() == caf::atom("exit")) {

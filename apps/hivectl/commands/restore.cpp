@@ -134,7 +134,7 @@ error about_backup(error failure, const fs::path& copy, const fs::path& backup) 
   const auto replace = [&text = failure.message](std::string_view old_text, std::string_view new_text) {
     if (const auto at = text.find(old_text); at != std::string::npos) text.replace(at, old_text.size(), new_text);
   };
-  replace("; restore a backup", "; check that it was copied completely, or use another backup");
+  replace(persistence::restore_advice, "; check that it was copied completely, or use another backup");
   replace(copy.string(), backup.string());
   return failure;
 }

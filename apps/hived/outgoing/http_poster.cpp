@@ -27,9 +27,6 @@ constexpr std::size_t unread_bodies_max = 32;
 constexpr std::size_t read_body_bytes_max = 1UL << 20U;
 constexpr std::size_t kept_body_bytes_max = 4UL << 10U;
 
-constexpr const char* guard_refusal =
-    "the address is local or private; to allow it, set webhooks.allow_private_addresses";
-
 struct transfer {
   http_post what;
   std::function<void(http_answer)> done;  // empty once it has been called
@@ -136,7 +133,8 @@ http_answer answer_of(const transfer& one, CURLcode code) {
     answer.retry_after = std::chrono::seconds{std::clamp<curl_off_t>(retry_after_s, 0, retry_after_max.count())};
     answer.body = one.body;
   } else if (one.has_guarded_address && (one.is_strict || !one.has_allowed_address)) {
-    answer.error = guard_refusal;
+    answer.error = "the address is local or private; to allow it, set webhooks.allow_private_addresses";
+    answer.is_address_refused = true;
   } else {
     answer.error = one.error[0] != '\0' ? one.error.data() : curl_easy_strerror(code);
   }
@@ -267,7 +265,7 @@ void http_poster::check(const std::string& url, std::function<void(std::string)>
   what.url = url;
   what.timeout = check_timeout;
   state_->add(std::move(what), true, [done = std::move(done)](const http_answer& answer) {
-    done(answer.error == guard_refusal ? answer.error : std::string{});
+    done(answer.is_address_refused ? answer.error : std::string{});
   });
 }
 

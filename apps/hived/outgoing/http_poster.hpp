@@ -22,6 +22,7 @@ struct http_answer {
   std::chrono::milliseconds took{0};
   std::chrono::milliseconds retry_after{0};  // from the header Retry-After, at most an hour
   std::string body = {};                     // if it was asked for: its first 4 KiB
+  bool is_address_refused = false;           // the poster may not connect to this address
 };
 
 /// How a poster reaches and verifies its receivers.

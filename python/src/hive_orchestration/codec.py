@@ -130,13 +130,19 @@ class Codec:
         return from_plain(data, self._adapted, self._field)
 
 
+class MissingAnnotationError(TypeError):
+    """A value needs a type annotation to be serialized."""
+
+
 def plain(value: Any) -> Any:
     """The ``default`` of a JSON encoder for results without an annotation: a dataclass becomes a dict."""
     if isinstance(value, Referable):
         return value.reference()
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return dataclasses.asdict(value)
-    raise TypeError(f"a {type(value).__name__} is not JSON serializable; annotate the function's return type")
+    raise MissingAnnotationError(
+        f"a {type(value).__name__} is not JSON serializable; annotate the function's return type"
+    )
 
 
 def _unpickled(hint: Any, field: str, is_strict: bool) -> Optional[Codec]:

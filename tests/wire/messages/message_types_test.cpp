@@ -163,6 +163,8 @@ TEST_CASE("errors of CAF itself get canonical codes") {
   CHECK(to_error(caf::make_error(caf::sec::runtime_error)).code == errc::internal);
   CHECK(to_error(caf::make_error(caf::exit_reason::kill)).code == errc::unavailable);
   CHECK(to_error(caf::error{}).code == errc::none);
+  CHECK(to_string(to_error(caf::make_error(caf::sec::disconnect_during_handshake))) ==
+        "unavailable: the node closed the connection during the handshake");
 }
 
 }  // namespace hive

@@ -73,15 +73,7 @@ bool watch(int poll, int descriptor, std::uint32_t events, std::uint64_t key) {
 
 result<void> tunnel::check(const tls_files& files) {
   const auto loaded = tls_context::load(files, tls_end::client);
-  if (loaded) return {};
-  error failure = loaded.failure();
-  for (const auto& [field, path] :
-       {std::pair{"certificate", &files.certificate}, {"key", &files.key}, {"authority", &files.authority}}) {
-    // The context's messages name the file to blame first.
-    const std::string named = "the " + std::string{field} + " " + *path;
-    if (failure.field.empty() && failure.message.find(named) != std::string::npos) failure.field = field;
-  }
-  return failure;
+  return loaded ? result<void>{} : loaded.failure();
 }
 
 result<std::unique_ptr<tunnel>> tunnel::open(int socket, const options& how, const std::stop_token& stop) {

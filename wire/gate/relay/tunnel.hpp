@@ -26,8 +26,7 @@ class tunnel {
     std::uint32_t payload_bytes_max = 64U << 20U;
   };
 
-  /// Whether the files can be used now, without a connection; open() reads them anew. As tls_context::load, and the
-  /// error's field is the one to blame: certificate, key or authority.
+  /// Whether the files can be used now, without a connection; open() reads them anew. Fails as tls_context::load.
   static result<void> check(const tls_files& files);
 
   /// Owns `socket`, a connected, non-blocking TCP socket. Waits at most `timeout`, or until it is stopped. unavailable

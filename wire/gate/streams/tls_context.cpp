@@ -30,15 +30,14 @@ result<void> check_readable(const std::string& path, const std::string& what) {
   if (file == nullptr) {
     const bool is_missing = errno == ENOENT;
     return error{is_missing ? errc::not_found : errc::unavailable,
-                 "cannot read the " + what + " " + path + ": " + std::strerror(errno),
-                 {}};
+                 "cannot read the " + what + " " + path + ": " + std::strerror(errno), what};
   }
   std::fclose(file);
   return {};
 }
 
 error unusable(const std::string& what, const std::string& path) {
-  return {errc::invalid_argument, "the " + what + " " + path + " cannot be used: " + openssl_reason(), {}};
+  return {errc::invalid_argument, "the " + what + " " + path + " cannot be used: " + openssl_reason(), what};
 }
 
 /// No pass phrase can be asked for.
@@ -108,16 +107,17 @@ result<void> tls_context::check_own(const tls_files& files) {
     return error{
         errc::invalid_argument,
         "the certificate " + files.certificate + " cannot be verified with the CA " + files.authority + ": " + why,
-        {}};
+        "certificate"};
   }
   auto own = identity_of(*certificate);
   if (!own)
-    return error{errc::invalid_argument, "the certificate " + files.certificate + ": " + own.failure().message, {}};
+    return error{errc::invalid_argument, "the certificate " + files.certificate + ": " + own.failure().message,
+                 "certificate"};
   own_ = std::move(*own);
   if (end_ == tls_end::server && !own_.roles.has_any_of(role::node))
     return error{errc::invalid_argument,
                  "the certificate " + files.certificate + " is for " + own_.text() + ", but a node needs the role node",
-                 {}};
+                 "certificate"};
   return {};
 }
 

@@ -29,7 +29,7 @@ class tls_context {
  public:
   /// not_found or unavailable for a file that cannot be read; invalid_argument, with the file named, for one that holds
   /// nothing usable, for a key that is not the certificate's, for a certificate that is not of the authority, has
-  /// expired, names no role, or (`server`) not the role node.
+  /// expired, names no role, or (`server`) not the role node. The error's field is certificate, key or authority.
   static result<std::shared_ptr<const tls_context>> load(const tls_files& files, tls_end end);
 
   ~tls_context();

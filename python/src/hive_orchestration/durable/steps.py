@@ -11,7 +11,7 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, Callable
 
-from ..codec import Codec
+from ..codec import Codec, MissingAnnotationError
 from ..context import TaskError
 from ..errors import InvalidArgumentError
 from ..files.renewal import FileGoneError
@@ -129,7 +129,7 @@ class Step(Work):
         except FileGoneError as failure:
             journal.send(self, self._record(_final(str(failure))))
         except (TypeError, ValueError, RecursionError) as failure:
-            hint = ", or pass result_type= to the step" if str(failure).endswith("return type") else ""
+            hint = ", or pass result_type= to the step" if isinstance(failure, MissingAnnotationError) else ""
             journal.send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}{hint}")))
         except Exception as failure:  # such as the upload of a file in the result
             journal.send(self, self._record(self._failed(failure)))
