@@ -33,7 +33,8 @@ int exit_status(errc code);
 /// HTTP status for `code`.
 int http_status(errc code);
 
-/// An expected failure: what, which and, where one input is to blame, its path.
+/// An expected failure: what, which and, where one input is to blame, its path. Programs decide by `code` and `field`,
+/// never by `message`. If two failures with the same code need different handling, `field` names the cause.
 struct error {
   errc code = errc::internal;
   std::string message;
@@ -43,6 +44,8 @@ struct error {
 /// The `field` of a refused registration that will be accepted once all members run a newer release. A new cluster
 /// also refuses for a moment, until it has agreed on its rules level, so workers keep trying.
 inline constexpr const char* rules_level_field = "rules_level";
+/// The `field` of the refusal of a request whose type the node does not know.
+inline constexpr const char* request_type_field = "request_type";
 
 /// "invalid_argument: priority must be ... (field: spec.priority)".
 std::string to_string(const error& failure);

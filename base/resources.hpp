@@ -44,8 +44,6 @@ inline bool asks_for_resources(const v1::TaskSpec& spec) {
 result<std::vector<resource_request>> parse_requests(const v1::TaskSpec& spec, std::uint32_t failures = 0);
 /// Checks the request and the preferences. Amounts that are templates pass if `allows_templates`.
 result<void> check_resources(const v1::TaskSpec& spec, bool allows_templates);
-/// Every warning for a request that no known worker can hold has these words.
-inline constexpr std::string_view unheld_request_words = "no known worker offers ";
 /// "cpus=2, memory=4GiB or gpus=1".
 std::string describe_requests(const std::vector<resource_request>& variants);
 

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "actors/plans/warning_codes.hpp"
 #include "base/edition.hpp"
+#include "base/released_words.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/machine/rules_level.hpp"
 #include "core/plan_documents/linking.hpp"
@@ -103,9 +105,12 @@ void warn_of_schedules(const service_context& context, const core::table_reader&
         schedule ? core::check_scheduled_call(schedule->spec(), stored, context.limits, log_now_unix_ms(context))
                  : result<void>{};
     if (!fits) {
-      response.add_warnings("schedule " + name +
-                            " cannot start this version, and skips its runs until you update it: " +
-                            fits.failure().field + ": " + core::without_own_name(fits.failure()).message);
+      response.add_warnings("schedule " + name + std::string{broken_schedule_words} +
+                            ", and skips its runs until you update it: " + fits.failure().field + ": " +
+                            core::without_own_name(fits.failure()).message);
+      v1::WarningCode& code = *response.add_warning_codes();
+      code.set_kind(v1::WarningCode::KIND_SCHEDULE_BROKEN);
+      code.set_schedule(name);
     }
     return ++checked < schedules_checked_max;
   });
@@ -192,7 +197,9 @@ result<prepared_definition> prepare_definition(const service_context& context, c
 
   v1::DefinePlanResponse& response = prepared.response;
   for (std::string& line : plan_files::find_warnings(*read)) response.add_warnings(std::move(line));
+  add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_DOCUMENT);
   add_request_warnings(context, command.create_plan().begin(), command.create_plan().steps(), response);
+  add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_RESOURCES);
   const auto tables = context.store->read();
   warn_of_schedules(context, *tables, command, response);
   const auto newest = core::read_definition(*tables, command.name(), 0);

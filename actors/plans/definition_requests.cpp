@@ -11,7 +11,6 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/definition_preparation.hpp"
 #include "actors/plans/prepare_then.hpp"
-#include "base/resources.hpp"
 #include "core/queries/definition_queries.hpp"
 #include "core/records/record_reader.hpp"
 
@@ -21,8 +20,8 @@ namespace {
 /// The response has the warnings about the file already.
 void add_created_plan(plan_supervisor_state&, const v1::CreatePlanResponse& plan,
                       v1::SubmitPlanFileResponse& response) {
-  for (const std::string& line : plan.warnings()) {
-    if (line.find(unheld_request_words) != std::string::npos) response.add_warnings(line);
+  for (int i = 0; i < plan.warnings_size(); ++i) {
+    if (plan.warning_codes(i).kind() != v1::WarningCode::KIND_DOCUMENT) response.add_warnings(plan.warnings(i));
   }
 }
 

@@ -7,6 +7,7 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "actors/plans/warning_codes.hpp"
 #include "base/edition.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/machine/rules_level.hpp"
@@ -49,6 +50,8 @@ void finish(intake_pointer self, bool is_replay) {
   response.set_step_count(stored->plan().spec().step_count());
   response.set_is_replay(is_replay);
   for (const std::string& line : self->state.commands.warnings) response.add_warnings(line);
+  add_warning_codes(response, self->state.document_warnings, v1::WarningCode::KIND_DOCUMENT);
+  add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_RESOURCES);
   self->state.promise.deliver(std::move(response));
   self->quit();
 }
@@ -288,6 +291,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 }
                 self->state.commands = std::move(*prepared);
                 set_origin(self->state.origin, self->state.commands.begin);
+                self->state.document_warnings = static_cast<int>(self->state.commands.warnings.size());
                 if (!rerun) warn_of_requests(node, self->state.commands);
                 self->state.promise = self->make_response_promise<v1::CreatePlanResponse>();
                 if (self->state.context->is_stopping) {  // checking a large plan takes a while

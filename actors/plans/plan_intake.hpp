@@ -56,6 +56,7 @@ struct plan_intake_state {
   std::optional<v1::CallIdentity> call;
   plan_origin origin;
   plan_commands commands;
+  int document_warnings = 0;  // how many of commands.warnings precede those about resources
   std::uint64_t plan = 0;
   std::size_t next_step = 0;
   bool has_begun_again = false;

@@ -13,6 +13,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
+#include "actors/plans/warning_codes.hpp"
 #include "base/edition.hpp"
 #include "core/cron/firings.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
@@ -80,7 +81,6 @@ std::vector<std::string> notes_of(const v1::ScheduleSpec& spec, const cron::cale
   const bool skips = spec.overlap() == v1::OVERLAP_POLICY_SKIP || spec.overlap() == v1::OVERLAP_POLICY_UNSPECIFIED;
   if (spec.catch_up() == v1::CATCH_UP_ALL && skips)
     notes.emplace_back("overlap is skip, so only the first of several missed runs will start");
-  for (std::string& line : core::find_gate_warnings(spec.plan())) notes.push_back(std::move(line));
   return notes;
 }
 
@@ -124,8 +124,13 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
   command.set_expected_revision(request.expected_revision());
   v1::SetScheduleResponse response;
   add_times(*response.mutable_next(), *times, now_unix_ms, next_count_default);
-  for (auto& note : notes_of(spec, *times, now_unix_ms)) response.add_notes(std::move(note));
-  for (auto& note : warn_of_work(spec, command.plan(), tables, context.limits)) response.add_notes(std::move(note));
+  const auto add_notes = [&response](v1::WarningCode::Kind kind, const std::vector<std::string>& notes) {
+    response.mutable_notes()->Add(notes.begin(), notes.end());
+    add_warning_codes(response, response.notes_size(), kind);
+  };
+  add_notes(v1::WarningCode::KIND_SCHEDULE_TIMES, notes_of(spec, *times, now_unix_ms));
+  add_notes(v1::WarningCode::KIND_DOCUMENT, core::find_gate_warnings(spec.plan()));
+  add_notes(v1::WarningCode::KIND_RESOURCES, warn_of_work(spec, command.plan(), tables, context.limits));
   if (spec.has_task()) core::set_run_policies(spec.task(), *response.mutable_schedule());
   command.mutable_spec()->Swap(&spec);
   return response;

@@ -52,6 +52,7 @@ void push_revocations(const session_table& sessions, const std::vector<core::rev
   for (const auto& value : revocations) {
     auto& message = messages[{value.worker, value.reason}];
     message.set_message(v1::Reason_Name(value.reason));
+    message.set_reason(value.reason);
     auto& task = *message.add_tasks();
     task.set_task_id(value.task.value);
     task.set_attempt(static_cast<std::uint32_t>(value.attempt_number.value));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/call_id.hpp"
+#include "base/released_words.hpp"
 #include "client/calls/call_batchers.hpp"
 #include "client/calls/call_identity.hpp"
 #include "client/calls/newer_fields.hpp"
@@ -304,10 +305,8 @@ void channel::on_failure(const call_ptr& one, std::uint64_t generation, const er
     if (link_->aim() != link_aim::leader) return finish(one, failure);  // this link stays where it is
     link_->on_not_leader(generation, failure.field);
   }
-  // Released nodes answer an unknown request with these words.
-  if (failure.code == errc::failed_precondition && failure.message.starts_with("this node takes no ")) {
+  if (is_unknown_request(failure))
     return finish(one, error{failure.code, "the node is older than this program: " + failure.message, {}});
-  }
   // The node answers, but its file store does not. Transfers retry by themselves, and say why they wait.
   if (failure.field == "files.store") return finish(one, failure);
   if (failure.code == errc::unavailable && failure.field == call_id_header) {

@@ -9,6 +9,7 @@
 #include <caf/make_message.hpp>
 
 #include "base/level_20_fields.hpp"
+#include "base/released_words.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "config/logging.hpp"
 
@@ -32,10 +33,9 @@ bool is_refused_for_good(const error& failure) {
          failure.code == errc::already_exists;
 }
 
-/// The node names its reason in the message.
 stop_cause cause_of(const v1::CancelAssignments& cancel) {
-  const bool is_timeout = cancel.message() == v1::Reason_Name(v1::REASON_RUN_TIMEOUT) ||
-                          cancel.message() == v1::Reason_Name(v1::REASON_TOTAL_TIMEOUT);
+  const v1::Reason reason = cancel_reason(cancel.reason(), cancel.message());
+  const bool is_timeout = reason == v1::REASON_RUN_TIMEOUT || reason == v1::REASON_TOTAL_TIMEOUT;
   return is_timeout ? stop_cause::time_over : stop_cause::asked;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/released_words.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/record_reader.hpp"

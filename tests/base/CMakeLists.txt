@@ -1,1 +1,1 @@
-hive_test(base_tests SOURCES adaptive_poll_test.cpp duration_test.cpp ids_test.cpp errc_test.cpp json_scanner_test.cpp nearest_name_test.cpp packed_plan_test.cpp time_text_test.cpp trace_context_test.cpp typed_input_test.cpp utf8_test.cpp LINKS hive::base)
+hive_test(base_tests SOURCES adaptive_poll_test.cpp duration_test.cpp ids_test.cpp errc_test.cpp json_scanner_test.cpp nearest_name_test.cpp packed_plan_test.cpp released_words_test.cpp time_text_test.cpp trace_context_test.cpp typed_input_test.cpp utf8_test.cpp LINKS hive::base)

@@ -163,6 +163,36 @@ TEST_CASE("a request that the node does not know fails with 'the node is older'"
   CHECK(checked.failure().message == "the node is older than this program: this node takes no hive.v1.CheckRequest");
 }
 
+TEST_CASE("an unknown request is recognized by its field, whatever the node's words") {
+  hive::test::fake_node node;
+  {
+    const std::lock_guard lock(node.script().mutex);
+    node.script().check_refusal = {hive::errc::failed_precondition, "reworded", hive::request_type_field};
+  }
+  const auto checked = (*hive::connect(node.client_settings()))->check();
+  REQUIRE_FALSE(checked);
+  CHECK(checked.failure().message == "the node is older than this program: reworded");
+}
+
+TEST_CASE("label_contains travels as a field, but as a label without a key to a node of release 1.1.0") {
+  hive::test::fake_node node;
+  const bool is_released = GENERATE(true, false);
+  {
+    const std::lock_guard lock(node.script().mutex);
+    node.script().log_unix_ms = is_released ? 0 : 1;
+  }
+  const auto client = *hive::connect(node.client_settings());
+  hive::v1::BulkChange change;
+  change.mutable_filter()->set_label_contains("shop");
+  change.mutable_filter()->add_labels()->set_key("env");
+  if (is_released) CHECK(client->start_bulk_change(change).failure().field == "change.filter.label_contains");
+  REQUIRE(client->list_tasks(change.filter()));
+  const std::lock_guard lock(node.script().mutex);
+  CHECK(node.script().last_list.ShortDebugString() == (is_released
+                                                           ? R"(labels { value: "shop" } labels { key: "env" })"
+                                                           : R"(labels { key: "env" } label_contains: "shop")"));
+}
+
 TEST_CASE("a request with a field that release 1.0.0 would ignore is not sent to such a node") {
   hive::test::fake_node node;
   {
@@ -176,6 +206,9 @@ TEST_CASE("a request with a field that release 1.0.0 would ignore is not sent to
   CHECK(client->start_bulk_change(change).failure().message.ends_with("upgrade all nodes first"));
   hive::v1::ListTasksRequest search;
   search.add_labels()->set_value("shop");
+  CHECK(client->list_tasks(search).failure().message.ends_with("upgrade all nodes first"));
+  search.clear_labels();
+  search.set_label_contains("shop");
   CHECK(client->list_tasks(search).failure().message.ends_with("upgrade all nodes first"));
 
   hive::v1::PlanDocument plan;

@@ -8,6 +8,7 @@
 #include "apps/hivectl/apply/definition_users.hpp"
 #include "apps/hivectl/definitions/definition_commands.hpp"
 #include "apps/hivectl/limits/limit_settings.hpp"
+#include "base/released_words.hpp"
 #include "core/schedules/scheduled_call.hpp"
 #include "core/validation/spec_rules.hpp"
 
@@ -205,12 +206,11 @@ class change_planner {
     v1::StoredDefinition& next = new_versions_[tried.definition().name()];
     *next.mutable_definition() = tried.definition();
     *next.mutable_document() = asked.settings.document();
-    for (const std::string& line : tried.warnings()) {
+    for (int i = 0; const std::string& line : tried.warnings()) {
+      const v1::WarningCode code = warning_code_of(tried, i++, line);
       // The schedules of the files are checked against the new version, and updated with it.
-      const bool is_outdated =
-          state_.schedules && std::any_of(state_.schedules->begin(), state_.schedules->end(), [&](const auto& one) {
-            return line.starts_with("schedule " + one.first + " cannot ");
-          });
+      const bool is_outdated = code.kind() == v1::WarningCode::KIND_SCHEDULE_BROKEN && state_.schedules &&
+                               state_.schedules->contains(code.schedule());
       if (!is_outdated) plan_.warnings.push_back(asked.place + ": " + line);
     }
   }

@@ -19,7 +19,7 @@
 #include "apps/hivectl/rerun/rerun_command.hpp"
 #include "base/duration.hpp"
 #include "base/normal_word.hpp"
-#include "base/resources.hpp"
+#include "base/released_words.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/plan_files.hpp"
@@ -166,8 +166,9 @@ int submit(session& context, const submit_options& options) {
     return fail(context, provided.failure());
   const auto created = create_plan(*connection, std::move(*document), *parent, options);
   if (!created) return fail(context, created.failure());
-  for (const std::string& line : created->warnings()) {  // print_plan_warnings() has found the others
-    if (line.find(unheld_request_words) != std::string::npos) std::cerr << "warning: " << line << "\n";
+  for (int i = 0; const std::string& line : created->warnings()) {  // print_plan_warnings() has found the others
+    if (warning_code_of(*created, i++, line).kind() == v1::WarningCode::KIND_RESOURCES)
+      std::cerr << "warning: " << line << "\n";
   }
   const plan_id id{created->plan_id()};
   if (options.is_watching || options.is_waiting) {

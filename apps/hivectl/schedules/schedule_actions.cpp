@@ -8,7 +8,7 @@
 #include "apps/hivectl/definitions/definition_arguments.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/duration.hpp"
-#include "base/resources.hpp"
+#include "base/released_words.hpp"
 #include "base/time_text.hpp"
 #include "core/cron/calendar.hpp"
 #include "wire/schema/json_fields.hpp"
@@ -178,12 +178,10 @@ void print_set(const session& context, const v1::SetScheduleResponse& made, bool
   context.out.print_line(one_line(made.schedule().spec().name()) + "  " + next +
                          (is_dry_run ? "  (valid; nothing was changed)" : ""));
   if (is_dry_run) print_times(context, made.next());
-  for (const std::string& note : made.notes()) {
-    if (note.find(unheld_request_words) != std::string::npos) {
-      std::cerr << "warning: " << one_line(note) << "\n";
-    } else if (!note.starts_with("step ")) {  // other warnings about steps were printed when the plan file was read
-      std::cerr << "note: " << one_line(note) << "\n";
-    }
+  for (int i = 0; const std::string& note : made.notes()) {
+    const auto kind = warning_code_of(made, i++, note).kind();
+    if (kind == v1::WarningCode::KIND_DOCUMENT) continue;  // it was printed when the plan file was read
+    std::cerr << (kind == v1::WarningCode::KIND_RESOURCES ? "warning: " : "note: ") << one_line(note) << "\n";
   }
 }
 

@@ -17,6 +17,14 @@ TEST_CASE("a message that expects no answer gets none") {
   CHECK(answer_denied(denied, {hive::errc::permission_denied, "no", {}}).empty());
 }
 
+TEST_CASE("the refusal of an unknown request has a field, and the words that released clients match") {
+  denied_message denied;
+  denied.why = denial::unknown_message;
+  denied.type = "hive.v1.LaterRequest";
+  CHECK(to_string(describe_denied(denied, hive::role::client)) ==
+        "failed_precondition: this node takes no hive.v1.LaterRequest (field: request_type)");
+}
+
 TEST_CASE("an inserted frame goes between two frames, however the stream is cut") {
   const bytes first = request("hive.v1.PingRequest", std::string(300, 'a'));
   const bytes second = heartbeat();

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "base/released_words.hpp"
+
 namespace hive::gate {
 namespace {
 
@@ -34,9 +36,8 @@ error describe_denied(const denied_message& denied, role_set roles) {
     return {errc::invalid_argument,
             "a message of " + std::to_string(denied.bytes) + " bytes exceeds this node's size limit",
             {}};
-  // Clients match these words to recognize an older node.
   if (denied.why == denial::unknown_message)
-    return {errc::failed_precondition, "this node takes no " + denied.type, {}};
+    return {errc::failed_precondition, std::string{unknown_request_words} + denied.type, request_type_field};
   return {
       errc::permission_denied, "a certificate with the role " + to_string(roles) + " may not send " + denied.type, {}};
 }
