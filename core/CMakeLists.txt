@@ -2,5 +2,5 @@
 file(GLOB core_sources CONFIGURE_DEPENDS */*.cpp)
 list(FILTER core_sources EXCLUDE REGEX "/core/(expr|cron)/[^/]+$")
 # Objects of their own, so that a test can link a program with another highest rules level or a smaller bound.
-set_source_files_properties(machine/rules_level.cpp records/family_bound.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(state/rules_level.cpp records/family_bound.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 hive_library(core PRECOMPILED rules SOURCES ${core_sources} LINKS hive::base hive::expr hive::cron)

@@ -5,7 +5,7 @@
 #include "actors/context/service_context.hpp"
 #include "base/random.hpp"
 #include "base/trace_context.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 

@@ -4,8 +4,8 @@
 #include <fstream>
 
 #include "config/logging.hpp"
-#include "core/machine/rules_level.hpp"
-#include "core/workers/assignment_size.hpp"
+#include "core/state/assignment_size.hpp"
+#include "core/state/rules_level.hpp"
 #include "hive/v1/replication.pb.h"
 
 #include <spdlog/spdlog.h>

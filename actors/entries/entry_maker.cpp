@@ -14,9 +14,9 @@
 #include "core/machine/commands.hpp"
 #include "core/machine/entry_budget.hpp"
 #include "core/machine/limit_rules.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/assignment_size.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
-#include "core/workers/assignment_size.hpp"
 #include "hive/v1/replication.pb.h"
 
 namespace hive {

@@ -4,7 +4,7 @@
 
 #include "base/level_20_fields.hpp"
 #include "core/machine/commands.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {

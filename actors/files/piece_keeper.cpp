@@ -8,9 +8,9 @@
 
 #include "base/store_names.hpp"
 #include "config/logging.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {

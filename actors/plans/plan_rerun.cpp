@@ -8,9 +8,9 @@
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/prepare_then.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/rerun/reuse_choice.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
 
 namespace hive {

@@ -7,7 +7,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/replicator/member_store.hpp"
 #include "actors/replicator/replicator.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "replication/members/peer_codec.hpp"
 
 namespace hive {

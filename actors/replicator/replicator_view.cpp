@@ -5,7 +5,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/replicator/member_store.hpp"
 #include "actors/replicator/replicator.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {

@@ -7,10 +7,10 @@
 #include <caf/send.hpp>
 
 #include "actors/front/front_actor.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/restore_hold.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {

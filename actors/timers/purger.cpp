@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "actors/front/front_actor.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/history.hpp"
 #include "core/records/event_numbering.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive {

@@ -6,8 +6,8 @@
 #include "actors/plans/plan_intake.hpp"
 #include "base/edition.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/validation/spec_rules.hpp"
 
 namespace hive {

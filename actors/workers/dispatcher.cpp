@@ -3,7 +3,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/child_calls.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {

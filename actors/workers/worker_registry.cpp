@@ -12,9 +12,9 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/registration.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/abandoned_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/workers/attempts_max.hpp"
 

@@ -11,7 +11,7 @@
 #include "actors/context/local_messages.hpp"
 #include "actors/writer/writer.hpp"
 #include "config/repeated_line.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 

@@ -7,7 +7,7 @@
 
 #include "actors/replicator/member_store.hpp"
 #include "config/logging.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "wire/messages/message_types.hpp"
 
 #include <spdlog/spdlog.h>

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/resources.hpp"
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: the resources of attempts that the node has ended without their worker, from rules level 21 on.
 ///

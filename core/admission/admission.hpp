@@ -1,10 +1,15 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "core/machine/machine_state.hpp"
+#include "base/ids.hpp"
+#include "core/state/machine_state.hpp"
+#include "core/tables/table.hpp"
+#include "core/validation/field_path.hpp"
 
 /// Internal to core: which ready tasks limits and queues let start. Nothing is counted beside the tasks: what of a
 /// limit is used follows from those that workers have, and is kept in memory alone (core/records/limit_table.hpp).
@@ -62,5 +67,8 @@ void raise_admission(context& on);
 
 /// What the caches say of the present, from the tables. After the signatures were loaded.
 void load_admission(machine_state& state, const table_reader& tables);
+
+/// Ready tasks of this signature are more by `delta`. See core/admission/admission.hpp.
+void count_ready(context& on, std::uint32_t signature, std::int64_t delta);
 
 }  // namespace hive::core

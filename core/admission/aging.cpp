@@ -6,7 +6,7 @@
 
 #include "core/admission/key_state.hpp"
 #include "core/admission/lines.hpp"
-#include "core/machine/rules.hpp"
+#include "core/admission/task_index.hpp"
 
 namespace hive::core {
 namespace {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: queues in which a task's priority grows with the time that it has waited.
 ///

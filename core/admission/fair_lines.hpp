@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: finds the signature whose fairness key has the next turn, among those that limits let start.
 ///

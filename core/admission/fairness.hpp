@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: keys that share a queue take turns, as core/admission/share_clock.hpp describes. Tasks under way
 /// count for a second each until they end, so that one key does not get all slots that are free at once. While a queue

@@ -6,7 +6,8 @@
 
 #include "core/admission/admission.hpp"
 #include "core/admission/key_state.hpp"
-#include "core/machine/rules.hpp"
+#include "core/admission/limit_settings.hpp"
+#include "core/admission/task_index.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/views/limit_usage.hpp"

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 #include "hive/v1/limit.pb.h"
 
 /// Internal to core: what people hold is not started (v1::Hold). A queue and a type are closed as a whole. A label is
@@ -27,5 +27,7 @@ std::optional<std::int64_t> waits_since(const context& on, const v1::TaskStatus&
 void remember_release(context& on, v1::Hold& hold);
 /// Timer hold_retention: nobody waits any more that this hold has kept.
 void on_hold_timer(context& on, std::string_view name);
+
+v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command);
 
 }  // namespace hive::core

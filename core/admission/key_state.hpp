@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: the keys of limits over time: rates, and holds. Rates are kept by GCRA, the generic cell rate
 /// algorithm of ATM (ITU-T I.371): one time a key, at which the next unit is due.

@@ -1,4 +1,6 @@
 // Limits and queues as people set them. What runs goes on, whatever is set.
+#include "core/admission/limit_settings.hpp"
+
 #include <algorithm>
 
 #include "core/admission/admission.hpp"
@@ -6,7 +8,6 @@
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/queue_shares.hpp"
-#include "core/machine/rules.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
 

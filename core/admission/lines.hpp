@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: signatures with limits in line for room (core/records/signature_line.hpp).
 namespace hive::core {

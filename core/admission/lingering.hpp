@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: attempts that a client has ended while a worker was running them, from rules level 20 on.
 ///

@@ -102,4 +102,13 @@ std::optional<error> check_part_units(const context& on, const limit_uses& held,
   return std::nullopt;
 }
 
+void leave_out_outer_limits(const v1::PlanSpec& plan, google::protobuf::RepeatedPtrField<v1::LimitUse>& asked) {
+  const auto& held = plan.outer_limits();
+  const auto is_held_outside = [&](const v1::LimitUse& use) {
+    return std::any_of(held.begin(), held.end(),
+                       [&](const v1::LimitUse& one) { return one.name() == use.name() && one.key() == use.key(); });
+  };
+  asked.erase(std::remove_if(asked.begin(), asked.end(), is_held_outside), asked.end());
+}
+
 }  // namespace hive::core

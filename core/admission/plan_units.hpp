@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: steps that name a limit which their plan holds.
 ///
@@ -26,5 +26,8 @@ std::optional<error> check_step_units(const context& on, const limit_uses& held,
 /// The same for each step of a part of a plan.
 std::optional<error> check_part_units(const context& on, const limit_uses& held,
                                       const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps);
+
+/// Removes the limits that enclosing plans hold from those that a sub-plan or one of its steps asks for.
+void leave_out_outer_limits(const v1::PlanSpec& plan, google::protobuf::RepeatedPtrField<v1::LimitUse>& asked);
 
 }  // namespace hive::core

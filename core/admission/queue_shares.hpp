@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: queues share the slots of workers by their weights, as soon as one of them has a weight. They take
 /// turns as core/admission/share_clock.hpp describes. At rules level 19 the clock is the latest turn that has started,

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: the warnings of core/queries/request_warnings.hpp, for the outcomes of commands. They are never
 /// stored. Each is empty if there is nothing to warn of.

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: keeps small requests from starving a large one, from rules level 20 on.
 ///

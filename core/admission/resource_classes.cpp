@@ -5,7 +5,8 @@
 
 #include "core/admission/admission.hpp"
 #include "core/admission/signature_budget.hpp"
-#include "core/machine/rules.hpp"
+#include "core/admission/task_index.hpp"
+#include "core/admission/worker_matching.hpp"
 
 namespace hive::core {
 namespace {

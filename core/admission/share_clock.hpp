@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: what fairness keys and weighted queues have in common from rules level 20 on.
 ///

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
-#include "core/machine/machine_state.hpp"
+#include "base/ids.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: shares the signature table between clients (docs/internals/fairness.md).
 ///
@@ -40,5 +42,8 @@ void charge_signature(context& on, const signature_asker& asker);
 void charge_new_task(context& on, task_id id, const v1::TaskStatus& status);
 /// The task or plan has ended or is erased, so nothing is charged to it any more.
 void release_signature_charge(context& on, task_id owner);
+
+/// resource_exhausted if interning this spec would go over limits.signatures_max.
+std::optional<error> check_signature(const context& on, const v1::TaskSpec& spec);
 
 }  // namespace hive::core

@@ -1,7 +1,7 @@
 #include "core/arrays/arrays.hpp"
-#include "core/arrays/item_places.hpp"
 #include "core/journal/journal.hpp"
-#include "core/plans/plan_record.hpp"
+#include "core/plans/item_places.hpp"
+#include "core/state/plan_record.hpp"
 
 namespace hive::core {
 namespace {

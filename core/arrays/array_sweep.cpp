@@ -4,7 +4,7 @@
 
 #include "core/arrays/arrays.hpp"
 #include "core/journal/journal.hpp"
-#include "core/machine/row_budget.hpp"
+#include "core/state/row_budget.hpp"
 
 namespace hive::core {
 namespace {

@@ -3,8 +3,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "core/arrays/array_record.hpp"
-#include "core/arrays/item_values.hpp"
+#include "core/admission/array_record.hpp"
 #include "core/scope/array_rows.hpp"
 
 /// Internal to core: what the other rules ask of arrays.
@@ -12,38 +11,6 @@
 /// The task that has the fan_out runs as long as its items do, like the parent of a plan. Its items become tasks when
 /// workers take them. None of this may be called while a plan_record is held that it could load, unless it says so.
 namespace hive::core {
-
-/// Does not store the task. Its items are known: it gets an array that has not begun.
-struct array_policy {
-  bool goes_on = false;        // after a failure too many, unless the fan_out says how many may fail
-  bool tolerates_all = false;  // however many fail, the array completes
-  bool takes_places = false;   // its plan lets only so many be under way at a time
-  bool queues_items = false;   // each item asks for workers of its own
-};
-void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec, const item_values& items,
-               const array_policy& policy);
-
-/// Does not store the task. Workers may take items from now on: all, or after a retry those that have not ended well.
-/// If a client has retried a single item, only that one starts.
-void open_array(context& on, task_id id, v1::TaskStatus& status);
-/// An item that is to start again does so where its array stands now, which may have been moved. Does not store.
-void follow_array(context& on, v1::TaskStatus& status);
-
-/// Nothing more starts, and what waits for another attempt ends; with `is_canceling` what runs is asked to stop. True:
-/// nothing is under way, and whoever calls ends the task, as `how` says. Else it ends so by itself. A plan may be held.
-struct array_stop {
-  ending how;
-  bool is_canceling = false;
-  std::int64_t grace_ms = 0;  // 0: the default
-};
-bool stop_array(context& on, const v1::TaskStatus& status, const array_stop& stop);
-/// [stores] stop_array for a task that is not ended by its plan, with its events.
-void cancel_array(context& on, task_id id, v1::TaskStatus& status, const array_stop& stop);
-
-/// A plan that was paused goes on. A plan may be held.
-void release_array(context& on, const v1::TaskStatus& status);
-/// Its rows and its items go, by and by. A plan may be held.
-void drop_array(context& on, v1::TaskStatus& status);
 
 /// Does not store. Forgets what the earlier attempts of an item have left behind, for a retry.
 void forget_attempts(context& on, task_id id, v1::TaskStatus& status);

@@ -2,16 +2,16 @@
 #include <utility>
 
 #include "core/arrays/arrays.hpp"
-#include "core/cache/step_cache.hpp"
-#include "core/children/start_gate.hpp"
 #include "core/expr/json.hpp"
-#include "core/journal/journal.hpp"
-#include "core/plans/plan_record.hpp"
+#include "core/families/start_gate.hpp"
+#include "core/plans/places.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/family_rows.hpp"
-#include "core/steps/places.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/steps/step_cache.hpp"
 #include "core/steps/step_values.hpp"
 #include "core/steps/waits.hpp"
+#include "core/tasks/task_rows.hpp"
 
 namespace hive::core {
 namespace {

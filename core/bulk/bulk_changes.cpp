@@ -4,16 +4,17 @@
 #include <string>
 #include <vector>
 
-#include "core/arrays/arrays.hpp"
-#include "core/arrays/item_retry.hpp"
 #include "core/bulk/bulk_selection.hpp"
+#include "core/journal/journal_rows.hpp"
 #include "core/listing/task_filter.hpp"
-#include "core/machine/row_budget.hpp"
-#include "core/machine/rules.hpp"
-#include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/recovery/task_at_work.hpp"
+#include "core/requests/item_retry.hpp"
+#include "core/requests/task_rules.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/state/row_budget.hpp"
+#include "core/state/task_at_work.hpp"
+#include "core/tasks/array_task.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

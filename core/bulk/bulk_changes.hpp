@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: changes of all tasks that a filter finds, a bounded part with each tick.
 namespace hive::core {

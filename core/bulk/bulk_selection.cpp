@@ -2,13 +2,12 @@
 
 #include <algorithm>
 
-#include "core/arrays/arrays.hpp"
-#include "core/arrays/item_retry.hpp"
 #include "core/listing/task_filter.hpp"
-#include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/step_end.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/tasks/array_task.hpp"
 
 namespace hive::core {
 namespace {

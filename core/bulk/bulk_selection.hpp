@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core/bulk: which tasks a bulk change takes next.
 namespace hive::core {

@@ -7,8 +7,8 @@
 
 #include "base/call_id.hpp"
 #include "base/call_keys.hpp"
-#include "core/machine/row_budget.hpp"
 #include "core/records/call_rows.hpp"
+#include "core/state/row_budget.hpp"
 
 namespace hive::core {
 namespace {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: keeps the answers to calls for a while (core/records/call_rows.hpp).
 namespace hive::core {

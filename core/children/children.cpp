@@ -3,25 +3,20 @@
 #include <string>
 #include <vector>
 
-#include "core/children/family_load.hpp"
-#include "core/children/throttling.hpp"
-#include "core/journal/calls.hpp"
-#include "core/machine/row_budget.hpp"
-#include "core/machine/rules.hpp"
-#include "core/plans/plan_rules.hpp"
+#include "core/admission/family_load.hpp"
+#include "core/families/throttling.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/recovery/task_at_work.hpp"
+#include "core/requests/plan_create.hpp"
+#include "core/requests/task_rules.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/state/row_budget.hpp"
+#include "core/state/task_at_work.hpp"
 #include "core/sub_plans/sub_plans.hpp"
-#include "core/tasks/stopping.hpp"
+#include "core/tasks/child_links.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
-
-key child_row(std::uint64_t parent, std::uint64_t child) { return key{}.u64(parent).u64(child); }
-/// While children are being canceled: the next one to look at, and the first id that is too new.
-key sweep_row(task_id parent) { return child_row(parent.value, 0); }
 
 void inherit_trace(const v1::TaskSpec& parent, v1::TaskSpec& child) {
   if (!child.trace_parent().empty()) return;
@@ -63,15 +58,6 @@ std::string creator_of(const context& on, const v1::TaskStatus& status) {
   return plan ? plan->created_by() : std::string{};
 }
 
-/// Steps and items have no link of their own: they are as deep as their plan or array.
-std::uint32_t depth_of(const context& on, const v1::TaskStatus& status) {
-  if (status.has_parent()) return status.parent().depth();
-  std::uint64_t owner = status.plan_id();
-  if (owner == 0 && views::is_item(status)) owner = read_array(on.tables, status.array_id()).task_id();
-  const auto outer = owner != 0 ? load_status(on, task_id{owner}) : std::nullopt;
-  return outer ? outer->parent().depth() : 0;
-}
-
 }  // namespace
 
 result<task_id> start_child(context& on, const child_order& order) {
@@ -102,29 +88,6 @@ result<task_id> start_child(context& on, const child_order& order) {
   return child;
 }
 
-void link_child(context& on, task_id child, v1::TaskStatus& status, const v1::ParentLink& link) {
-  const task_id id{link.task_id()};
-  v1::TaskStatus parent = load_status(on, id).value();
-  *status.mutable_parent() = link;
-  status.mutable_parent()->set_depth(depth_of(on, parent) + 1);
-  if (!is_final(status.state()) && !link.is_detached())
-    on.tables.put(table::child, child_row(id.value, child.value), {});
-  if (parent.has_children()) return;
-  parent.set_has_children(true);
-  store_status(on, id, parent);
-}
-
-void cancel_children(context& on, task_id parent) {
-  bool has_any = false;
-  on.tables.scan(table::child, child_row(parent.value, 1), [&](std::string_view at, std::string_view) {
-    has_any = read_u64(at, 0) == parent.value;
-    return false;
-  });
-  if (!has_any) return;
-  on.tables.put(table::child, sweep_row(parent), key{}.u64(1).u64(make_id(on.state.shard, on.state.meta.next_task)));
-  arm_timer(on, on.now, timer_kind::child_sweep, parent.value);
-}
-
 void on_child_sweep_timer(context& on, task_id parent) {
   const auto row = on.tables.get(table::child, sweep_row(parent));
   if (!row) return;
@@ -151,12 +114,6 @@ void on_child_sweep_timer(context& on, task_id parent) {
   if (children.size() < on.state.limits.sweep_steps_max && next > children.back().value) return;
   on.tables.put(table::child, sweep_row(parent), key{}.u64(next).u64(end));
   arm_timer(on, on.now, timer_kind::child_sweep, parent.value);
-}
-
-void on_child_ended(context& on, task_id child, const v1::TaskStatus& status) {
-  on.tables.erase(table::child, child_row(status.parent().task_id(), child.value));
-  if (status.parent().name().empty()) return arm_timer(on, on.now, timer_kind::child_end, child.value);
-  end_call(on, child, status);
 }
 
 void on_child_end_timer(context& on, task_id child) {

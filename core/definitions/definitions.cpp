@@ -4,10 +4,11 @@
 #include <string>
 #include <utility>
 
+#include "core/definitions/step_defaults.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/plan_validation/definition_check.hpp"
+#include "core/queries/run_defaults.hpp"
 #include "core/records/definition_rows.hpp"
-#include "core/schedules/schedule_work.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -166,6 +167,13 @@ void index_definition_run(context& on, plan_id plan, const v1::PlanSpec& spec) {
 void unindex_definition_run(context& on, plan_id plan, const v1::PlanSpec& spec) {
   if (spec.definition().empty()) return;
   on.tables.erase(table::definition_run, definition_user_key(spec.definition(), plan.value));
+}
+
+void renew_step_defaults(const context& on, const v1::PlanDocument& document, v1::CreatePlan& plan) {
+  for_each_defaulted_step(document, plan, [&](v1::TaskSpec& task, const v1::TaskSpec& written) {
+    restore_policies(task, written);
+    take_run_defaults(on.tables, on.state.limits, task);
+  });
 }
 
 }  // namespace hive::core

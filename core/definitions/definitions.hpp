@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: the rules of stored definitions. They apply from rules level 20.
 namespace hive::core {
@@ -16,5 +16,8 @@ result<v1::CreatePlan> plan_of_definition(context& on, const v1::DefinitionCall&
 void index_definition_run(context& on, plan_id plan, const v1::PlanSpec& spec);
 /// Removes a plan that is erased from the runs of its definition.
 void unindex_definition_run(context& on, plan_id plan, const v1::PlanSpec& spec);
+
+/// Gives the steps of a stored plan the defaults that their queues have now. `document` is the plan as it was written.
+void renew_step_defaults(const context& on, const v1::PlanDocument& document, v1::CreatePlan& plan);
 
 }  // namespace hive::core

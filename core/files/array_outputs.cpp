@@ -1,6 +1,7 @@
 #include "core/files/array_outputs.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,10 +10,11 @@
 #include "core/files/declared_files.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/files/trees.hpp"
-#include "core/machine/row_budget.hpp"
-#include "core/machine/rules.hpp"
+#include "core/plan_documents/document_rows.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/scope/array_rows.hpp"
-#include "core/sub_plans/sub_plan_record.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/state/row_budget.hpp"
 
 namespace hive::core {
 namespace {
@@ -205,6 +207,18 @@ void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status) {
   if (const auto missing = describe_missing(on, gather.state()); missing && reason_text_of(status).empty())
     set_reason_text(status, hive_text(on, *missing));
   forget_item_outputs(on, status.array_id());
+}
+
+void add_sub_plan_outputs(const context& on, const v1::TaskStatus& step, v1::TaskSpec& spec) {
+  const std::uint32_t number = require_plan_step(on, plan_id{step.plan_id()}, step.step_index()).sub_plan();
+  const auto plan = number == 0 ? std::nullopt : views::read_plan(on.tables, step.plan_id());
+  const auto document = plan ? read_document_part(on.tables, root_of(step.plan_id(), *plan), number, 0) : std::nullopt;
+  if (!document) return;
+  for (const v1::Label& declared : document->head().outputs()) {
+    v1::OutputSpec& output = *spec.add_outputs();
+    output.set_name(declared.key());
+    output.set_path(declared.key());
+  }
 }
 
 }  // namespace hive::core

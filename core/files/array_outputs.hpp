@@ -2,8 +2,7 @@
 
 #include <optional>
 
-#include "base/result.hpp"
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: gathers the outputs of an array's items. `status` is that of the array's task. All functions may
 /// be called while a plan_record is held.
@@ -26,5 +25,8 @@ void forget_item_outputs(context& on, std::uint64_t array);
 /// the results that are still unread. An output that exceeds the limits of a tree, or that lacks an item's file, gets
 /// no file. Does not store the status.
 void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status);
+
+/// If the step runs a sub-plan, lists that plan's `outputs` in `spec`, each with its name as its path.
+void add_sub_plan_outputs(const context& on, const v1::TaskStatus& step, v1::TaskSpec& spec);
 
 }  // namespace hive::core

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: the check that declared inputs and outputs name stored files. Later rules read their listings.
 /// A {"$file": ...} in a payload, result or signal is not declared, and may name anything.

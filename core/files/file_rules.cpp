@@ -4,11 +4,9 @@
 
 #include "base/file_tree.hpp"
 #include "base/store_names.hpp"
-#include "core/cache/cache_entries.hpp"
 #include "core/files/array_outputs.hpp"
+#include "core/files/cache_entries.hpp"
 #include "core/files/declared_files.hpp"
-#include "core/files/file_uses.hpp"
-#include "core/files/hold_sweep.hpp"
 #include "core/files/trees.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -50,23 +48,6 @@ v1::Outcome apply_change_files(context& on, const v1::ChangeFiles& command) {
     default:
       return refuse(errc::invalid_argument, "the command has no body", "body");
   }
-}
-
-void on_file_timer(context& on, std::string_view value) {
-  const std::string_view hashes = value.substr(1);
-  switch (static_cast<file_timer>(value.front())) {
-    case file_timer::pieces:
-      return collect_pieces(on, hashes);
-    case file_timer::tree:
-      return collect_tree(on, hashes);
-    case file_timer::cache_entry:
-      return expire_cache_entry(on, hashes);
-    case file_timer::cache_waiters:
-      return wake_cache_waiters(on, hashes);
-    case file_timer::hold_sweep:
-      return continue_hold_sweep(on);
-  }
-  throw table_error{errc::data_loss, "a timer of files has an unknown kind"};
 }
 
 std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spec, const field_path& path) {

@@ -1,16 +1,13 @@
 #pragma once
 
 #include <optional>
-#include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// What the other rules ask of files and the cache.
 namespace hive::core {
 
 v1::Outcome apply_change_files(context& on, const v1::ChangeFiles& command);
-/// Fires a timer of the kind `files`.
-void on_file_timer(context& on, std::string_view value);
 
 /// Refuses a new task that names a tree which is not stored whole, or that has fields which only steps can have.
 std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spec, const field_path& path);

@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Who keeps which trees alive at rules level 20. At other levels, the functions that hold and release do nothing: from
 /// level 21, core/files/holding_transaction.hpp does their work. Trees that do not exist are ignored.

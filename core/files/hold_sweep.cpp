@@ -6,7 +6,7 @@
 
 #include "core/files/holding_transaction.hpp"
 #include "core/files/trees.hpp"
-#include "core/machine/row_budget.hpp"
+#include "core/state/row_budget.hpp"
 #include "core/tables/worded_rows.hpp"
 
 namespace hive::core {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Converts the holds of rules level 20, which clients had to ask for, to those of level 21. The sweep gives the stored
 /// rows their holds, removes the holds that follow from no row, and then arms the timers of the unused trees. No tree

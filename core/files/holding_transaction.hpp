@@ -4,8 +4,9 @@
 #include <optional>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/files/file_uses.hpp"
 #include "core/records/hold_rows.hpp"
+#include "core/state/machine_state.hpp"
 
 namespace hive::core {
 

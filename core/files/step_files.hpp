@@ -4,7 +4,7 @@
 
 #include "base/result.hpp"
 #include "core/expr/scope.hpp"
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Files in the templates of steps.
 namespace hive::core {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/file_tree.hpp"
-#include "core/cache/cache_entries.hpp"
+#include "core/files/cache_entries.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/validation/text_rules.hpp"

@@ -4,10 +4,10 @@
 #include <string_view>
 
 #include "base/file_tree.hpp"
-#include "core/machine/machine_state.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/state/machine_state.hpp"
 
-/// Internal to core/files and core/cache: the life of pieces and trees.
+/// Internal to core: the life of pieces and trees.
 namespace hive::core {
 
 /// Changes the totals. `change` gets a v1::FileStoreStatus, and must not call a rule.

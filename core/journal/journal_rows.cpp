@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/files/file_uses.hpp"
+#include "core/tasks/task_transitions.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

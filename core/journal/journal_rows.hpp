@@ -5,10 +5,10 @@
 #include <string>
 #include <string_view>
 
-#include "core/journal/journal.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/state/machine_state.hpp"
 
-/// Internal to core/journal: the only code that writes entries and their index.
+/// Internal to core: the only code that writes entries and their index.
 namespace hive::core {
 
 /// The journal of one task during one command. Nothing here stores `status` unless it says so.
@@ -81,16 +81,6 @@ void move_signal_up(const open_journal& journal, const v1::JournalEntry& signal)
 /// The function has received the signals of this name up to `last`.
 void mark_taken(const open_journal& journal, const v1::JournalKey& last);
 
-// core/journal/awaiting.cpp
-/// Why the task cannot be suspended like this.
-std::optional<error> check_suspension(const context& on, task_id id, const v1::TaskStatus& status,
-                                      const v1::JournalSuspension& suspension);
-/// Marks the awaited entries that are not ready, and returns how many of them the task needs. The rest of a long list
-/// is left to later ticks, and counts as one until then.
-std::uint32_t await_entries(const open_journal& journal, const v1::JournalSuspension& suspension);
-/// Marks the next batch of that rest. False if none was left.
-bool continue_awaiting(const open_journal& journal);
-
 // core/journal/undoing.cpp
 /// Cancels the children, and applies the cancel to the open entries: to the awaited ones while it is pending, and then
 /// to all that are older than the first canceled one. A call closes when its child has ended. Goes on in later ticks.
@@ -100,19 +90,11 @@ bool continue_cancel(const open_journal& journal);
 /// Turns a cancel that came before the function's first entry into one that lets it undo its work.
 void adopt_cancel(const open_journal& journal);
 
-// core/journal/journal_life.cpp
-/// Timer journal_purge.
-void on_purge_timer(context& on, task_id id);
-
 // core/journal/retrying.cpp
 /// Begins to remove the failures that the function has not acted on, and the calls whose children were canceled with
 /// it.
 void forget_failures(const open_journal& journal);
 /// Does the next batch of that, while JournalStatus.is_reopening is set.
 void continue_forgetting(const open_journal& journal);
-
-// core/journal/task_rerun.cpp
-/// Copies the next batch of a rerun's entries, and arms a timer for the rest. [stores]
-void continue_copy(const open_journal& journal);
 
 }  // namespace hive::core

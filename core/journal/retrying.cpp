@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/journal/journal_rows.hpp"
-#include "core/machine/row_budget.hpp"
+#include "core/state/row_budget.hpp"
 
 namespace hive::core {
 namespace {

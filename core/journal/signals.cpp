@@ -5,9 +5,10 @@
 #include <vector>
 
 #include "base/json_scanner.hpp"
+#include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
-#include "core/machine/rules.hpp"
-#include "core/steps/signal_waits.hpp"
+#include "core/tasks/signal_waiters.hpp"
+#include "core/tasks/task_rows.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/text_rules.hpp"
 

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: signals for rules that wait for them without a worker.
 namespace hive::core {

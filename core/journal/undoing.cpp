@@ -4,13 +4,12 @@
 #include <string_view>
 #include <vector>
 
-#include "core/arrays/item_places.hpp"
-#include "core/children/children.hpp"
+#include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
-#include "core/machine/row_budget.hpp"
-#include "core/machine/rules.hpp"
-#include "core/plans/plan_record.hpp"
-#include "core/steps/places.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/state/row_budget.hpp"
+#include "core/tasks/array_task.hpp"
+#include "core/tasks/child_links.hpp"
 #include "core/tasks/stopping.hpp"
 
 namespace hive::core {
@@ -82,11 +81,6 @@ void cancel_batch(const open_journal& journal, std::string_view from) {
 
 }  // namespace
 
-ending ending_of_undo(const v1::TaskStatus& status) {
-  const v1::JournalStatus::Stop& stop = status.journal().stop();
-  return {stop.state(), stop.reason(), {stop.text(), stop.has_text_wording() ? &stop.text_wording() : nullptr}};
-}
-
 void cancel_open_entries(const open_journal& journal) {
   if (journal.status.has_children()) cancel_children(journal.on, journal.id);
   take_cursor(journal, journal_part::cancel);
@@ -154,22 +148,6 @@ bool undo_item(context& on, task_id id, v1::TaskStatus& status, const v1::Array&
   if (!is_active_function(status) || (is_held(status.state()) && array.sweep() != v1::Array::SWEEP_CANCEL))
     return false;
   return begin_undo(on, id, status, {v1::TASK_STATE_CANCELED, array.ending().reason()}, array.cancel_grace_ms());
-}
-
-bool admit_function(context& on, task_id id, v1::TaskStatus& status) {
-  plan_record plan = load_plan(on, plan_id{status.plan_id()}).value();
-  if (!may_still_run(plan, status)) {
-    if (undo_step(on, plan, status)) return true;
-    finish_task(on, id, status, {v1::TASK_STATE_CANCELED, cancel_reason_of(plan)});
-    return false;
-  }
-  const bool needs_place = status.state() == v1::TASK_STATE_QUEUED && plan.spec.max_parallel() != 0 &&
-                           !status.has_place() && !is_undoing(status);
-  if (!needs_place) return true;
-  if (!take_place(on, plan, status.step_index(), status)) return false;
-  store_status(on, id, status);
-  store_plan(on, plan);
-  return true;
 }
 
 }  // namespace hive::core

@@ -1,8 +1,6 @@
 // Every kind of command, in one table: the rule that applies it, the level that knows it, whether it needs room, and
 // what it is about.
 #include "core/machine/commands.hpp"
-#include "core/calls/remembered_calls.hpp"
-#include "core/files/file_rules.hpp"
 
 #include <algorithm>
 #include <array>
@@ -10,21 +8,32 @@
 
 #include "base/file_tree.hpp"
 #include "base/level_20_fields.hpp"
+#include "core/admission/holds.hpp"
+#include "core/admission/limit_settings.hpp"
 #include "core/admission/request_advice.hpp"
-#include "core/arrays/item_retry.hpp"
 #include "core/bulk/bulk_changes.hpp"
+#include "core/calls/remembered_calls.hpp"
 #include "core/definitions/definitions.hpp"
+#include "core/durable/durable_rules.hpp"
+#include "core/events/event_rules.hpp"
+#include "core/files/file_rules.hpp"
 #include "core/journal/journal.hpp"
-#include "core/machine/rules.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/machine/level_rules.hpp"
+#include "core/machine/limit_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/revision.hpp"
+#include "core/requests/item_retry.hpp"
+#include "core/requests/plan_create.hpp"
+#include "core/requests/task_rules.hpp"
 #include "core/schedules/schedules.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/sub_plans/sub_plans.hpp"
-#include "core/time/event_purge.hpp"
+#include "core/time/timer_rules.hpp"
+#include "core/tokens/token_rules.hpp"
 #include "core/webhooks/webhooks.hpp"
+#include "core/workers/worker_rules.hpp"
 
 namespace hive::core {
 namespace {

@@ -4,15 +4,10 @@
 #include <cstdint>
 
 #include "core/machine/machine.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/row_budget.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::core {
-
-// Both are part of the rules: changing one needs a new rules level.
-/// Rows that a command writes or erases before it leaves the rest of a large change to later ticks.
-inline constexpr std::uint64_t command_budget_rows = 10'000;
-/// The same for a command with Command.has_small_budget. It covers the end of a task and a few dependents.
-inline constexpr std::uint64_t small_budget_rows = 32;
 
 /// Bounds the large changes of one entry, such as a list of plans to cancel. Once its commands have used up one budget
 /// together, the others get a small one. The leader writes that decision into each command, so all members agree.

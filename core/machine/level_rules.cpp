@@ -1,11 +1,13 @@
+#include "core/machine/level_rules.hpp"
+
 #include <string>
 
 #include "core/admission/admission.hpp"
+#include "core/admission/worker_matching.hpp"
 #include "core/files/hold_sweep.hpp"
-#include "core/machine/rules.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/recovery/failed_rules.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::core {
 namespace {

@@ -5,9 +5,6 @@
 #include <limits>
 #include <utility>
 
-#include "core/machine/rules.hpp"
-#include "core/time/event_purge.hpp"
-
 namespace hive::core {
 namespace {
 

@@ -9,15 +9,19 @@
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/admission/placement_view.hpp"
+#include "core/admission/worker_matching.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/files/holding_transaction.hpp"
+#include "core/machine/commands.hpp"
 #include "core/machine/event_writer.hpp"
-#include "core/machine/row_caches.hpp"
-#include "core/machine/rules.hpp"
+#include "core/machine/level_rules.hpp"
+#include "core/machine/limit_rules.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/recovery/failed_rules.hpp"
+#include "core/state/row_caches.hpp"
 #include "core/tables/noted_transaction.hpp"
 #include "core/time/timer_lanes.hpp"
+#include "core/time/timer_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -264,21 +268,5 @@ std::uint32_t machine::rules_level() const { return static_cast<std::uint32_t>(s
 const core_limits& machine::limits() const { return state_->limits; }
 
 bool machine::are_limits_stored() const { return state_->are_limits_stored; }
-
-void effects::clear() { cut({}); }
-
-effects::sizes effects::count() const {
-  return {events.size(), assignments.size(), revocations.size(), freed_slots.size()};
-}
-
-void effects::cut(const sizes& to) {
-  const auto shorten = [](auto& list, std::size_t size) {
-    list.erase(list.begin() + static_cast<std::ptrdiff_t>(size), list.end());
-  };
-  shorten(events, to.events);
-  shorten(assignments, to.assignments);
-  shorten(revocations, to.revocations);
-  shorten(freed_slots, to.freed_slots);
-}
 
 }  // namespace hive::core

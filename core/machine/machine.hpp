@@ -9,32 +9,12 @@
 
 #include "base/ids.hpp"
 #include "core/records/usage_changes.hpp"
+#include "core/state/effects.hpp"
 #include "core/tables/table.hpp"
 #include "core/validation/limits.hpp"
 #include "hive/v1/command.pb.h"
 
 namespace hive::core {
-
-/// A lease that was made by a committed command, ready to be pushed.
-struct assignment {
-  worker_id worker;
-  v1::TaskAssignment message;
-};
-
-/// A task whose worker must be told to stop: canceled, timed out, or taken away.
-struct revocation {
-  worker_id worker;
-  task_id task;
-  attempt attempt_number;
-  v1::Reason reason = v1::REASON_UNSPECIFIED;
-};
-
-/// A leased or running task of this worker ended or was taken away.
-struct freed_slot {
-  worker_id worker;
-  task_id task;
-  attempt attempt_number;
-};
 
 /// How much a worker can take, as the tables say it. Zeros if it is not registered now.
 struct worker_capacity {
@@ -43,28 +23,6 @@ struct worker_capacity {
   bool is_accepting = false;  // false: it is draining
 
   friend bool operator==(const worker_capacity&, const worker_capacity&) = default;
-};
-
-/// What the outside must do or know after the batch is durable. Appended to, in log order.
-struct effects {
-  std::vector<v1::Event> events;
-  std::vector<assignment> assignments;
-  std::vector<revocation> revocations;
-  /// Leases that ended. The slot is free if the worker said so itself; else when it says so.
-  std::vector<freed_slot> freed_slots;
-
-  void clear();
-  struct sizes {
-    std::size_t events = 0;
-    std::size_t assignments = 0;
-    std::size_t revocations = 0;
-    std::size_t freed_slots = 0;
-
-    friend bool operator==(const sizes&, const sizes&) = default;
-  };
-  [[nodiscard]] sizes count() const;
-  /// Forgets what came after.
-  void cut(const sizes& to);
 };
 
 class placement_view;  // core/admission/placement_view.hpp
@@ -146,7 +104,7 @@ class machine {
 
   /// Those that the rules use now.
   [[nodiscard]] const core_limits& limits() const;
-  /// Of the rules that apply: see core/machine/rules_level.hpp.
+  /// Of the rules that apply: see core/state/rules_level.hpp.
   [[nodiscard]] std::uint32_t rules_level() const;
   /// A hash of all that commands have written since the level was last raised, in order. It is the same on every
   /// machine that has applied the same log, whenever it was loaded and flushed. 0 at level 5.

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "base/ids.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/records/event_numbering.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::core {

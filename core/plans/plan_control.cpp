@@ -1,12 +1,13 @@
 #include <string>
 
 #include "core/admission/admission.hpp"
-#include "core/arrays/item_retry.hpp"
-#include "core/machine/rules.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
-#include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
-#include "core/sub_plans/sub_plans.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/tasks/array_task.hpp"
+#include "core/tasks/task_creation.hpp"
+#include "core/tasks/task_rows.hpp"
 #include "core/tasks/uniqueness.hpp"
 
 namespace hive::core {

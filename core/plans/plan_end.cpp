@@ -2,12 +2,12 @@
 #include <utility>
 
 #include "base/wording.hpp"
-#include "core/machine/rules.hpp"
-#include "core/plans/plan_record.hpp"
+#include "core/plans/places.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/records/plan_outcome.hpp"
-#include "core/steps/places.hpp"
+#include "core/state/plan_record.hpp"
 #include "core/steps/step_values.hpp"
-#include "core/sub_plans/sub_plan_record.hpp"
+#include "core/tasks/task_rows.hpp"
 
 namespace hive::core {
 namespace {

@@ -1,10 +1,9 @@
 #include <algorithm>
 #include <string>
 
-#include "core/arrays/arrays.hpp"
-#include "core/plans/plan_record.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/scope/item_records.hpp"
+#include "core/state/plan_record.hpp"
 
 namespace hive::core {
 namespace {

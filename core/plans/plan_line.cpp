@@ -5,55 +5,31 @@
 #include <utility>
 #include <vector>
 
-#include "core/admission/admission.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/reservations.hpp"
-#include "core/plans/plan_rules.hpp"
-#include "core/recovery/task_at_work.hpp"
+#include "core/admission/task_index.hpp"
+#include "core/admission/waiting_plans.hpp"
+#include "core/plans/plan_changes.hpp"
+#include "core/state/task_at_work.hpp"
 
 namespace hive::core {
 namespace {
-
-using ask = signature_table::ask;
 
 // Of one command; each that starts may write some thousand rows.
 constexpr int begun_max = 16;
 constexpr int looked_at_max = 2'000;
 
-key line_key(const ready_place& place) { return key{}.u32(place.inverted_priority).u64(place.task); }
-ready_place place_of(std::string_view row) { return {read_u32(row, 0), read_u64(row, 4)}; }
-ready_place place_of(task_id parent, const v1::TaskStatus& status) {
-  return place_of(key{}.inverted_priority(status.priority()).u64(parent.value));
-}
-
 /// Whether the plan may start from `place`, after larger requests that it would overtake have got their reservations.
 bool admit_plan(context& on, const v1::TaskStatus& parent, const ready_place& place) {
   if (!parent.has_limits()) return true;
   const signature_table::entry& signature = on.state.signatures.at(parent.signature_id());
-  const auto fits = [&](const ask& one) { return one.key->has_room(one.units, signature.is_exempt()); };
+  const auto fits = [&](const signature_table::ask& one) {
+    return one.key->has_room(one.units, signature.is_exempt());
+  };
   while (std::all_of(signature.asks.begin() + 1, signature.asks.end(), fits)) {
     if (!reserve_for_overtaken(on, signature, place, /*is_plan=*/true)) return true;
   }
   return false;
-}
-
-/// A plan stands at each key that it asks for.
-void stand_at_keys(const signature_table::entry& signature, const ready_place& place) {
-  const auto& asks = signature.asks;
-  std::for_each(asks.begin() + 1, asks.end(), [&](const ask& one) { one.key->plans.insert(place); });
-  add_waiter(signature, place);
-}
-
-/// Calls `visit` with the signature and the place of each plan that waits for its limits.
-template <class Visitor>
-void for_each_waiting_plan(const machine_state& state, const table_reader& tables, const Visitor& visit) {
-  tables.scan(table::plan_line, {}, [&](std::string_view row, std::string_view) {
-    v1::TaskStatus parent;
-    // The checker reports a row without a parent. It must not keep the node from loading its caches.
-    if (read_message(tables, table::task_status, row.substr(4), parent))
-      visit(state.signatures.at(parent.signature_id()), place_of(row));
-    return true;
-  });
 }
 
 void begin(context& on, plan_record& plan, v1::TaskStatus& parent) {
@@ -94,7 +70,7 @@ std::optional<ready_place> find_next(context& on, const std::set<std::string>& k
 
 /// Looks at those from this one on with the next tick.
 void go_on_later(context& on, const ready_place& from) {
-  arm_named_timer(on, on.now, timer_kind::plan_line, line_key(from));
+  arm_named_timer(on, on.now, timer_kind::plan_line, plan_line_key(from));
 }
 
 /// Its parent stays blocked, for another reason.
@@ -107,38 +83,8 @@ void change_reason(context& on, plan_id id, v1::TaskStatus& parent, v1::Reason r
 
 }  // namespace
 
-void put_plan_line(context& on, task_id parent, const v1::TaskStatus& status) {
-  const ready_place place = place_of(parent, status);
-  on.tables.put(table::plan_line, line_key(place), {});
-  const signature_table::entry& signature = on.state.signatures.at(status.signature_id());
-  stand_at_keys(signature, place);
-  count_limit_waiters(on.state, signature.record, 1);
-}
-
-void erase_plan_line(context& on, task_id parent, const v1::TaskStatus& status) {
-  const ready_place place = place_of(parent, status);
-  on.tables.erase(table::plan_line, line_key(place));
-  const signature_table::entry& signature = on.state.signatures.at(status.signature_id());
-  for (const ask& one : signature.asks) one.key->plans.erase(place);
-  remove_waiter(signature, place);
-  count_limit_waiters(on.state, signature.record, ~std::uint64_t{0});
-  cancel_reservations(on, signature, parent);
-}
-
-void load_plan_line(machine_state& state, const table_reader& tables) {
-  state.opened_keys.clear();
-  for_each_waiting_plan(state, tables, [&](const signature_table::entry& signature, const ready_place& place) {
-    stand_at_keys(signature, place);
-    count_limit_waiters(state, signature.record, 1);
-  });
-}
-
-void stand_plans_at_keys(machine_state& state, const table_reader& tables) {
-  for_each_waiting_plan(state, tables, stand_at_keys);
-}
-
 v1::Reason find_plan_obstacle(context& on, const v1::TaskStatus& parent) {
-  const ready_place last = place_of(task_id{std::numeric_limits<std::uint64_t>::max()}, parent);
+  const ready_place last = place_of_plan(task_id{std::numeric_limits<std::uint64_t>::max()}, parent);
   return admit_plan(on, parent, last) ? v1::REASON_UNSPECIFIED : v1::REASON_PLAN_LIMITS;
 }
 
@@ -177,14 +123,14 @@ void begin_plans_in_line(context& on) {
 void on_line_timer(context& on, std::string_view cursor) {
   std::vector<ready_place> places;
   on.tables.scan(table::plan_line, cursor, [&](std::string_view row, std::string_view) {
-    places.push_back(place_of(row));
+    places.push_back(place_of_plan(row));
     return places.size() < looked_at_max;
   });
   int begun = 0;
   for (const ready_place& place : places) {
     if (begun == begun_max) return go_on_later(on, place);
     // One that began before may have canceled it.
-    if (on.tables.get(table::plan_line, line_key(place)) && begin_if_it_fits(on, place)) ++begun;
+    if (on.tables.get(table::plan_line, plan_line_key(place)) && begin_if_it_fits(on, place)) ++begun;
   }
   if (places.size() == looked_at_max) go_on_later(on, places.back());
 }

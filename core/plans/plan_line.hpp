@@ -1,20 +1,11 @@
 #pragma once
 
-#include "core/admission/plan_units.hpp"
-#include "core/plans/plan_record.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: plans that wait before their first step, for their limits or for the end of another plan. Their
 /// parents are blocked. Whatever makes room starts those that fit now, by priority, then by age; what is too large lets
 /// others pass until units are reserved for it, as tasks do.
 namespace hive::core {
-
-/// The parent is blocked for its limits now, or not any more: core/tasks/task_transitions.cpp keeps this as all
-/// indexes.
-void put_plan_line(context& on, task_id parent, const v1::TaskStatus& status);
-void erase_plan_line(context& on, task_id parent, const v1::TaskStatus& status);
-void load_plan_line(machine_state& state, const table_reader& tables);
-/// Lists the waiting plans at keys that their signatures have got since they began to wait.
-void stand_plans_at_keys(machine_state& state, const table_reader& tables);
 
 /// Why a plan whose parent asks for these limits may not start now; UNSPECIFIED: it may. May reserve units for a larger
 /// request that the plan would overtake.

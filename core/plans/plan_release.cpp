@@ -1,15 +1,17 @@
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/wording.hpp"
-#include "core/children/ancestor_holds.hpp"
 #include "core/journal/journal.hpp"
-#include "core/machine/row_budget.hpp"
-#include "core/plans/plan_record.hpp"
+#include "core/plans/places.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/state/row_budget.hpp"
 
 namespace hive::core {
 namespace {
@@ -83,10 +85,6 @@ ended_step ended_from(const v1::TaskStatus& status) {
   ended.path_steps = status.path_steps() + 1;
   ended.is_unapproved = status.state() == v1::TASK_STATE_SKIPPED && status.reason() == v1::REASON_NOT_APPROVED;
   return ended;
-}
-
-bool is_longer(const ended_step& ended, std::int64_t path_ms, std::uint32_t path_steps) {
-  return ended.path_ms > path_ms || (ended.path_ms == path_ms && ended.path_steps > path_steps);
 }
 
 void set_path(v1::TaskStatus& status, const ended_step& need) {
@@ -263,9 +261,20 @@ std::optional<error> check_plan_has_begun(const context& on, const v1::TaskStatu
                {}};
 }
 
-bool is_staged_step(const context& on, const v1::TaskStatus& status) {
-  const auto plan = status.plan_id() == 0 ? std::nullopt : views::read_plan_status(on.tables, status.plan_id());
-  return plan && plan->state() == v1::PLAN_STATE_STAGED;
+bool admit_function(context& on, task_id id, v1::TaskStatus& status) {
+  plan_record plan = load_plan(on, plan_id{status.plan_id()}).value();
+  if (!may_still_run(plan, status)) {
+    if (undo_step(on, plan, status)) return true;
+    finish_task(on, id, status, {v1::TASK_STATE_CANCELED, cancel_reason_of(plan)});
+    return false;
+  }
+  const bool needs_place = status.state() == v1::TASK_STATE_QUEUED && plan.spec.max_parallel() != 0 &&
+                           !status.has_place() && !is_undoing(status);
+  if (!needs_place) return true;
+  if (!take_place(on, plan, status.step_index(), status)) return false;
+  store_status(on, id, status);
+  store_plan(on, plan);
+  return true;
 }
 
 }  // namespace hive::core

@@ -3,18 +3,12 @@
 #include <optional>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: what the machine asks of the plan rules.
 namespace hive::core {
 
-// Commands. A refusal leaves no trace.
-v1::Outcome apply_begin_plan(context& on, const v1::BeginPlan& command);
-v1::Outcome apply_append_steps(context& on, const v1::AppendSteps& command);
-v1::Outcome apply_commit_plan(context& on, const v1::CommitPlan& command);
-v1::Outcome apply_create_plan(context& on, const v1::CreatePlan& command);
 v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command);
-v1::Outcome apply_drop_plan(context& on, const v1::DropPlan& command);
 
 /// A step (status.plan_id != 0) has reached a final state and is stored. Releases or skips its dependents and
 /// ends the plan and its parent if that was the last step. May change OTHER steps: the caller must
@@ -50,14 +44,14 @@ std::optional<v1::Outcome> readmit_step(context& on, task_id id, v1::TaskStatus&
 /// Why a step cannot be canceled by itself now: its plan has not begun.
 std::optional<error> check_plan_has_begun(const context& on, const v1::TaskStatus& status);
 
-/// True if the step's plan is still staged: clients must not see it (not_found).
-bool is_staged_step(const context& on, const v1::TaskStatus& status);
-
 /// Whether the finally_timeout of its plan is over. Each `finally` step has a timer total_timeout for that.
 bool is_finally_overdue(const context& on, const v1::TaskStatus& step);
 
 /// Timers plan_deadline, plan_sweep, plan_upload (id: plan) and release (id: task). The timer's row is gone already.
 void on_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::string_view value);
+
+/// Lets the steps that wait for this cache key go on, until one of them runs with it.
+void wake_cache_waiters(context& on, std::string_view cache_key);
 
 /// Results of the direct needs, up to 256 KiB together, and the step's name. `id`: of the step; `status`: its own, or
 /// of one of its items. `before`: another one that this command has made, whose inputs are taken if both have the same

@@ -3,20 +3,20 @@
 #include <vector>
 
 #include "core/admission/signature_budget.hpp"
-#include "core/arrays/arrays.hpp"
-#include "core/arrays/item_retry.hpp"
 #include "core/calls/remembered_calls.hpp"
-#include "core/children/ancestor_holds.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
-#include "core/machine/row_budget.hpp"
 #include "core/plan_documents/document_rows.hpp"
-#include "core/plans/plan_record.hpp"
+#include "core/plans/places.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
-#include "core/steps/places.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/state/row_budget.hpp"
 #include "core/steps/waits.hpp"
-#include "core/sub_plans/sub_plans.hpp"
+#include "core/tasks/array_task.hpp"
+#include "core/tasks/sub_plan_task.hpp"
+#include "core/tasks/task_creation.hpp"
 
 namespace hive::core {
 namespace {
@@ -371,6 +371,18 @@ void purge_plan(context& on, plan_id id) {
   plan->status.set_sweep_next(0);
   if (const auto parent = load_status(on, id)) emit_task(on, "task.purged", id, *parent);
   run_erasure(on, *plan);
+}
+
+void disarm_upload(context& on, const plan_record& plan) {
+  const std::int64_t due = due_after(plan.status.created_unix_ms(), on.state.limits.plan_upload_ms);
+  on.tables.erase(table::timer, timer_key(due, timer_kind::plan_upload, plan.id.value));
+}
+
+void drop_staged(context& on, plan_record& plan) {
+  disarm_upload(on, plan);
+  plan.status.set_sweep(v1::PlanStatus::SWEEP_DROP);
+  plan.status.set_sweep_next(0);
+  run_erasure(on, plan);
 }
 
 }  // namespace hive::core

@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
-#include "core/machine/row_budget.hpp"
-#include "core/plans/plan_record.hpp"
 #include "core/records/failed_timers.hpp"
 #include "core/recovery/internal_failure.hpp"
-#include "core/time/retention.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/state/retention.hpp"
+#include "core/state/row_budget.hpp"
 
 namespace hive::core {
 namespace {

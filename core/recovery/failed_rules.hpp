@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: what follows when a rule has thrown. See "Failed rules" in docs/internals/architecture.md.
 namespace hive::core {

@@ -1,10 +1,12 @@
 #include "core/recovery/internal_failure.hpp"
 
-#include "core/arrays/arrays.hpp"
-#include "core/plans/plan_record.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/plan_record.hpp"
 #include "core/sub_plans/sub_plans.hpp"
+#include "core/tasks/array_task.hpp"
 #include "core/tasks/stopping.hpp"
+#include "core/tasks/sub_plan_task.hpp"
 
 namespace hive::core {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: three ways to fail a task, array or plan with REASON_INTERNAL_ERROR. Each runs fewer rules than
 /// the one before, and so is less likely to throw. All do nothing for a task that has ended.

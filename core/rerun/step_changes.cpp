@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "core/cache/cache_key.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/files/cache_key.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/scope/plan_scope.hpp"
 #include "core/validation/text_rules.hpp"

@@ -1,9 +1,11 @@
 #include "core/schedules/backfill.hpp"
 
+#include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
-#include "core/plans/plan_record.hpp"
 #include "core/records/schedule_runs.hpp"
 #include "core/schedules/schedule_record.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/tasks/task_creation.hpp"
 #include "core/tasks/uniqueness.hpp"
 
 namespace hive::core {

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core/schedules: backfilled runs of a schedule that does not allow overlap.
 ///

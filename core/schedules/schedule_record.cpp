@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/journal/journal_rows.hpp"
 #include "core/records/schedule_runs.hpp"
 #include "core/schedules/schedules.hpp"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core/schedules: a schedule's record, and the rows that follow from it.
 namespace hive::core {

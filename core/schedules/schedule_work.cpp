@@ -1,36 +1,16 @@
 #include "core/schedules/schedule_work.hpp"
 
-#include <functional>
 #include <string>
 #include <utility>
 
 #include "base/edition.hpp"
+#include "core/definitions/definitions.hpp"
+#include "core/definitions/step_defaults.hpp"
 #include "core/queries/run_defaults.hpp"
-#include "core/steps/step_defaults.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
-
-/// Calls `visit` with each step's task that takes its queue's defaults, and with that task as the client wrote it.
-void for_each_defaulted_step(const v1::PlanDocument& document, v1::CreatePlan& plan,
-                             const std::function<void(v1::TaskSpec&, const v1::TaskSpec& written)>& visit) {
-  for (v1::PlannedStep& planned : *plan.mutable_steps()) {
-    const std::uint32_t position = planned.step().position();
-    if (position >= static_cast<std::uint32_t>(document.steps_size())) continue;
-    const v1::PlanStepSpec& written = document.steps(static_cast<int>(position));
-    if (takes_queue_defaults(written)) visit(*planned.mutable_task(), written.task());
-  }
-}
-
-/// Takes all defaults out of the task again. `asked`: a message with the client's retry policy and timeouts.
-template <class Policies>
-void restore_policies(v1::TaskSpec& task, const Policies& asked) {
-  task.clear_retry();
-  task.clear_timeouts();
-  if (asked.retry().ByteSizeLong() != 0) *task.mutable_retry() = asked.retry();
-  if (asked.timeouts().ByteSizeLong() != 0) *task.mutable_timeouts() = asked.timeouts();
-}
 
 schedule_content split_content(const v1::SetSchedule& command, bool defers_defaults) {
   schedule_content content{command.spec(), {}};
@@ -108,13 +88,6 @@ v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule) {
   if (work.has_task()) take_run_defaults(on.tables, on.state.limits, *work.mutable_task());
   if (work.has_plan()) renew_step_defaults(on, work.plan(), *work.mutable_create_plan());
   return work;
-}
-
-void renew_step_defaults(const context& on, const v1::PlanDocument& document, v1::CreatePlan& plan) {
-  for_each_defaulted_step(document, plan, [&](v1::TaskSpec& task, const v1::TaskSpec& written) {
-    restore_policies(task, written);
-    take_run_defaults(on.tables, on.state.limits, task);
-  });
 }
 
 }  // namespace hive::core

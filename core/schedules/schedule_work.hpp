@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core/schedules: the stored form of the task or plan that a schedule creates.
 namespace hive::core {
@@ -18,8 +18,5 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
 
 /// Reads the work for one firing, with the defaults that its queues have now. Throws broken_invariant if it is missing.
 v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule);
-
-/// Gives the steps of a stored plan the defaults that their queues have now. `document` is the plan as it was written.
-void renew_step_defaults(const context& on, const v1::PlanDocument& document, v1::CreatePlan& plan);
 
 }  // namespace hive::core

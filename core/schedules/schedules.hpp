@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: what the machine asks of the rules of schedules. They know no clock and no time zone: the next
 /// time of a schedule comes with the command that takes the one before away.

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "core/arrays/item_values.hpp"
 #include "core/expr/budget.hpp"
 #include "core/expr/json.hpp"
-#include "core/plans/plan_record.hpp"
 #include "core/scope/plan_scope.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/tasks/item_values.hpp"
 
 namespace hive::core {
 

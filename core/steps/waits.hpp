@@ -3,7 +3,8 @@
 #include <optional>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
+#include "core/tasks/task_transitions.hpp"
 
 /// Internal to core: steps that are no work, but wait for a time or for somebody's word. They hold no slot.
 namespace hive::core {

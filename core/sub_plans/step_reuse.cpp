@@ -4,12 +4,15 @@
 #include <utility>
 #include <vector>
 
-#include "core/arrays/arrays.hpp"
+#include "core/admission/task_index.hpp"
 #include "core/files/file_uses.hpp"
-#include "core/machine/row_budget.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/records/revision.hpp"
-#include "core/sub_plans/sub_plan_record.hpp"
+#include "core/state/row_budget.hpp"
 #include "core/sub_plans/sub_plans.hpp"
+#include "core/tasks/array_task.hpp"
+#include "core/tasks/task_creation.hpp"
+#include "core/tasks/task_rows.hpp"
 
 namespace hive::core {
 namespace {

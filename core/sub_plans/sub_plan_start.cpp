@@ -2,17 +2,19 @@
 #include <string>
 #include <utility>
 
-#include "core/children/family_load.hpp"
+#include "core/admission/family_load.hpp"
+#include "core/admission/plan_units.hpp"
 #include "core/expr/json.hpp"
-#include "core/machine/rules.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
-#include "core/plan_validation/secret_rules.hpp"
-#include "core/plans/plan_rules.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/requests/plan_create.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
-#include "core/sub_plans/sub_plans.hpp"
+#include "core/tasks/stopping.hpp"
+#include "core/tasks/sub_plan_task.hpp"
+#include "core/tasks/task_creation.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/spec_rules.hpp"
 
@@ -203,15 +205,6 @@ result<void> start_or_retry(context& on, const plan_record& outer, task_id id, v
 }
 
 }  // namespace
-
-void leave_out_outer_limits(const v1::PlanSpec& plan, google::protobuf::RepeatedPtrField<v1::LimitUse>& asked) {
-  const auto& held = plan.outer_limits();
-  const auto is_held_outside = [&](const v1::LimitUse& use) {
-    return std::any_of(held.begin(), held.end(),
-                       [&](const v1::LimitUse& one) { return one.name() == use.name() && one.key() == use.key(); });
-  };
-  asked.erase(std::remove_if(asked.begin(), asked.end(), is_held_outside), asked.end());
-}
 
 result<void> start_sub_plan(context& on, const plan_record& outer, task_id id, v1::TaskStatus& status) {
   const acting_for creator{on, outer};

@@ -1,28 +1,22 @@
 #include "core/sub_plans/sub_plans.hpp"
 
 #include <algorithm>
-#include <string>
 #include <vector>
 
-#include "core/arrays/arrays.hpp"
-#include "core/children/ancestor_holds.hpp"
-#include "core/children/family_load.hpp"
-#include "core/children/throttling.hpp"
-#include "core/machine/row_budget.hpp"
-#include "core/machine/rules.hpp"
+#include "core/admission/family_load.hpp"
+#include "core/attempts/repetition.hpp"
+#include "core/families/throttling.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
-#include "core/recovery/task_at_work.hpp"
-#include "core/steps/repetition.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/state/row_budget.hpp"
+#include "core/state/task_at_work.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
+#include "core/tasks/sub_plan_task.hpp"
 
 namespace hive::core {
 namespace {
-
-key running_key(const v1::TaskStatus& status, task_id id) { return key{}.u64(status.plan_id()).u64(id.value); }
-
-void look_again(context& on, std::uint64_t id) { arm_timer(on, on.now, timer_kind::sub_plan, id); }
-
-bool is_timeout(v1::Reason reason) { return reason == v1::REASON_RUN_TIMEOUT || reason == v1::REASON_TOTAL_TIMEOUT; }
 
 /// Whether the step's plan, which may be on its way to its end, still lets it run.
 bool is_still_wanted(const context& on, const plan_record& outer, const v1::TaskStatus& status) {
@@ -166,49 +160,6 @@ bool has_new_kind_of_head(const v1::BeginPlan& begin) {
 
 }  // namespace
 
-std::vector<task_id> read_running_sub_plans(const context& on, plan_id plan, std::uint64_t from,
-                                            std::size_t count_max) {
-  std::vector<task_id> steps;
-  on.tables.scan(table::sub_plan, key{}.u64(plan.value).u64(from), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != plan.value) return false;
-    steps.push_back(task_id{read_u64(at, 8)});
-    return steps.size() < count_max;
-  });
-  return steps;
-}
-
-void open_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
-  status.set_has_limits(false);  // the sub-plan holds them
-  transition(on, id, status, v1::TASK_STATE_RUNNING, v1::REASON_SUB_PLAN);
-  status.set_attempt(status.attempt() + 1);
-  status.set_queued_unix_ms(on.now);
-  status.set_leased_unix_ms(on.now);
-  status.set_started_unix_ms(on.now);
-  status.clear_ran_ms();
-  on.tables.put(table::sub_plan, running_key(status, id), {});
-  count_sub_plan_start(on, id, status, true);
-  look_again(on, id.value);
-}
-
-void stop_sub_plan(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
-  look_again(on, id.value);
-  // The first reason stands, unless it would allow another attempt or an internal error follows it.
-  const v1::Reason earlier = status.sub_plan().stop_reason();
-  const bool stands = earlier != v1::REASON_UNSPECIFIED && earlier != v1::REASON_RUN_TIMEOUT;
-  if (earlier == reason || (stands && reason != v1::REASON_INTERNAL_ERROR)) return;
-  status.mutable_sub_plan()->set_stop_reason(reason);
-  set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
-  store_status(on, id, status);
-  emit_task(on, is_timeout(reason) ? "task.timed_out" : "task.cancel_requested", id, status,
-            {.message = reason_text_of(status)});
-}
-
-void drop_sub_plan(context& on, v1::TaskStatus& status) {
-  if (status.sub_plan().plan_id() == 0) return;
-  look_again(on, status.sub_plan().plan_id());
-  status.mutable_sub_plan()->Clear();
-}
-
 void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
   if (status.reason() != v1::REASON_SUB_PLAN) return;
   const auto plan = views::read_plan_status(on.tables, status.sub_plan().plan_id());
@@ -219,24 +170,6 @@ void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
 void on_sub_plan_ended(context& on, task_id step) { reconcile(on, step); }
 
 void resume_sub_plan(context& on, task_id step) { reconcile(on, step, /*has_turn=*/true); }
-
-void tell_sub_plans(context& on, const plan_record& plan) {
-  // A sub-plan that starts must learn whether the plan above is paused.
-  const v1::PlanState state = plan.status.state();
-  if (plan.spec.parent_step_id() != 0 && (state == v1::PLAN_STATE_WAITING || state == v1::PLAN_STATE_STAGED))
-    look_again(on, plan.spec.parent_step_id());
-  if (on.has_level_20() && plan.status.has_rules() && !read_running_sub_plans(on, plan.id, 0, 1).empty())
-    arm_timer(on, on.now, timer_kind::sub_plan_sweep, plan.id.value, plan_key(plan.id));
-}
-
-error belongs_to_step(const context& on, plan_id sub_plan, std::string_view done) {
-  const v1::PlanSpec spec = views::read_plan(on.tables, sub_plan.value).value_or(v1::PlanSpec{});
-  return {errc::failed_precondition,
-          "a sub-plan can be " + std::string{done} + " only through its step " +
-              hive::to_string(task_id{spec.parent_step_id()}) + " or the outermost plan " +
-              hive::to_string(plan_id{spec.root_plan_id()}),
-          {}};
-}
 
 void on_sub_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::string_view value) {
   if (kind == timer_kind::sub_plan_sweep) return sweep_running(on, plan_id{read_u64(value, 0)}, id);

@@ -3,24 +3,13 @@
 #include <cstdint>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: steps and items that run another plan, and reruns.
 ///
 /// The sub-plan is an ordinary plan with a parent task of its own. Its step runs without a worker until it has ended.
-/// Everything that passes between the two goes through timers, so all functions but the two for timers and
-/// apply_reuse_steps() may be called while a plan_record is held.
+/// Everything that passes between the two goes through timers, because a rule holds only one plan at a time.
 namespace hive::core {
-
-/// Begins an attempt of a step or item with a sub-plan. Does not store the status.
-void open_sub_plan(context& on, task_id id, v1::TaskStatus& status);
-
-/// [stores] Cancels the sub-plan of a running step. When it has ended, the attempt ends for `reason`: a timeout fails
-/// it, and any other reason cancels the step.
-void stop_sub_plan(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text);
-
-/// The step forgets its sub-plan, which is purged. Does not store the status.
-void drop_sub_plan(context& on, v1::TaskStatus& status);
 
 /// Call before ending a task without waiting for its sub-plan, if it runs one. Does not store the status.
 void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status);
@@ -30,9 +19,6 @@ void on_sub_plan_ended(context& on, task_id step);
 
 /// A step or item that throttle_sub_plan() has made wait starts its sub-plan. No plan may be held.
 void resume_sub_plan(context& on, task_id step);
-
-/// failed_precondition: a sub-plan can be `done` ("canceled") only through the step that runs it.
-error belongs_to_step(const context& on, plan_id sub_plan, std::string_view done);
 
 /// Timers sub_plan and sub_plan_sweep.
 void on_sub_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::string_view value);

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 #include "core/validation/annotation_rules.hpp"
 
 /// Internal to core: a task's stage and annotations. They are kept in its status, and no rule depends on them.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "core/state/plan_record.hpp"
+
 namespace hive::core {
 namespace {
 
@@ -55,6 +57,14 @@ std::int64_t return_backoff_ms(const core_limits& limits, std::uint32_t returns)
   std::int64_t delay = limits.return_backoff_ms;
   for (std::uint32_t i = 1; i < returns && delay > 0 && delay < cap; ++i) delay = delay > cap / 2 ? cap : delay * 2;
   return delay;
+}
+
+bool is_in_retry_time(const context& on, v1::TaskStatus& status, std::int64_t due_unix_ms) {
+  if (!status.has_rules()) return true;
+  const std::int64_t time_ms = require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).retry_time_ms();
+  if (time_ms == 0) return true;
+  if (status.failures() == 1) status.set_retry_until_unix_ms(due_after(status.leased_unix_ms(), time_ms));
+  return due_unix_ms <= status.retry_until_unix_ms();
 }
 
 }  // namespace hive::core

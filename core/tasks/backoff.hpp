@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "base/ids.hpp"
+#include "core/state/machine_state.hpp"
 #include "core/validation/limits.hpp"
 #include "hive/v1/task.pb.h"
 
@@ -18,5 +19,8 @@ std::int64_t backoff_ms(const v1::RetryPolicy& policy, const core_limits& limits
 
 /// Pause before a task that was given back `returns` (from 1) times in a row is offered again: twice as long each time.
 std::int64_t return_backoff_ms(const core_limits& limits, std::uint32_t returns);
+
+/// Whether an attempt that is due then is within the step's retry_time_ms. The first failure notes when that is over.
+bool is_in_retry_time(const context& on, v1::TaskStatus& status, std::int64_t due_unix_ms);
 
 }  // namespace hive::core

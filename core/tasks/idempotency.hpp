@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: the rows of table::idempotency, for tasks and plans alike.
 namespace hive::core {

@@ -1,7 +1,5 @@
 #include "core/tasks/stopping.hpp"
 
-#include "core/steps/repetition.hpp"
-
 namespace hive::core {
 
 void revoke(context& on, task_id id, const v1::TaskStatus& status, v1::Reason reason) {
@@ -32,18 +30,27 @@ bool stop_for_timeout(context& on, task_id id, v1::TaskStatus& status, v1::Reaso
   return true;
 }
 
-void end_timed_out(context& on, task_id id, v1::TaskStatus& status, bool is_grace_over) {
-  stored_text text = reason_text_of(status);
-  if (is_grace_over) {
-    text =
-        hive_text(on, text.whole() + "; the worker did not stop it within the grace period", text.code().value_or(""));
-  }
-  if (status.timeout_reason() == v1::REASON_TOTAL_TIMEOUT) {
-    finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_grace_over});
-    return;
-  }
-  const bool is_retryable = may_retry_out_of_time(on, id, status);
-  fail_attempt(on, id, status, {v1::REASON_RUN_TIMEOUT, text, is_retryable, is_grace_over});
+ending ending_of_undo(const v1::TaskStatus& status) {
+  const v1::JournalStatus::Stop& stop = status.journal().stop();
+  return {stop.state(), stop.reason(), {stop.text(), stop.has_text_wording() ? &stop.text_wording() : nullptr}};
+}
+
+run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
+  run_limit limit;
+  const v1::Timeouts& timeouts = spec.timeouts();
+  if (timeouts.run_ms() > 0) limit.due_unix_ms = due_after(status.leased_unix_ms(), timeouts.run_ms());
+  // The node tells a function of its total timeout, so that it can undo its work.
+  if (is_active_function(status)) return limit;
+  // Unset: a step that runs before the start of its plan has come to it.
+  if (timeouts.total_ms() <= 0 || status.total_since_unix_ms() == 0) return limit;
+  const std::int64_t total_due = due_after(status.total_since_unix_ms(), timeouts.total_ms());
+  if (total_due <= limit.due_unix_ms) limit = {total_due, true};
+  return limit;
+}
+
+void arm_run_timeout(context& on, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& spec) {
+  const std::int64_t run_ms = spec.timeouts().run_ms();
+  if (run_ms > 0) arm_timer(on, due_after(status.leased_unix_ms(), run_ms), timer_kind::run_timeout, id.value);
 }
 
 }  // namespace hive::core

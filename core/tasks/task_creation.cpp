@@ -1,13 +1,16 @@
+#include "core/tasks/task_creation.hpp"
+
 #include <algorithm>
 
 #include "base/wording.hpp"
 #include "core/admission/signature_budget.hpp"
-#include "core/arrays/arrays.hpp"
-#include "core/journal/journal.hpp"
-#include "core/machine/rules.hpp"
+#include "core/admission/wakings.hpp"
+#include "core/admission/worker_matching.hpp"
 #include "core/tasks/annotations.hpp"
-#include "core/tasks/attempt_failure.hpp"
+#include "core/tasks/array_task.hpp"
 #include "core/tasks/idempotency.hpp"
+#include "core/tasks/task_rows.hpp"
+#include "core/tasks/task_transitions.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/text_rules.hpp"

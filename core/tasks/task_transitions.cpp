@@ -1,5 +1,10 @@
+#include "core/tasks/task_transitions.hpp"
+
 #include <cassert>
 #include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/wording.hpp"
 #include "core/admission/abandoned_grants.hpp"
@@ -8,27 +13,24 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/resource_classes.hpp"
-#include "core/admission/resource_offer.hpp"
 #include "core/admission/signature_budget.hpp"
-#include "core/arrays/arrays.hpp"
+#include "core/admission/task_index.hpp"
+#include "core/admission/wakings.hpp"
 #include "core/calls/remembered_calls.hpp"
-#include "core/children/children.hpp"
-#include "core/children/family_load.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
-#include "core/journal/journal.hpp"
-#include "core/machine/machine_state.hpp"
-#include "core/plans/plan_line.hpp"
-#include "core/plans/plan_rules.hpp"
-#include "core/schedules/schedules.hpp"
-#include "core/steps/repetition.hpp"
-#include "core/steps/signal_waits.hpp"
-#include "core/sub_plans/sub_plans.hpp"
-#include "core/tasks/attempt_failure.hpp"
+#include "core/state/machine_state.hpp"
+#include "core/state/retention.hpp"
+#include "core/tasks/array_task.hpp"
 #include "core/tasks/backoff.hpp"
+#include "core/tasks/child_links.hpp"
+#include "core/tasks/journal_purge.hpp"
+#include "core/tasks/signal_waiters.hpp"
 #include "core/tasks/stopping.hpp"
+#include "core/tasks/sub_plan_task.hpp"
+#include "core/tasks/task_creation.hpp"
+#include "core/tasks/task_hooks.hpp"
 #include "core/tasks/uniqueness.hpp"
-#include "core/time/retention.hpp"
 
 namespace hive::core {
 namespace {
@@ -46,17 +48,6 @@ std::string_view event_name(v1::TaskState state) {
   }
 }
 
-/// With each change of the rows in table::lease.
-void count_lease(context& on, const v1::TaskStatus& status, std::int32_t delta) {
-  const auto holder = on.state.workers.find(status.worker_id());
-  if (holder == on.state.workers.end()) return;  // it has none, or is gone
-  holder->second.held += static_cast<std::uint32_t>(delta);
-  count_grant(on.state, status, delta);
-  const worker_id worker{status.worker_id()};
-  std::vector<worker_id>& changed = on.state.changed_workers;
-  if (changed.empty() || changed.back() != worker) changed.push_back(worker);
-}
-
 std::int64_t run_time(const context& on, const v1::TaskStatus& status) {
   return status.started_unix_ms() == 0 ? 0 : on.now - status.started_unix_ms();
 }
@@ -67,42 +58,28 @@ void abandon_attempt(context& on, task_id id, const v1::TaskStatus& status, v1::
   abandon_grant(on, id, status, {status.worker_id()});
 }
 
-}  // namespace
-
-void put_index(context& on, task_id id, const v1::TaskStatus& status) {
-  if (status.state() == v1::TASK_STATE_QUEUED) {
-    put_ready(on, status.signature_id(), line_priority(status), id);
-    count_ready(on, status.signature_id(), 1);
-    if (status.has_family()) count_pending(on, status.family(), task_tier(status.family().depth()), 1);
-  } else if (is_held(status.state())) {
-    on.tables.put(table::lease, key{}.u64(status.worker_id()).u64(id.value), {});
-    count_lease(on, status, 1);
-  } else {
-    on.tables.put(table::task_by_state, key{}.u8(static_cast<std::uint8_t>(status.state())).u64(id.value), {});
-    if (status.reason() == v1::REASON_PLAN_LIMITS) put_plan_line(on, id, status);
-  }
-}
-
-void erase_index(context& on, task_id id, const v1::TaskStatus& status) {
-  bool is_there = true;
-  if (status.state() == v1::TASK_STATE_QUEUED) {
-    is_there = erase_ready(on, status.signature_id(), line_priority(status), id);
-    count_ready(on, status.signature_id(), -1);
-    if (status.has_family()) count_pending(on, status.family(), task_tier(status.family().depth()), -1);
-  } else if (is_held(status.state())) {
-    is_there = on.tables.erase(table::lease, key{}.u64(status.worker_id()).u64(id.value));
-    count_lease(on, status, -1);
-  } else {
-    is_there = on.tables.erase(table::task_by_state, key{}.u8(static_cast<std::uint8_t>(status.state())).u64(id.value));
-    if (status.reason() == v1::REASON_PLAN_LIMITS) erase_plan_line(on, id, status);
-  }
-  if (!is_there) throw broken_invariant{to_string(id) + " is missing in the index of its state"};
-}
-
-namespace {
-
 constexpr int past_attempts_max = 10;
 constexpr std::size_t past_text_bytes_max = 256;
+
+/// Keeps the summary of a task's journal right. Call it before the task's state changes to `to`.
+void note_journal_transition(v1::TaskStatus& status, v1::TaskState to) {
+  v1::JournalStatus& summary = *status.mutable_journal();
+  summary.clear_needed();
+  summary.clear_suspended_unix_ms();
+  // A waking ends when its attempt starts. A lease that comes straight back was no start.
+  if (to == v1::TASK_STATE_RUNNING || (is_held(status.state()) && to != v1::TASK_STATE_QUEUED))
+    summary.clear_is_waking();
+  if (!is_final(to)) {
+    if (is_held(status.state())) summary.clear_failed_number();  // only an attempt has failed
+    return;
+  }
+  if (summary.stop().first_number() != 0) summary.set_failed_number(summary.stop().first_number());
+  summary.clear_stop();
+  summary.clear_copy();
+  summary.clear_is_active();
+  summary.clear_is_waking();
+  summary.clear_is_reopening();
+}
 
 void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended, v1::Reason reason,
                   const stored_text& text) {
@@ -148,7 +125,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (status.has_journal()) {
     note_journal_transition(status, to);
     // A forced state passes through blocked, whether or not the task runs again.
-    if (is_final(from) && reason != v1::REASON_UPDATED_BY_CLIENT) reopen_journal(on, id, status, from);
+    if (is_final(from) && reason != v1::REASON_UPDATED_BY_CLIENT) on_journal_task_reopened(on, id, status, from);
   }
   if (is_held(from) && !is_held(to) && !is_final(to) && reason != v1::REASON_SUSPENDED)
     keep_attempt(on, status, on.now, reason, text);
@@ -172,7 +149,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
     const bool lingers = reason == v1::REASON_UPDATED_BY_CLIENT && linger(on, id, status, worker);
     if (!lingers) free_units(on, status);
   }
-  if (status.schedule_id() != 0) note_run(on, id, status, from);
+  if (status.schedule_id() != 0) on_scheduled_task_changed(on, id, status, from);
 }
 
 void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
@@ -259,14 +236,12 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   }
   store_status(on, id, status);
   if (status.has_children()) cancel_children(on, id);
-  if (status.has_parent()) on_child_ended(on, id, status);
-  if (successor.is_set()) start_successor(on, successor);
+  if (status.has_parent() || successor.is_set()) on_awaited_task_ended(on, id, status, successor);
 }
 
 void finish_task(context& on, task_id id, v1::TaskStatus& status, const ending& how) {
   end_task(on, id, status, how);
-  if (is_item(status)) return on_item_ended(on, id, status);
-  if (status.plan_id() != 0) on_step_ended(on, id, status);
+  if (is_item(status) || status.plan_id() != 0) on_member_ended(on, id, status);
 }
 
 void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worker, v1::TaskState to,
@@ -299,12 +274,6 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
   release_unique_key(on, id, status, v1::Unique::WAITING);
   if (is_new) return insert_status(on, id, status);
   store_status(on, id, status);
-}
-
-bool admit_task(context& on, task_id id, v1::TaskStatus& status) {
-  const bool is_admitted =
-      is_item(status) ? admit_item(on, id, status) : status.plan_id() == 0 || admit_step(on, id, status);
-  return is_admitted && !status.journal().is_reopening();
 }
 
 void requeue_task(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
@@ -343,10 +312,6 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
   store_status(on, id, status);
   admit_task(on, id, status);
-}
-
-void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt_failure& how) {
-  fail_attempt(on, id, status, how, 0);
 }
 
 void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt_failure& how,
@@ -447,6 +412,16 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   on.tables.erase(table::task_status, row);
   on.state.signatures.count_task(status.signature_id(), -1, on.state.counters);
   release_signature_charge(on, id);
+}
+
+void start_task(context& on, task_id id, v1::TaskStatus& status) {
+  const std::int64_t due = status.due_unix_ms();
+  const stored_text text = reason_text_of(status);
+  transition(on, id, status, v1::TASK_STATE_RUNNING, is_stopping(status) ? status.reason() : v1::REASON_EXECUTING,
+             text);
+  status.set_due_unix_ms(due);
+  status.set_started_unix_ms(on.now);
+  emit_task(on, "task.started", id, status, {.wait_ms = on.now - status.leased_unix_ms()});
 }
 
 }  // namespace hive::core

@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "core/machine/rules.hpp"
+#include "core/time/timer_rules.hpp"
 
 namespace hive::core {
 namespace {

@@ -3,10 +3,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/machine/row_budget.hpp"
-#include "core/machine/rules.hpp"
 #include "core/records/retention_rows.hpp"
-#include "core/time/retention.hpp"
+#include "core/state/retention.hpp"
+#include "core/state/row_budget.hpp"
 #include "core/time/timer_rules.hpp"
 
 namespace hive::core {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/machine/machine_state.hpp"
 #include "core/records/timer_rows.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: the lanes in which due timers take turns, from rules level 21 (core/records/timer_rows.hpp).
 ///

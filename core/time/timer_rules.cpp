@@ -8,25 +8,32 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/arrays/arrays.hpp"
+#include "core/attempts/repetition.hpp"
+#include "core/attempts/timeouts.hpp"
 #include "core/bulk/bulk_changes.hpp"
 #include "core/calls/remembered_calls.hpp"
-#include "core/children/ancestor_holds.hpp"
-#include "core/children/throttled_time.hpp"
-#include "core/children/throttling.hpp"
-#include "core/files/file_rules.hpp"
-#include "core/journal/journal.hpp"
-#include "core/machine/rules.hpp"
+#include "core/children/children.hpp"
+#include "core/durable/durable_rules.hpp"
+#include "core/events/event_rules.hpp"
+#include "core/families/ancestor_holds.hpp"
+#include "core/families/throttled_time.hpp"
+#include "core/files/cache_entries.hpp"
+#include "core/files/hold_sweep.hpp"
+#include "core/files/trees.hpp"
+#include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/recovery/failed_rules.hpp"
+#include "core/requests/task_rules.hpp"
 #include "core/schedules/schedules.hpp"
-#include "core/steps/repetition.hpp"
+#include "core/state/retention.hpp"
 #include "core/steps/signal_waits.hpp"
 #include "core/steps/waits.hpp"
 #include "core/sub_plans/sub_plans.hpp"
-#include "core/tasks/stopping.hpp"
-#include "core/time/retention.hpp"
+#include "core/tasks/task_creation.hpp"
+#include "core/tokens/token_rules.hpp"
+#include "core/workers/worker_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -57,16 +64,6 @@ void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
   if (!is_held(status.state()) || status.is_plan_parent() || status.is_array()) return;
   if (!is_over(on, id, status.leased_unix_ms(), &v1::Timeouts::run_ms) || postpone_run_timeout(on, id, status)) return;
   fail_out_of_time(on, id, status, /*is_revoked=*/true);
-}
-
-void end_overdue(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_revoked) {
-  if (status.is_plan_parent()) return cancel_plan_of_parent(on, id, v1::REASON_TOTAL_TIMEOUT, text);
-  if (is_revoked && begin_undo(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text})) return;
-  if (status.reason() == v1::REASON_SUB_PLAN) return stop_sub_plan(on, id, status, v1::REASON_TOTAL_TIMEOUT, text);
-  if (is_revoked && stop_for_timeout(on, id, status, v1::REASON_TOTAL_TIMEOUT, text)) return;
-  const ending how{v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_revoked};
-  if (status.is_array() && is_held(status.state())) return cancel_array(on, id, status, {how, /*is_canceling=*/true});
-  finish_task(on, id, status, how);
 }
 
 void on_total_timeout(context& on, task_id id, v1::TaskStatus& status) {
@@ -134,6 +131,23 @@ void on_task_timer(context& on, timer_kind kind, task_id id) {
   }
 }
 
+void on_file_timer(context& on, std::string_view value) {
+  const std::string_view hashes = value.substr(1);
+  switch (static_cast<file_timer>(value.front())) {
+    case file_timer::pieces:
+      return collect_pieces(on, hashes);
+    case file_timer::tree:
+      return collect_tree(on, hashes);
+    case file_timer::cache_entry:
+      return expire_cache_entry(on, hashes);
+    case file_timer::cache_waiters:
+      return wake_cache_waiters(on, hashes);
+    case file_timer::hold_sweep:
+      return continue_hold_sweep(on);
+  }
+  throw table_error{errc::data_loss, "a timer of files has an unknown kind"};
+}
+
 }  // namespace
 
 void fire_timer(context& on, const due_timer& timer) {
@@ -196,34 +210,6 @@ void fire_timer(context& on, const due_timer& timer) {
       return on_gather_timer(on, id);
   }
   throw table_error(errc::data_loss, "a timer has an unknown kind");
-}
-
-run_limit run_limit_of(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
-  run_limit limit;
-  const v1::Timeouts& timeouts = spec.timeouts();
-  if (timeouts.run_ms() > 0) limit.due_unix_ms = due_after(status.leased_unix_ms(), timeouts.run_ms());
-  // The node tells a function of its total timeout, so that it can undo its work.
-  if (is_active_function(status)) return limit;
-  // Unset: a step that runs before the start of its plan has come to it.
-  if (timeouts.total_ms() <= 0 || status.total_since_unix_ms() == 0) return limit;
-  const std::int64_t total_due = due_after(status.total_since_unix_ms(), timeouts.total_ms());
-  if (total_due <= limit.due_unix_ms) limit = {total_due, true};
-  return limit;
-}
-
-void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  const stored_text text = hive_text(on, "the attempt ran longer than timeouts.run_ms");
-  if (status.has_sub_plan()) return stop_sub_plan(on, id, status, v1::REASON_RUN_TIMEOUT, text);
-  if (is_revoked && stop_for_timeout(on, id, status, v1::REASON_RUN_TIMEOUT, text)) return;
-  const bool is_retryable = may_retry_out_of_time(on, id, status);
-  fail_attempt(on, id, status, {v1::REASON_RUN_TIMEOUT, text, is_retryable, is_revoked});
-}
-
-void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  end_overdue(on, id, status,
-              hive_text(on, reworded("the task did not finish within timeouts.total_ms",
-                                     "it was not done within timeouts.total_ms")),
-              is_revoked);
 }
 
 }  // namespace hive::core

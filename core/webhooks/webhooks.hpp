@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: where events are posted to, and how far that is. Who posts them is not its business.
 namespace hive::core {

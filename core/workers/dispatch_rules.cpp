@@ -5,14 +5,16 @@
 #include "core/admission/offer_order.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/arrays/arrays.hpp"
-#include "core/children/start_gate.hpp"
+#include "core/families/start_gate.hpp"
 #include "core/journal/journal.hpp"
-#include "core/machine/row_budget.hpp"
-#include "core/machine/rules.hpp"
 #include "core/plans/plan_rules.hpp"
-#include "core/recovery/task_at_work.hpp"
-#include "core/workers/assignment_size.hpp"
+#include "core/state/assignment_size.hpp"
+#include "core/state/row_budget.hpp"
+#include "core/state/task_at_work.hpp"
+#include "core/tasks/stopping.hpp"
+#include "core/tasks/task_hooks.hpp"
 #include "core/workers/isolation.hpp"
+#include "core/workers/worker_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -93,11 +95,6 @@ void note_held_by_gate(const context& on, std::uint32_t& held_back_left) {
 }
 
 }  // namespace
-
-void arm_run_timeout(context& on, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& spec) {
-  const std::int64_t run_ms = spec.timeouts().run_ms();
-  if (run_ms > 0) arm_timer(on, due_after(status.leased_unix_ms(), run_ms), timer_kind::run_timeout, id.value);
-}
 
 v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
   const worker_id id{command.worker_id()};

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "core/tasks/task_transitions.hpp"
+
 namespace hive::core {
 namespace {
 

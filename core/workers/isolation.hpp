@@ -1,6 +1,6 @@
 #pragma once
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: a task that is suspected of crashing workers runs alone before it fails as poison.
 ///

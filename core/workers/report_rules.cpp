@@ -4,18 +4,18 @@
 
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
+#include "core/attempts/exit_rules.hpp"
+#include "core/attempts/repetition.hpp"
+#include "core/attempts/timeouts.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
-#include "core/machine/rules.hpp"
-#include "core/plans/plan_record.hpp"
-#include "core/plans/plan_rules.hpp"
 #include "core/records/log_row.hpp"
-#include "core/steps/exit_rules.hpp"
-#include "core/steps/repetition.hpp"
-#include "core/tasks/attempt_failure.hpp"
+#include "core/state/plan_record.hpp"
 #include "core/tasks/stopping.hpp"
+#include "core/tasks/task_rows.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/workers/worker_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -242,16 +242,6 @@ v1::TaskError kept_error(const v1::TaskError& reported, std::uint32_t attempt_nu
   kept.set_traceback(std::string{cut_traceback(reported.traceback())});
   kept.set_attempt(attempt_number);
   return kept;
-}
-
-void start_task(context& on, task_id id, v1::TaskStatus& status) {
-  const std::int64_t due = status.due_unix_ms();
-  const stored_text text = reason_text_of(status);
-  transition(on, id, status, v1::TASK_STATE_RUNNING, is_stopping(status) ? status.reason() : v1::REASON_EXECUTING,
-             text);
-  status.set_due_unix_ms(due);
-  status.set_started_unix_ms(on.now);
-  emit_task(on, "task.started", id, status, {.wait_ms = on.now - status.leased_unix_ms()});
 }
 
 v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& report) {

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 
 /// Internal to core: two functions of one name in different modules must not share a task type.
 namespace hive::core {

@@ -1,13 +1,13 @@
-#include <algorithm>
+#include "core/workers/worker_rules.hpp"
 
 #include "base/wording.hpp"
 #include "core/admission/abandoned_grants.hpp"
 #include "core/admission/lingering.hpp"
-#include "core/admission/resource_offer.hpp"
+#include "core/admission/worker_matching.hpp"
 #include "core/admission/worker_reservations.hpp"
-#include "core/machine/rules.hpp"
+#include "core/attempts/timeouts.hpp"
 #include "core/records/journal_reader.hpp"
-#include "core/recovery/task_at_work.hpp"
+#include "core/state/task_at_work.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/attempts_max.hpp"
@@ -190,31 +190,7 @@ v1::Outcome refuse_worker(worker_id id) {
   return refuse(errc::not_found, "there is no worker " + to_string(id), "worker_id");
 }
 
-/// Those with limits are found through the one beside them.
-bool may_take(const machine_state& state, const worker_entry& worker, std::uint32_t signature) {
-  const auto& wanted = state.signatures.at(signature);
-  const v1::WorkerSpec& spec = worker.record.spec();
-  if (wanted.has_limits() || !fits(wanted.record, spec) || !could_take(wanted, worker)) return false;
-  return state.meta.rules_level < level_19 || serves(spec, wanted.record);
-}
-
 }  // namespace
-
-void match_signatures(const machine_state& state, worker_entry& worker) {
-  worker.signatures.clear();
-  worker.resources.set_pools(worker.record.spec().resources());
-  for (std::uint32_t id = 1; id <= state.signatures.size(); ++id) {
-    if (may_take(state, worker, id)) worker.signatures.push_back(id);
-  }
-}
-
-void match_signature(const machine_state& state, worker_entry& worker, std::uint32_t signature) {
-  const auto at = std::lower_bound(worker.signatures.begin(), worker.signatures.end(), signature);
-  const bool is_listed = at != worker.signatures.end() && *at == signature;
-  const bool is_fit = may_take(state, worker, signature);
-  if (is_fit && !is_listed) worker.signatures.insert(at, signature);
-  if (!is_fit && is_listed) worker.signatures.erase(at);
-}
 
 v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command) {
   if (const auto failure = check_worker(command, on.state.limits, on.has_level_20())) return refuse(*failure);

@@ -36,6 +36,11 @@ SOURCES = {
     "apps/hived/peers/server.cpp": '#include "actors/replicator/replicator.hpp"\n',
     "core/tables/good.cpp": '#include "core/tables/keys.hpp"\n',
     "core/tables/up.cpp": '#include "core/queries/queries.hpp"\n',
+    "core/plans/good.cpp": '#include "core/tasks/task_transitions.hpp"\n',
+    "core/tasks/up.cpp": '#include "core/plans/plan_rules.hpp"\nvoid end_task(context& on) {}\n',
+    "core/tasks/hidden_up.hpp": "void end_task(context& on);\nvoid settle(context& on,\n            plan_record& plan = {});\n",
+    "core/tasks/task_hooks.hpp": "void on_member_ended(context& on);\n",
+    "core/state/up.cpp": '#include "core/machine/machine.hpp"\n',
     "core/queries/good.cpp": '#include "core/tables/keys.hpp"\n',
     "core/unknown/across.cpp": '#include "core/tables/keys.hpp"\n',
     "client/server.cpp": '#include "actors/ledger.hpp"\n#include "core/machine.hpp"\n',
@@ -69,6 +74,9 @@ EXPECTED = {
     "client/server.cpp:2: client/ may not see core/machine.hpp",
     "apps/hived/peers/server.cpp:1: apps/hived/peers/ may not see actors/replicator/replicator.hpp",
     "core/tables/up.cpp:1: core/tables/ may not see core/queries/queries.hpp",
+    "core/tasks/up.cpp:1: core/tasks/ may not see core/plans/plan_rules.hpp",
+    "core/tasks/hidden_up.hpp: declares settle, which core/tasks/ does not define; see core/tasks/task_hooks.hpp",
+    "core/state/up.cpp:1: core/state/ may not see core/machine/machine.hpp",
     "core/unknown/across.cpp:1: core/unknown/ may not see core/tables/keys.hpp",
 }
 

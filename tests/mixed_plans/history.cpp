@@ -2,7 +2,7 @@
 
 #include <exception>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/mixed_plans/checks/canary.hpp"
 #include "tests/mixed_plans/checks/feature_count.hpp"
 #include "tests/mixed_plans/checks/file_checks.hpp"

@@ -5,9 +5,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/views/array_views.hpp"
 #include "plan_files/argo.hpp"
 #include "plan_files/plan_files.hpp"

@@ -13,8 +13,8 @@
 #include "base/errc.hpp"
 #include "base/hex_text.hpp"
 #include "core/machine/machine.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/plan_validation/plan_validator.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "persistence/store.hpp"
 

@@ -2,9 +2,9 @@
 
 #include <string_view>
 
-#include "core/machine/rules_level.hpp"
 #include "core/queries/restore_hold.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::hivectl {

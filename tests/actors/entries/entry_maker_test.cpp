@@ -4,9 +4,9 @@
 
 #include <deque>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/assignment_size.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
-#include "core/workers/assignment_size.hpp"
 #include "tests/actors/fixture.hpp"
 #include "tests/actors/poison.hpp"
 #include "tests/core/model/command_generator.hpp"

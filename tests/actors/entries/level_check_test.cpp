@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 
 using namespace hive;
 

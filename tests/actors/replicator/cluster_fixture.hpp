@@ -11,7 +11,7 @@
 #include "actors/context/peer_network.hpp"
 #include "actors/replicator/member_store.hpp"
 #include "actors/replicator/replicator.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/actors/failing_store.hpp"
 #include "tests/actors/fixture.hpp"
 #include "tests/actors/poison.hpp"

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <deque>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/actors/poison.hpp"
 #include "tests/actors/replicator/cluster_fixture.hpp"
 #include "tests/actors/replicator/disk_image.hpp"

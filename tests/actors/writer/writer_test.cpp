@@ -2,9 +2,9 @@
 // one, which is its own majority).
 #include "actors/writer/writer.hpp"
 
-#include "core/machine/rules.hpp"
-#include "core/machine/rules_level.hpp"
-#include "core/workers/assignment_size.hpp"
+#include "core/state/assignment_size.hpp"
+#include "core/state/rules_level.hpp"
+#include "core/time/timer_rules.hpp"
 #include "tests/actors/writer/writing_node.hpp"
 #include "tests/scenario_files.hpp"
 

@@ -1,6 +1,6 @@
 // Steps with items, where they meet the end of their plan. Found by step_rules_random_test.
-#include "core/machine/rules_level.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;

@@ -6,8 +6,8 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/commands.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 
 using namespace hive;

@@ -3,8 +3,8 @@
 #include <catch2/catch.hpp>
 
 #include "core/machine/commands.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/records/definition_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/schedules/schedule_fixture.hpp"
 
 namespace hive::core {

@@ -5,7 +5,7 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/memory_tables.hpp"
 #include "core/tables/undo_log.hpp"
 #include "tests/core/machine/forwarding_tables.hpp"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/machine/machine.hpp"
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
 

@@ -1,6 +1,6 @@
 #include "core/checker/check.hpp"
-#include "core/machine/machine_state.hpp"
-#include "core/tasks/task_state.hpp"
+#include "core/state/machine_state.hpp"
+#include "core/state/task_state.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 
 using namespace hive;

@@ -2,7 +2,7 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/limit_rules.hpp"
-#include "core/machine/machine_state.hpp"
+#include "core/state/machine_state.hpp"
 #include "core/tasks/backoff.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 

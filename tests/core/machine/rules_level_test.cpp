@@ -1,5 +1,5 @@
 // Notices that a command does something else to the tables than it did when its level was made.
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 
 #include <map>
 
@@ -68,7 +68,7 @@ std::string hex(std::uint64_t digest) { return "0x" + to_hex(digest, 16); }
 
 constexpr const char* changed_rules_advice =
     "A command writes something else than it did. Apply the change from the unreleased level only "
-    "(core/machine/rules_level.hpp), and record that level's digests again. Never change those of a released level.";
+    "(core/state/rules_level.hpp), and record that level's digests again. Never change those of a released level.";
 
 }  // namespace
 

@@ -10,8 +10,8 @@
 #include <set>
 
 #include "core/checker/check.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/records/event_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/worded_rows.hpp"
 #include "tests/core/model/generated_history.hpp"
@@ -266,6 +266,6 @@ TEST_CASE("every text in the digest came from a command") {
       member.apply(command, tables, out);
     }
   }
-  INFO("Store these with hive_text() (core/machine/machine_state.hpp), in a field that has a v1::Wording beside it.");
+  INFO("Store these with hive_text() (core/state/machine_state.hpp), in a field that has a v1::Wording beside it.");
   CHECK(traced.strays == std::set<std::string>{});
 }

@@ -4,9 +4,9 @@
 #include <stdexcept>
 
 #include "core/machine/commands.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/revision.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::test {

@@ -7,8 +7,8 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
 #include "core/tables/undo_log.hpp"

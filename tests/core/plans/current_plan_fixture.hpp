@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 namespace hive::core {

@@ -1,6 +1,6 @@
 // How the steps of a plan end that fails, or whose time is over; and what is told of its critical path.
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/machine/rules_level.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::test {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 #include "tests/core/plans/rules_model.hpp"
 

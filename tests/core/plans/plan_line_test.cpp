@@ -1,6 +1,6 @@
 // Plans that wait before their first step: for limits, or for the end of another plan.
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;

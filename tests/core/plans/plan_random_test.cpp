@@ -1,8 +1,8 @@
 #include <cstdlib>
 #include <random>
 
-#include "core/machine/rules_level.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;

@@ -1,8 +1,8 @@
 #include <string>
 #include <utility>
 
-#include "core/machine/rules_level.hpp"
 #include "core/records/failed_timers.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/current_plan_fixture.hpp"
 #include "tests/core/recovery/faulty_tables.hpp"
 

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "core/checker/check.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/records/failed_timers.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/rules_level.hpp"
 #include "hive/v1/array.pb.h"
 #include "tests/core/model/generated_history.hpp"
 #include "tests/core/recovery/faulty_tables.hpp"

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;

@@ -3,7 +3,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "replication/members/state_check.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 

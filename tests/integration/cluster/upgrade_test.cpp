@@ -1,7 +1,7 @@
 // A cluster whose nodes are replaced by another version, one by one, under load.
 #include <catch2/catch.hpp>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/integration/cluster/cluster_load.hpp"
 
 using namespace hive;

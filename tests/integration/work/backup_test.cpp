@@ -7,7 +7,7 @@
 
 #include <sys/stat.h>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "hive/v1/replication.pb.h"
 #include "persistence/store.hpp"

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "base/file_tree.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::test::mixed {
 namespace {

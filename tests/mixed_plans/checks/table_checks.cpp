@@ -4,8 +4,8 @@
 #include <string>
 
 #include "core/checker/check.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::test::mixed {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/machine/rules_level.hpp"
 #include "core/queries/journal_queries.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::test::mixed {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/machine/rules_level.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::test::mixed {
 namespace {

@@ -3,10 +3,10 @@
 
 #include <catch2/catch.hpp>
 
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/log_row.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "plan_files/plan_files.hpp"

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/machine/rules_level.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/queries/queries.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "plan_files/included_files.hpp"
 
 namespace hive::core {

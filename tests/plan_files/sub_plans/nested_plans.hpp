@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "core/machine/rules_level.hpp"
 #include "core/rerun/reuse_choice.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 namespace hive::core {

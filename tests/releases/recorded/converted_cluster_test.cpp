@@ -2,7 +2,7 @@
 // The folders come from: scripts/dev/test-upgrade 0.1.0 --record tests/releases/recorded/0.1.0-members.tar.gz
 #include <catch2/catch.hpp>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 #include "tests/releases/recorded/recorded_members.hpp"

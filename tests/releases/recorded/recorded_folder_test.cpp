@@ -3,8 +3,8 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/releases/recorded/recording.hpp"
 

@@ -2,7 +2,7 @@
 // The folders come from: scripts/dev/test-upgrade 1.1.0 --record tests/releases/recorded/1.1.0-stuck.tar.gz
 #include <catch2/catch.hpp>
 
-#include "core/machine/rules_level.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/releases/recorded/recorded_members.hpp"
 #include "tests/releases/recorded/recording.hpp"
 

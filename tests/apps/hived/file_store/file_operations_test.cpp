@@ -17,8 +17,8 @@
 #include "base/file_tree.hpp"
 #include "base/store_names.hpp"
 #include "core/checker/check.hpp"
-#include "core/machine/rules_level.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/actors/memory_store.hpp"
 #include "wire/messages/system_config.hpp"
 

@@ -1,0 +1,134 @@
+#include "core/durable/calls.hpp"
+
+#include <charconv>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "core/children/children.hpp"
+#include "core/definitions/definitions.hpp"
+#include "core/views/array_views.hpp"
+
+namespace hive::core {
+namespace {
+
+void close_call(const open_journal& journal, v1::JournalEntry& entry, const v1::TaskStatus& child,
+                const v1::JournalEntry* before) {
+  context& on = journal.on;
+  entry.set_child_state(child.state());
+  entry.set_child_reason(child.reason());
+  if (child.has_error()) *entry.mutable_error() = child.error();
+  set_message(on, entry, reason_text_of(child));
+  if (const auto items = views::read_item_counts(on.tables, child)) *entry.mutable_items() = *items;
+  auto outcome = child.state() == v1::TASK_STATE_COMPLETED      ? v1::JournalEntry::OUTCOME_COMPLETED
+                 : child.reason() == v1::REASON_PARENT_CANCELED ? v1::JournalEntry::OUTCOME_CANCELED
+                                                                : v1::JournalEntry::OUTCOME_FAILED;
+  if (auto kept = child.has_result() ? load_result(on, task_id{entry.child_task_id()}) : std::nullopt) {
+    if (const auto full = check_journal_room(journal.status, 0, kept->payload().size())) {
+      outcome = v1::JournalEntry::OUTCOME_FAILED;
+      set_message(on, entry, hive_text(on, *full));
+    } else {
+      entry.set_value(std::move(*kept->mutable_payload()));
+      entry.set_content_type(kept->content_type());
+    }
+  }
+  // A child that the function ignores must not use up its cancel.
+  const bool is_held_back = outcome == v1::JournalEntry::OUTCOME_CANCELED && is_cancel_pending(journal.status) &&
+                            !is_awaited(journal, entry.key());
+  if (is_held_back) return write_entry(journal, entry, before);
+  close_entry(journal, entry, outcome, before);
+}
+
+result<v1::CreatePlan> plan_of_call(context& on, const v1::JournalRecord::Call& call) {
+  const std::string_view text = call.definition();
+  const std::string_view name = text.substr(0, text.find('@'));
+  v1::DefinitionCall wanted;
+  wanted.set_name(std::string{name});
+  wanted.set_arguments(call.arguments());
+  if (name.size() != text.size()) {
+    const std::string_view digits = text.substr(name.size() + 1);
+    const char* const end = digits.data() + digits.size();
+    std::uint32_t version = 0;
+    const auto parsed = std::from_chars(digits.data(), end, version);
+    if (parsed.ec != std::errc{} || parsed.ptr != end)
+      return error{errc::invalid_argument, "must be NAME or NAME@VERSION", "call.definition"};
+    wanted.set_version(version);
+  }
+  auto plan = plan_of_definition(on, wanted);
+  if (plan) plan->mutable_begin()->mutable_parent_spec()->MergeFrom(call.task());
+  return plan;
+}
+
+/// The name is copied, because the child may outlive the worker's record.
+v1::CallingWorker calling_worker_of(const context& on, const v1::Command& command) {
+  v1::CallingWorker caller;
+  caller.set_worker_id(command.reporting_worker_id());
+  caller.set_identity(command.by());
+  if (const auto found = on.state.workers.find(caller.worker_id()); found != on.state.workers.end())
+    caller.set_worker_name(found->second.record.spec().name());
+  return caller;
+}
+
+result<task_id> start_called(const open_journal& journal, const v1::Command& command) {
+  if (!is_ok(command.child_refusal())) return to_error(command.child_refusal());
+  const v1::JournalRecord& record = command.report().record();
+  const v1::JournalRecord::Call& call = record.call();
+  context& on = journal.on;
+  const v1::CreatePlan* plan = command.has_child_plan() ? &command.child_plan() : nullptr;
+  v1::CreatePlan defined;
+  if (!call.definition().empty()) {
+    auto found = plan_of_call(on, call);
+    if (!found) return found.failure();
+    defined = *std::move(found);
+    plan = &defined;
+  }
+  if (call.has_plan() && plan == nullptr)
+    return error{errc::invalid_argument, "the plan has not been validated", "call.plan"};
+  v1::ParentLink link;
+  link.set_task_id(journal.id.value);
+  link.set_name(record.key().name());
+  link.set_count(record.key().count());
+  link.set_generation(journal.name().generation);
+  link.set_is_detached(call.is_detached());
+  if (on.has_level_21()) *link.mutable_called_by() = calling_worker_of(on, command);
+  store_status(on, journal.id, journal.status);
+  auto child = start_child(on, {call.task(), plan, link, call.has_priority()});
+  journal.status = load_status(on, journal.id).value();
+  return child;
+}
+
+}  // namespace
+
+void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry) {
+  const v1::JournalRecord::Call& call = command.report().record().call();
+  entry.set_is_detached(call.is_detached());
+  entry.set_is_plan(call.has_plan() || !call.definition().empty());
+  const result<task_id> child = start_called(journal, command);
+  if (!child) {
+    set_message(journal.on, entry, hive_text(journal.on, child.failure()));
+    return close_entry(journal, entry, v1::JournalEntry::OUTCOME_FAILED, nullptr);
+  }
+  entry.set_child_task_id(child->value);
+  if (entry.is_plan()) {  // one that needs no worker may have ended already
+    const v1::TaskStatus started = load_status(journal.on, *child).value();
+    if (is_final(started.state())) return close_call(journal, entry, started, nullptr);
+  }
+  write_entry(journal, entry, nullptr);
+  emit_recorded(journal, entry);
+}
+
+void end_call(context& on, task_id child, const v1::TaskStatus& ended) {
+  const v1::ParentLink& link = ended.parent();
+  const task_id parent{link.task_id()};
+  auto status = load_status(on, parent);
+  if (!status || status->journal().generation() != link.generation()) return;
+  const open_journal journal{on, parent, *status};
+  const auto before = journal.find(make_journal_key(v1::JournalKey::KIND_CALL, link.name(), link.count()));
+  // After a retry of the parent, the entry may belong to another child.
+  if (!before || is_closed(*before) || !has_live_child(*before) || before->child_task_id() != child.value) return;
+  v1::JournalEntry entry = *before;
+  close_call(journal, entry, ended, &*before);
+  store_status(on, parent, *status);
+}
+
+}  // namespace hive::core

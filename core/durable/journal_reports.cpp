@@ -1,0 +1,174 @@
+// The reports of durable functions: records, suspensions and restarts.
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "base/json_scanner.hpp"
+#include "core/admission/lingering.hpp"
+#include "core/admission/request_advice.hpp"
+#include "core/attempts/timeouts.hpp"
+#include "core/durable/durable_rules.hpp"
+#include "core/durable/records.hpp"
+#include "core/journal/journal.hpp"
+#include "core/plans/item_places.hpp"
+#include "core/plans/places.hpp"
+#include "core/plans/plan_changes.hpp"
+#include "core/records/file_rows.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/tasks/stopping.hpp"
+#include "core/tasks/task_hooks.hpp"
+#include "core/tasks/task_rows.hpp"
+#include "core/validation/text_rules.hpp"
+#include "core/workers/worker_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+/// Whether the attempt has to stop at once, so that the journal takes nothing more from it.
+bool is_cut_off(const v1::TaskStatus& status) {
+  return is_timed_out(status) || (status.cancel_requested() && is_active_function(status));
+}
+
+std::optional<error> check_journal_report(const context& on, task_id id, const v1::TaskStatus& status,
+                                          const v1::TaskReport& report) {
+  if (report.has_suspended()) return check_suspension(on, id, status, report.suspended());
+  if (report.has_restarted()) {
+    if (auto failure = check_entry_value(on, report.restarted().payload(), "restarted.payload")) return failure;
+    const auto checked =
+        check_text(report.restarted().content_type(), on.state.limits.name_bytes_max, "restarted.content_type");
+    return checked ? std::nullopt : std::optional{checked.failure()};
+  }
+  if (is_cut_off(status)) return error{errc::failed_precondition, "the attempt was asked to stop", "attempt"};
+  return check_record(on, id, status, report.record());
+}
+
+/// Ends the attempt. It is no failure, and does not show among the past attempts.
+void block(const open_journal& journal) {
+  journal.status.set_workers_lost(0);
+  journal.status.set_returns(0);
+  transition(journal.on, journal.id, journal.status, v1::TASK_STATE_BLOCKED, v1::REASON_SUSPENDED);
+  journal.summary().set_suspended_unix_ms(journal.on.now);
+}
+
+/// [stores] A suspended step or item gives its place to another one.
+void store_suspended(const open_journal& journal) {
+  context& on = journal.on;
+  if (!is_suspended(journal.status) || !journal.status.has_place()) {
+    store_status(on, journal.id, journal.status);
+    if (is_suspended(journal.status) && is_item(journal.status)) suspend_item(on, journal.id, journal.status);
+    return;
+  }
+  plan_record plan = load_plan(on, plan_id{journal.status.plan_id()}).value();
+  leave_place(plan, journal.status);
+  store_status(on, journal.id, journal.status);
+  settle(on, plan);
+  store_plan(on, plan);
+}
+
+void suspend(const open_journal& journal, const v1::JournalSuspension& suspension) {
+  const std::uint32_t needed = await_entries(journal, suspension);
+  block(journal);
+  journal.summary().set_needed(needed);
+  journal.summary().set_first_new_number(std::min(suspension.seen_number(), journal.summary().last_number()) + 1);
+  emit_task(journal.on, "task.suspended", journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
+  if (needed == 0) {
+    wake(journal);
+  } else if (is_cancel_pending(journal.status)) {
+    cancel_open_entries(journal);
+  }
+  store_suspended(journal);
+}
+
+/// Takes the files of earlier payloads off TaskSpec.files. A payload that is not JSON may name them in any form, so it
+/// keeps them all.
+void drop_unnamed_files(v1::TaskSpec& spec) {
+  if (spec.files().empty() || (!spec.payload().empty() && !check_json(spec.payload()))) return;
+  const std::string_view payload = spec.payload();
+  constexpr std::string_view hex_digits = "0123456789abcdef";
+  std::set<std::string_view> hashes;  // also outside of {"$file": HASH}: a program may have its own form
+  for (std::size_t at = payload.find_first_of(hex_digits); at < payload.size();) {
+    const std::size_t end = std::min(payload.find_first_not_of(hex_digits, at), payload.size());
+    if (end - at == hash_digits) hashes.insert(payload.substr(at, hash_digits));
+    at = payload.find_first_of(hex_digits, end);
+  }
+  auto& files = *spec.mutable_files();
+  const auto is_unnamed = [&](const v1::FileRef& file) { return !hashes.contains(file.tree()); };
+  files.erase(std::remove_if(files.begin(), files.end(), is_unnamed), files.end());
+}
+
+void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
+  context& on = journal.on;
+  v1::TaskSpec spec = require_spec_without_payload(on, journal.id);
+  spec.set_payload(restarted.payload());
+  if (!restarted.content_type().empty()) spec.set_content_type(restarted.content_type());
+  if (on.has_level_21()) drop_unnamed_files(spec);
+  if (on.tables.get(table::task_spec, key{}.u64(journal.id.value))) {
+    replace_spec(on, journal.id, spec);
+  } else {
+    insert_spec(on, journal.id, spec);  // an item has shared its array's spec so far
+  }
+  journal.status.set_failures(0);
+  block(journal);
+  renew_journal(on, journal.id, journal.status);
+  emit_task(on, "task.restarted", journal.id, journal.status);
+  wake(journal);
+  store_status(on, journal.id, journal.status);
+}
+
+/// [stores] Applies a suspension or a restart.
+void end_attempt(const open_journal& journal, const v1::TaskReport& report) {
+  context& on = journal.on;
+  v1::TaskStatus& status = journal.status;
+  if (is_timed_out(status)) return end_timed_out(on, journal.id, status, /*is_grace_over=*/false);
+  if (status.cancel_requested()) {
+    const stored_text text = reason_text_of(status);
+    return finish_task(on, journal.id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), text});
+  }
+  if (report.has_suspended()) {
+    suspend(journal, report.suspended());
+  } else if (is_undoing(status)) {
+    return finish_task(on, journal.id, status, ending_of_undo(status));
+  } else {
+    restart(journal, report.restarted());
+  }
+  admit_task(on, journal.id, status);
+}
+
+}  // namespace
+
+v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
+  const v1::TaskReport& report = command.report();
+  const worker_id worker{command.reporting_worker_id()};
+  if (!report.has_record() && !report.has_suspended() && !report.has_restarted())
+    return apply_report(on, worker, report);
+  if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
+  const task_id id{report.task_id()};
+  auto status = load_visible_status(on, id);
+  if (!status || !is_held(status->state()) || status->worker_id() != worker.value ||
+      status->attempt() != report.attempt()) {
+    // A client has ended the attempt already, so the report only says that the worker has stopped it.
+    if (!report.has_record() && end_lingering(on, worker, id, report.attempt()))
+      return accept(id, status.value_or(v1::TaskStatus{}));
+    return refuse(status ? stale_report(report, worker, *status) : no_such_task(id));
+  }
+  if (const auto failure = check_journal_report(on, id, *status, report)) return refuse(*failure);
+
+  if (status->state() == v1::TASK_STATE_LEASED) start_task(on, id, *status);
+  const open_journal journal{on, id, *status};
+  if (status->cancel_requested() && !is_cut_off(*status)) adopt_cancel(journal);
+  journal.summary().set_is_active(true);
+  note_report(on, id, *status, report);
+  if (!report.has_record()) {
+    end_attempt(journal, report);
+    return accept(id, *status);
+  }
+  v1::JournalAnswer answer;
+  add_record(journal, command, answer);
+  store_status(on, id, *status);
+  v1::Outcome outcome = accept(id, *status);
+  if (report.record().has_call()) outcome.set_warning(warn_of_call(on, command, answer.entry()));
+  outcome.mutable_journal()->Swap(&answer);
+  return outcome;
+}
+
+}  // namespace hive::core

@@ -1,0 +1,242 @@
+#include "core/durable/records.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "core/durable/calls.hpp"
+#include "core/tasks/backoff.hpp"
+#include "core/tasks/task_creation.hpp"
+#include "core/validation/text_rules.hpp"
+#include "core/workers/worker_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr std::uint64_t prompt_bytes_max = 4096;
+constexpr int approvers_max = 32;
+constexpr std::uint64_t approver_bytes_max = 256;
+constexpr int passed_by_named_max = 20;
+
+/// The step's own policy, and the task's where that says nothing.
+v1::RetryPolicy policy_of(const open_journal& journal, const v1::JournalRecord::Step& step) {
+  v1::RetryPolicy policy = require_spec_without_payload(journal.on, journal.id).retry();
+  policy.MergeFrom(step.retry());
+  return policy;
+}
+
+std::optional<error> check_step_record(const context& on, const v1::TaskStatus& status,
+                                       const v1::JournalRecord::Step& step) {
+  const bool is_canceled = step.outcome() == v1::JournalEntry::OUTCOME_CANCELED;
+  if (!is_canceled && step.outcome() != v1::JournalEntry::OUTCOME_COMPLETED &&
+      step.outcome() != v1::JournalEntry::OUTCOME_FAILED)
+    return invalid("record.step.outcome", "must be completed, failed or canceled");
+  if (is_canceled && !is_undoing(status) && !status.cancel_requested())
+    return invalid("record.step.outcome", "is canceled, but the task was not canceled");
+  if (auto failure = check_entry_value(on, step.value(), "record.step.value")) return failure;
+  const core_limits& limits = on.state.limits;
+  for (const result<void>& checked :
+       {check_text(step.content_type(), limits.name_bytes_max, "record.step.content_type"),
+        check_duration(step.retry_after_ms(), "record.step.retry_after_ms"),
+        check_duration(step.ran_ms(), "record.step.ran_ms")}) {
+    if (!checked) return checked.failure();
+  }
+  return step.has_retry() ? check_retry(step.retry(), limits, "record.step.retry.") : std::nullopt;
+}
+
+std::optional<error> check_wait_record(const v1::JournalRecord::Wait& wait) {
+  if (wait.until_unix_ms() < 0 || wait.until_unix_ms() > time_unix_ms_max)
+    return out_of_range("record.wait.until_unix_ms", wait.until_unix_ms(), 0, time_unix_ms_max);
+  if (wait.approvers_size() > approvers_max)
+    return invalid("record.wait.approvers", "has more than " + std::to_string(approvers_max) + " entries");
+  for (const std::string& approver : wait.approvers()) {
+    if (const auto checked = check_name(approver, approver_bytes_max, "record.wait.approvers"); !checked)
+      return checked.failure();
+  }
+  if (const auto checked = check_duration(wait.duration_ms(), "record.wait.duration_ms"); !checked)
+    return checked.failure();
+  const auto checked = check_text(wait.prompt(), prompt_bytes_max, "record.wait.prompt");
+  return checked ? std::nullopt : std::optional{checked.failure()};
+}
+
+std::optional<error> check_record_body(const context& on, const v1::TaskStatus& status,
+                                       const v1::JournalRecord& record) {
+  switch (record.key().kind()) {
+    case v1::JournalKey::KIND_STEP:
+      if (!record.has_step()) return invalid("record.step", "is required for a step");
+      return check_step_record(on, status, record.step());
+    case v1::JournalKey::KIND_CALL:
+      if (!record.has_call()) return invalid("record.call", "is required for a call");
+      return std::nullopt;
+    case v1::JournalKey::KIND_SIGNAL:
+      return invalid("record.key.kind", "cannot be a signal: name the signal in `suspended` to wait for it");
+    default:
+      if (!record.has_wait()) return invalid("record.wait", "is required for a sleep, timeout or approval");
+      return check_wait_record(record.wait());
+  }
+}
+
+/// Whether the function asked for this entry before it met its cancel. Only later entries undo its work.
+bool precedes_cancel(const v1::TaskStatus& status, const v1::JournalRecord& record) {
+  return is_cancel_pending(status) || record.seen_number() < status.journal().stop().first_number();
+}
+
+/// The function has made progress, so whatever went wrong before was no poison.
+void note_work(const open_journal& journal, const v1::JournalRecord& record) {
+  v1::JournalStatus& summary = journal.summary();
+  const std::uint32_t seen = std::min(record.seen_number(), summary.last_number());
+  summary.set_worked_after_number(std::max(summary.worked_after_number(), seen));
+  journal.status.set_failures(0);
+  journal.status.set_workers_lost(0);
+  journal.status.set_returns(0);
+  journal.status.clear_failure_reason();
+  set_failure_text(journal.status, {});
+}
+
+void record_step(const open_journal& journal, const v1::JournalRecord& record, v1::JournalEntry& entry,
+                 const v1::JournalEntry* before) {
+  context& on = journal.on;
+  const v1::JournalRecord::Step& step = record.step();
+  const bool has_failed = step.outcome() == v1::JournalEntry::OUTCOME_FAILED;
+  if (has_failed && std::max(step.try_number(), 1U) <= entry.tries()) return;  // a repeated report
+  if (before == nullptr) entry.set_opened_unix_ms(on.now - step.ran_ms());
+  entry.set_worker_id(journal.status.worker_id());
+  entry.set_attempt(journal.status.attempt());
+  entry.clear_due_unix_ms();
+  entry.clear_error();
+  set_message(on, entry, user_text(step.message()));
+  if (step.outcome() == v1::JournalEntry::OUTCOME_CANCELED) return close_entry(journal, entry, step.outcome(), before);
+  note_work(journal, record);
+  entry.set_tries(entry.tries() + 1);
+  if (!has_failed) {
+    entry.set_value(step.value());
+    entry.set_content_type(step.content_type());
+    return close_entry(journal, entry, step.outcome(), before);
+  }
+  *entry.mutable_error() = kept_error(step.error(), journal.status.attempt());
+  const v1::RetryPolicy policy = policy_of(journal, step);
+  if (!step.is_retryable() || entry.tries() >= attempts_of(policy, on.state.limits))
+    return close_entry(journal, entry, step.outcome(), before);
+  if (precedes_cancel(journal.status, record))
+    return close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, before);
+  const std::int64_t pause_ms = step.retry_after_ms() > 0
+                                    ? step.retry_after_ms()
+                                    : backoff_ms(policy, on.state.limits, entry.tries(), journal.id, entry.tries());
+  entry.set_due_unix_ms(due_after(on.now, pause_ms));
+  write_entry(journal, entry, before);
+  emit_recorded(journal, entry);
+}
+
+void open_wait(const open_journal& journal, const v1::JournalRecord::Wait& wait, v1::JournalEntry& entry) {
+  context& on = journal.on;
+  const bool asks = entry.key().kind() == v1::JournalKey::KIND_APPROVAL;
+  if (wait.until_unix_ms() != 0) {
+    entry.set_due_unix_ms(wait.until_unix_ms());
+  } else if (wait.duration_ms() != 0 || !asks) {
+    entry.set_due_unix_ms(due_after(on.now, wait.duration_ms()));
+  }
+  if (!asks && entry.due_unix_ms() <= on.now)
+    return close_entry(journal, entry, v1::JournalEntry::OUTCOME_COMPLETED, nullptr);
+  if (asks) {
+    entry.set_prompt(wait.prompt());
+    *entry.mutable_approvers() = wait.approvers();
+  }
+  write_entry(journal, entry, nullptr);
+  emit_recorded(journal, entry);
+  if (!asks) return;
+  emit_task(on, "task.approval_requested", journal.id, journal.status,
+            {.message = user_text(counted_name(entry.key())), .due_unix_ms = entry.due_unix_ms()});
+}
+
+v1::JournalEntry record_entry(const open_journal& journal, const v1::Command& command) {
+  const v1::JournalRecord& record = command.report().record();
+  const auto before = journal.find(record.key());
+  if (before && (is_closed(*before) || !record.has_step())) return *before;
+  v1::JournalEntry entry = before ? *before : new_entry(journal.on, record.key());
+  if (record.has_step()) {
+    record_step(journal, record, entry, before ? &*before : nullptr);
+    return entry;
+  }
+  entry.set_worker_id(journal.status.worker_id());
+  entry.set_attempt(journal.status.attempt());
+  if (precedes_cancel(journal.status, record)) {
+    close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, nullptr);
+    return entry;
+  }
+  note_work(journal, record);
+  if (record.has_wait()) {
+    open_wait(journal, record.wait(), entry);
+  } else {
+    open_call(journal, command, entry);
+  }
+  return entry;
+}
+
+void emit_diverged(const open_journal& journal, const v1::JournalRecord& record) {
+  std::string names;
+  for (int i = 0; i < std::min(record.passed_by_size(), passed_by_named_max); ++i) {
+    names += i == 0 ? "" : ", ";
+    names += cut_text(record.passed_by(i), 2 * entry_name_bytes_max);
+  }
+  if (record.passed_by_size() > passed_by_named_max) names += ", ...";
+  emit_task(journal.on, "task.diverged", journal.id, journal.status, {.message = user_text(names)});
+}
+
+void list_news(const open_journal& journal, const v1::JournalRecord& record, v1::JournalAnswer& answer) {
+  const std::uint32_t last = journal.summary().last_number();
+  const std::uint32_t own = answer.entry().number();
+  std::uint32_t known = std::min(record.known_number(), last);
+  if (own == known + 1) known = own;
+  if (known < last && !record.is_quiet()) {
+    const std::uint32_t after = std::exchange(known, last);
+    std::uint64_t bytes = 0;
+    scan_closed(journal.on.tables, journal.name(), after, [&](const closed_entry& closed) {
+      if (closed.number == own) return true;
+      if (bytes >= journal_page_bytes) {
+        known = closed.number - 1;
+        return false;
+      }
+      bytes += entry_overhead_bytes + size_of(*answer.add_closed() = journal.require(closed.key));
+      return true;
+    });
+  }
+  answer.set_known_number(known);
+  answer.set_last_number(last);
+}
+
+}  // namespace
+
+std::optional<error> check_journal_key(const v1::JournalKey& entry, const std::string& path) {
+  if (entry.kind() == v1::JournalKey::KIND_UNSPECIFIED || !v1::JournalKey::Kind_IsValid(entry.kind()))
+    return invalid(path + "kind", "must be step, sleep, approval, signal, call or timeout");
+  if (entry.count() == 0) return invalid(path + "count", "counts from 1");
+  return check_entry_name(entry.name(), path + "name");
+}
+
+std::optional<error> check_record(const context& on, task_id id, const v1::TaskStatus& status,
+                                  const v1::JournalRecord& record) {
+  if (!record.has_key()) {
+    if (record.body_case() == v1::JournalRecord::BODY_NOT_SET) return std::nullopt;
+    return invalid("record.key", "is required");
+  }
+  if (auto failure = check_journal_key(record.key(), "record.key.")) return failure;
+  if (auto failure = check_record_body(on, status, record)) return failure;
+  const std::uint64_t bytes = record.key().name().size() + record.step().value().size() + record.wait().prompt().size();
+  auto full = check_journal_room(status, 1, bytes);
+  if (!full) return std::nullopt;
+  // A full journal still answers what it has, and takes the outcome of a step that is open.
+  const auto stored = read_entry(on.tables, journal_of(id.value, status), record.key());
+  if (!stored) return full;
+  return is_closed(*stored) ? std::nullopt : check_journal_room(status, 0, record.step().value().size());
+}
+
+void add_record(const open_journal& journal, const v1::Command& command, v1::JournalAnswer& answer) {
+  const v1::JournalRecord& record = command.report().record();
+  if (!record.passed_by().empty()) emit_diverged(journal, record);
+  if (record.has_key()) *answer.mutable_entry() = record_entry(journal, command);
+  list_news(journal, record, answer);
+  answer.set_is_cancel_pending(is_cancel_pending(journal.status));
+  answer.set_now_unix_ms(journal.on.now);
+}
+
+}  // namespace hive::core

@@ -1,0 +1,169 @@
+// A new task that starts with a copy of the first part of a finished task's journal.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/durable/durable_rules.hpp"
+#include "core/durable/entry_names.hpp"
+#include "core/journal/journal_rows.hpp"
+#include "core/requests/task_rules.hpp"
+#include "core/tasks/task_rows.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr int kept_listed_max = 1'000;
+constexpr std::size_t copy_entries_max = 1'000;
+constexpr std::uint64_t copy_bytes_max = 4ULL << 20;
+
+bool is_copied(const closed_entry& entry, const v1::JournalStatus::Copy& copy) {
+  return copy.keeps_approvals() || entry.key.kind() != v1::JournalKey::KIND_APPROVAL;
+}
+
+/// The entry that `text` names: NAME[#COUNT], or KIND:NAME[#COUNT].
+result<v1::JournalEntry> find_named_entry(const context& on, journal_id journal, std::string_view text) {
+  std::vector<v1::JournalEntry> found;
+  for (int number = v1::JournalKey::KIND_STEP; number <= v1::JournalKey::Kind_MAX; ++number) {
+    const auto kind = static_cast<v1::JournalKey::Kind>(number);
+    const std::string prefix = kind_word(kind) + ":";
+    const bool has_kind = text.starts_with(prefix);
+    auto name = parse_counted_name(has_kind ? text.substr(prefix.size()) : text);
+    // A timeout has the name of its signal, which is what people mean.
+    if (!name || (kind == v1::JournalKey::KIND_TIMEOUT && !has_kind)) continue;
+    name->set_kind(kind);
+    if (name->count() == 0) name->set_count(1);
+    if (auto entry = read_entry(on.tables, journal, *name)) found.push_back(*std::move(entry));
+  }
+  if (found.empty()) return error{errc::not_found, "the task's journal has no entry " + in_quotes(text), "from"};
+  if (found.size() == 1) return found.front();
+  return invalid_field("from", "several kinds of entries have this name: write " + kind_word(found[0].key().kind()) +
+                                   ":" + std::string{text} + " or " + kind_word(found[1].key().kind()) + ":" +
+                                   std::string{text});
+}
+
+std::optional<error> check_source(const v1::TaskStatus& status) {
+  const auto refusal = [](std::string why) { return error{errc::failed_precondition, std::move(why), {}}; };
+  if (status.is_plan_parent() || status.plan_id() != 0)
+    return refusal("the task is a plan or a part of one: use hivectl plan rerun");
+  if (status.is_array() || status.array_id() != 0) return refusal("the task is an array or an item of one: retry it");
+  if (is_final(status.state())) return std::nullopt;
+  return refusal("the task is " + to_string(status.state()) + ": only a finished task can be rerun");
+}
+
+/// Lists what is kept. The copy ends before a cancel, which the new task must not replay.
+void list_kept(const context& on, journal_id source, v1::JournalStatus::Copy& copy, v1::Outcome& outcome) {
+  scan_closed(on.tables, source, 0, [&](const closed_entry& entry) {
+    if (entry.number >= copy.before_number()) return false;
+    if (entry.outcome == v1::JournalEntry::OUTCOME_CANCELED) {
+      copy.set_before_number(entry.number);
+      return false;
+    }
+    if (!is_copied(entry, copy)) return true;
+    outcome.set_count(outcome.count() + 1);
+    if (outcome.copied_size() < kept_listed_max) *outcome.add_copied() = entry.key;
+    return true;
+  });
+}
+
+v1::Outcome create_copy(context& on, const v1::RerunTaskRequest& command, const v1::JournalStatus::Copy& copy) {
+  v1::CreateTask create;
+  v1::TaskSpec& spec = *create.mutable_spec() = require_spec(on, task_id{command.task_id()});
+  spec.set_idempotency_key(command.idempotency_key());
+  spec.clear_made_for();
+  spec.clear_not_before_unix_ms();
+  spec.clear_delay_ms();
+  if (spec.has_unique()) spec.mutable_unique()->set_on_conflict(v1::Unique::REJECT);
+  constexpr std::uint64_t odd_factor = 0x9E3779B97F4A7C15ULL;
+  create.set_content_hash(command.task_id() * odd_factor + 2ULL * copy.before_number() +
+                          (copy.keeps_approvals() ? 1 : 0));
+  return apply_create_task(on, create);
+}
+
+/// True if that was the last batch.
+bool copy_batch(const open_journal& journal, journal_id source) {
+  table_transaction& tables = journal.on.tables;
+  v1::JournalStatus& summary = journal.summary();
+  v1::JournalStatus::Copy& copy = *summary.mutable_copy();
+  std::vector<closed_entry> batch;
+  scan_closed(tables, source, copy.after_number(), [&](const closed_entry& entry) {
+    if (entry.number >= copy.before_number()) return false;
+    batch.push_back(entry);
+    return batch.size() < copy_entries_max;
+  });
+  std::uint64_t bytes = 0;
+  for (const closed_entry& closed : batch) {
+    if (bytes >= copy_bytes_max) return false;
+    copy.set_after_number(closed.number);
+    if (!is_copied(closed, copy)) continue;
+    v1::JournalEntry entry = require_entry(tables, source, closed.key);
+    entry.set_is_copied(true);
+    bytes += size_of(entry);
+    write_entry(journal, entry, nullptr);
+    summary.set_last_number(entry.number());
+    summary.set_worked_after_number(entry.number());
+    if (closed.key.kind() != v1::JournalKey::KIND_SIGNAL) continue;
+    const key untaken = index_row(source, journal_part::untaken, closed.key);
+    index_signal(journal, entry, tables.get(table::journal_index, untaken).has_value());
+  }
+  return batch.size() < copy_entries_max;
+}
+
+}  // namespace
+
+void continue_copy(const open_journal& journal) {
+  context& on = journal.on;
+  v1::TaskStatus& status = journal.status;
+  const journal_id source{status.journal().rerun_of_task_id(), status.journal().copy().generation()};
+  const auto earlier = load_status(on, task_id{source.task});
+  if (!earlier || !is_final(earlier->state()) || earlier->journal().generation() != source.generation) {
+    return finish_task(on, journal.id, status,
+                       {v1::TASK_STATE_FAILED, v1::REASON_COPYING_JOURNAL,
+                        hive_text(on, "the earlier task was purged or retried while its journal was being copied")});
+  }
+  const bool is_blocked = status.state() == v1::TASK_STATE_BLOCKED;
+  if (copy_batch(journal, source)) {
+    journal.summary().clear_copy();
+    if (is_blocked) return make_ready(on, journal.id, status, v1::REASON_WAITS_FOR_WORKER);
+  } else {
+    arm_timer(on, on.now, timer_kind::journal_due, journal.id.value);
+    if (!is_blocked) {
+      transition(on, journal.id, status, v1::TASK_STATE_BLOCKED, v1::REASON_COPYING_JOURNAL);
+      emit_task(on, "task.blocked", journal.id, status);
+    }
+  }
+  store_status(on, journal.id, status);
+}
+
+v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
+  const task_id earlier{command.task_id()};
+  const auto ended = load_visible_status(on, earlier);
+  if (!ended) return refuse(no_such_task(earlier));
+  if (const auto failure = check_source(*ended)) return refuse(*failure);
+  const journal_id source = journal_of(earlier.value, *ended);
+  v1::JournalStatus::Copy copy;
+  copy.set_generation(source.generation);
+  copy.set_keeps_approvals(command.keep_approvals());
+  if (!command.from().empty()) {
+    const auto first = find_named_entry(on, source, command.from());
+    if (!first) return refuse(first.failure());
+    copy.set_before_number(is_closed(*first) ? first->number() : ended->journal().last_number() + 1);
+  }
+  v1::Outcome outcome;
+  list_kept(on, source, copy, outcome);
+  if (command.dry_run()) return outcome;
+
+  v1::Outcome created = create_copy(on, command, copy);
+  if (!is_ok(created.status())) return created;
+  outcome.MergeFrom(created);
+  if (created.is_replay()) return outcome;
+  const task_id id{created.id()};
+  v1::TaskStatus status = load_status(on, id).value();
+  status.mutable_journal()->set_rerun_of_task_id(earlier.value);
+  *status.mutable_journal()->mutable_copy() = copy;
+  continue_copy({on, id, status});
+  outcome.set_state(status.state());
+  return outcome;
+}
+
+}  // namespace hive::core

@@ -1,3 +1,0 @@
-#include "core/machine/rules_level.hpp"
-
-const std::uint32_t hive::core::rules_level_max = level_21;

@@ -1,0 +1,262 @@
+#include <algorithm>
+#include <string>
+
+#include "base/wording.hpp"
+#include "core/files/declared_files.hpp"
+#include "core/plan_validation/step_rules.hpp"
+#include "core/plan_validation/sub_plan_rules.hpp"
+#include "core/plans/places.hpp"
+#include "core/plans/plan_changes.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/steps/step_cache.hpp"
+#include "core/steps/step_values.hpp"
+#include "core/steps/waits.hpp"
+#include "core/tasks/array_task.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr std::uint32_t queued_items_max = 100'000;
+
+/// Why a step is skipped, by how its needs have ended; unspecified: it runs.
+v1::Reason skip_reason_of(const v1::TaskStatus& status) {
+  const bool has_bad = status.is_upstream_failed();
+  const bool has_good = status.has_good_need();
+  bool was_not_taken = !has_bad && !has_good && status.has_passed_over_need();
+  switch (status.trigger()) {
+    case v1::STEP_TRIGGER_UNSPECIFIED:
+      was_not_taken = was_not_taken || status.has_unapproved_need();
+      break;
+    case v1::STEP_TRIGGER_ALL_COMPLETED:
+      was_not_taken = status.has_passed_over_need();
+      break;
+    case v1::STEP_TRIGGER_FAILED:
+      return has_bad ? v1::REASON_UNSPECIFIED : v1::REASON_NOTHING_FAILED;
+    case v1::STEP_TRIGGER_ENDED:
+    case v1::STEP_TRIGGER_ALWAYS:
+      return v1::REASON_UNSPECIFIED;
+    case v1::STEP_TRIGGER_ANY_COMPLETED:
+      if (has_good) return v1::REASON_UNSPECIFIED;
+      break;
+    case v1::STEP_TRIGGER_NONE_FAILED:
+      return has_bad ? v1::REASON_UPSTREAM_FAILED : v1::REASON_UNSPECIFIED;
+    default:
+      break;
+  }
+  if (has_bad) return v1::REASON_UPSTREAM_FAILED;
+  if (!was_not_taken) return v1::REASON_UNSPECIFIED;
+  // Passing the reason on holds back the steps further behind the approval, too.
+  return status.has_unapproved_need() ? v1::REASON_NOT_APPROVED : v1::REASON_BRANCH_NOT_TAKEN;
+}
+
+/// Level 19 did not note in a step that an approval before it had timed out, so a plan that spans the upgrade must
+/// look.
+void find_unapproved_need(const context& on, const plan_record& plan, v1::TaskStatus& status) {
+  const bool may_have_one = status.has_passed_over_need() && !status.has_unapproved_need();
+  if (!may_have_one || !on.has_level_20() || plan.spec.expression_edition() != 0) return;
+  const v1::PlanStep step = require_plan_step(on, plan.id, status.step_index());
+  status.set_has_unapproved_need(std::any_of(step.needs().begin(), step.needs().end(), [&](std::uint32_t need) {
+    return ended_from(require_step(on, step_task(plan, need))).is_unapproved;
+  }));
+}
+
+/// Ends a step that no worker has had, and lets its dependents know.
+void end_undone(context& on, plan_record& plan, v1::TaskStatus& status, const ending& how,
+                std::deque<ended_step>& ended) {
+  end_step(on, plan, status.step_index(), status, how);
+  ended.push_back(ended_from(status));
+  note_path(plan, ended.back());
+}
+
+void fail_undone(context& on, plan_record& plan, const v1::PlanStep& step, v1::TaskStatus& status, const error& why,
+                 std::deque<ended_step>& ended) {
+  const stored_text text = hive_text(on, why);
+  end_undone(on, plan, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text}, ended);
+  const bool is_strike = ended.back().end == need_end::bad && !is_finally(plan, status.step_index()) &&
+                         plan.spec.failure_policy() != v1::FAILURE_POLICY_CONTINUE;
+  if (is_strike) strike_plan(plan, {v1::PLAN_END_UNSPECIFIED, describe_step_end(on, step.name(), status, text)});
+}
+
+/// The step's items are known from here on. After a retry of the plan they are those of before.
+result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& step, v1::TaskStatus& status,
+                    step_values& values) {
+  if (status.array_id() != 0) return {};
+  const task_id id = step_task(plan, status.step_index());
+  v1::TaskSpec spec = require_spec(on, id);
+  const result<item_values> items = values.list(spec.fan_out());
+  if (!items) return items.failure();
+  const bool goes_on = plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE;
+  const bool queues_items = step.has_wait() || step.has_placement() || step.is_cached() ||
+                            (step.has_templates() && has_requirement_templates(spec));
+  const bool has_sub_plan = step.sub_plan() != 0;
+  if (queues_items && !has_sub_plan && items->count > queued_items_max) {
+    return error{errc::resource_exhausted,
+                 "has " + std::to_string(items->count) + " items; at most " + std::to_string(queued_items_max) +
+                     (step.has_wait()    ? " can wait"
+                      : step.is_cached() ? " can use the cache"
+                      : step.has_placement()
+                          ? reworded(" are allowed when an expression sets the type, queue, priority or fairness",
+                                     " can have a type, queue, priority or fairness that an expression gives")
+                          : reworded(" are allowed when requires or worker_labels contains a template",
+                                     " can each ask for workers of their own (requires, worker_labels)")),
+                 "foreach"};
+  }
+  const bool takes_places = plan.spec.max_parallel() != 0 && !step.has_wait();
+  if (const std::uint32_t asked = spec.fan_out().max_parallel();
+      has_sub_plan && (asked == 0 || asked > sub_plan_items_max))
+    spec.mutable_fan_out()->set_max_parallel(sub_plan_items_max);
+  put_array(on, id, status, spec, *items, {goes_on, step.allow_failure(), takes_places, queues_items || has_sub_plan});
+  return {};
+}
+
+/// Condition and templates get their values. False: the step has ended.
+bool evaluate_step(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskStatus& status,
+                   std::deque<ended_step>& ended) {
+  step_values values{on, plan, status, step_task(plan, status.step_index())};
+  // First, since it holds for an error of the condition, too. Its own error counts only if the step is to run.
+  result<void> made = values.decide_failure(step, status);
+  if (status.is_array()) made = {};  // it may name the item, and is asked again of each
+  if (!step.condition().empty()) {
+    const result<bool> holds = values.holds(step.condition(), "if");
+    if (!holds) {
+      fail_undone(on, plan, step, status, holds.failure(), ended);
+      return false;
+    }
+    if (!*holds) {
+      end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, v1::REASON_CONDITION_FALSE, user_text(step.condition())},
+                 ended);
+      return false;
+    }
+  }
+  if (made) made = status.is_array() ? expand(on, plan, step, status, values) : values.fill(step, status);
+  if (!made) fail_undone(on, plan, step, status, made.failure(), ended);
+  return made.has_value();
+}
+
+/// Ends a step of a rerun as the earlier step ended. Its result was copied while the plan was staged.
+void end_reused(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskStatus& status,
+                std::deque<ended_step>& ended) {
+  const v1::StepReuse reuse = step.reuse();
+  if (reuse.state() == v1::TASK_STATE_FAILED && !step.failure_condition().empty()) status.set_allows_failure(true);
+  if (reuse.state() != v1::TASK_STATE_SKIPPED && !status.is_array()) {
+    // Its type says how its result is read. A template without a value leaves the step as it was written.
+    static_cast<void>(step_values{on, plan, status, step_task(plan, status.step_index())}.fill(step, status));
+  }
+  status.set_reused_task_id(reuse.task_id());
+  end_undone(on, plan, status, {reuse.state(), reuse.reason()}, ended);
+}
+
+/// fail_fast has struck while it waited.
+void end_held_back_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status) {
+  if (status.reason() == v1::REASON_REPEATING) {  // it keeps the result of its last round
+    return end_step(on, plan, index, status, {v1::TASK_STATE_CANCELED, v1::REASON_PLAN_FAILED});
+  }
+  if (status.failures() == 0) {
+    return end_step(on, plan, index, status, {v1::TASK_STATE_SKIPPED, v1::REASON_PLAN_FAILED});
+  }
+  // Statuses of before failure_reason was kept have the error while they wait for the back-off.
+  const bool is_kept = status.failure_reason() != v1::REASON_UNSPECIFIED;
+  const bool is_backing_off = status.reason() == v1::REASON_RETRY_BACKOFF;
+  const stored_text text = is_kept ? failure_text_of(status) : is_backing_off ? reason_text_of(status) : stored_text{};
+  end_step(on, plan, index, status,
+           {v1::TASK_STATE_FAILED, is_kept ? status.failure_reason() : v1::REASON_HANDLER_ERROR, text});
+}
+
+}  // namespace
+
+void end_unwanted_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status) {
+  const v1::PlanState state = plan.status.state();
+  const bool is_canceled = state == v1::PLAN_STATE_CANCELING || state == v1::PLAN_STATE_CANCELED;
+  if (!is_canceled) return end_held_back_step(on, plan, index, status);
+  const v1::Reason reason = cancel_reason_of(plan);
+  const bool is_passed_over = reason == v1::REASON_PLAN_ENDED_EARLY;
+  end_step(on, plan, index, status, {is_passed_over ? v1::TASK_STATE_SKIPPED : v1::TASK_STATE_CANCELED, reason});
+}
+
+void hold_back(context& on, const plan_record& plan, std::uint32_t index, v1::TaskStatus& status, v1::Reason reason,
+               table where) {
+  const task_id id = step_task(plan, index);
+  if (status.state() == v1::TASK_STATE_BLOCKED) {
+    status.set_reason(reason);
+  } else {
+    transition(on, id, status, v1::TASK_STATE_BLOCKED, reason);
+  }
+  on.tables.put(where, step_key(plan.id, index), {});
+  store_status(on, id, status);
+  emit_task(on, "task.blocked", id, status);
+}
+
+void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status,
+                 std::deque<ended_step>& ended) {
+  // The plan is about to end: the sweep that follows decides, when that is known.
+  if (is_struck(plan)) return store_status(on, step_task(plan, index), status);
+  if (!may_still_run(plan, status)) {
+    end_unwanted_step(on, plan, index, status);
+    ended.push_back(ended_from(status));
+    return;
+  }
+  if (is_reopened(on, status)) return begin_step(on, plan, index, status, ended);  // it was decided before
+  v1::PlanStep step;
+  if (status.has_rules()) step = require_plan_step(on, plan.id, index);
+  if (is_final(step.reuse().state())) return end_reused(on, plan, step, status, ended);
+  find_unapproved_need(on, plan, status);
+  const v1::Reason why = step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);
+  if (why != v1::REASON_UNSPECIFIED) {
+    const stored_text text = why == v1::REASON_NOT_APPROVED
+                                 ? hive_text(on, "an approval before this step timed out", "behind")
+                                 : stored_text{};
+    return end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, why, text}, ended);
+  }
+  if (status.has_rules() && !evaluate_step(on, plan, step, status, ended)) return;
+  if (const auto inputs = check_step_inputs(on, step_task(plan, index), status); !inputs)
+    return fail_undone(on, plan, require_plan_step(on, plan.id, index), status, inputs.failure(), ended);
+  begin_step(on, plan, index, status, ended);
+}
+
+void begin_round(context& on, plan_record& plan, v1::TaskStatus& status, std::deque<ended_step>& ended) {
+  v1::PlanStep step = require_plan_step(on, plan.id, status.step_index());
+  if (const result<void> filled =
+          step_values{on, plan, status, step_task(plan, status.step_index())}.fill(step, status);
+      !filled) {
+    return fail_undone(on, plan, step, status, filled.failure(), ended);
+  }
+  begin_step(on, plan, status.step_index(), status, ended);
+}
+
+void begin_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status,
+                std::deque<ended_step>& ended) {
+  if (plan.status.state() == v1::PLAN_STATE_PAUSED) {
+    return hold_back(on, plan, index, status, v1::REASON_PLAN_PAUSED, table::plan_parked);
+  }
+  // A step without rules only joins its queue, and start_gate looks at it there.
+  if (status.has_rules() && stop_above(on, plan, status) != ancestor_stop::none) {
+    arm_ancestor_check(on, plan.id);
+    return hold_back(on, plan, index, status, v1::REASON_PLAN_PAUSED, table::plan_parked);
+  }
+  if (status.has_rules() && !status.is_array()) {
+    const v1::PlanStep step = require_plan_step(on, plan.id, index);
+    if (step.has_wait()) return begin_wait(on, step_task(plan, index), status, step);
+    const cache_answer cached =
+        step.is_cached() ? consult_cache(on, step_task(plan, index), status, plan.spec, step) : cache_answer::miss;
+    if (cached == cache_answer::waits) return;
+    if (cached == cache_answer::hit)
+      return end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_CACHED}, ended);
+    if (step.needs_no_worker()) {
+      end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
+      if (step.ends_plan() != v1::PLAN_END_UNSPECIFIED) {
+        const stored_text why = user_text(require_spec(on, step_task(plan, index)).title());
+        const stored_text text = hive_text(on, "step " + step.name() + " has ended the plan", "step=" + step.name());
+        strike_plan(plan, {step.ends_plan(), text.followed_by(": ", why)});
+      }
+      return;
+    }
+  }
+  if (status.is_array() && is_done(require_array(on, status.array_id()).row)) {
+    return end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
+  }
+  if (status.is_array() || take_place(on, plan, index, status)) {
+    make_ready(on, step_task(plan, index), status, v1::REASON_WAITS_FOR_WORKER);
+  }
+}
+
+}  // namespace hive::core

@@ -1,0 +1,158 @@
+// Another place in the line for a task that waits: another queue, priority or earliest start.
+#include "base/duration.hpp"
+#include "base/wording.hpp"
+#include "core/admission/admission.hpp"
+#include "core/admission/aging.hpp"
+#include "core/admission/array_record.hpp"
+#include "core/admission/signature_budget.hpp"
+#include "core/admission/task_index.hpp"
+#include "core/requests/task_rules.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/tasks/task_creation.hpp"
+#include "core/tasks/task_rows.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+std::optional<error> check_move(const v1::MoveTask& command, const core_limits& limits) {
+  if (command.queue().empty() && !command.has_priority() && !command.has_delay_ms())
+    return invalid(
+        "queue", reworded("a move needs a queue, a priority or delay_ms", "must be given, or a priority or delay_ms"));
+  if (!command.queue().empty()) {
+    if (const auto checked = check_name(command.queue(), limits.name_bytes_max, "queue"); !checked)
+      return checked.failure();
+  }
+  const auto checked = check_duration(command.delay_ms(), "delay_ms");
+  return checked ? std::nullopt : std::optional{checked.failure()};
+}
+
+/// Why this task has no place of its own, or none now.
+std::optional<error> check_waits(const context& on, const v1::TaskStatus& status) {
+  const auto refusal = [](std::string why) { return error{errc::failed_precondition, std::move(why), {}}; };
+  if (is_item(status)) return refusal("the task is an item: move its array");
+  if (status.is_plan_parent())
+    return refusal(reworded("the task is the parent of a plan: move its waiting steps instead",
+                            "the task is the parent of a plan: move the steps that wait"));
+  if (status.is_array() && status.state() == v1::TASK_STATE_RUNNING) {
+    const v1::Array row = require_array(on, status.array_id()).row;
+    if (row.are_items_queued())
+      return refusal(reworded("cannot move this array, because each of its items is queued separately",
+                              "each item of the array asks for something else, and waits by itself"));
+    if (row.has_ending() || waiting_items(row) == 0)
+      return refusal(reworded("cannot move the array: it has no waiting items", "no item of the array waits any more"));
+    return std::nullopt;
+  }
+  if (is_held(status.state()) || is_final(status.state()))
+    return refusal("the task is " + to_string(status.state()) +
+                   reworded(": only waiting tasks can be moved", ": only one that waits can be moved"));
+  return std::nullopt;
+}
+
+std::optional<error> check_delay(const v1::MoveTask& command, const v1::TaskStatus& status) {
+  if (!command.has_delay_ms()) return std::nullopt;
+  if (status.plan_id() != 0)
+    return error{
+        errc::failed_precondition,
+        reworded("cannot delay a step: pause its plan instead", "its plan says when a step starts: pause the plan"),
+        "delay_ms"};
+  if (status.state() == v1::TASK_STATE_RUNNING)
+    return error{errc::failed_precondition,
+                 reworded("cannot delay an array that has started: put its type or a label on hold instead",
+                          "the array has started: hold its type, or a label"),
+                 "delay_ms"};
+  return std::nullopt;
+}
+
+/// An expression would undo the move.
+std::optional<error> check_placement(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  const bool is_placed_later =
+      status.is_array() || status.reason() == v1::REASON_DEPENDENCIES || status.reason() == v1::REASON_REPEATING;
+  if (!status.has_rules() || !is_placed_later) return std::nullopt;
+  const v1::StepPlacement said = require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).placement();
+  const bool is_queue = !command.queue().empty() && !said.queue().empty();
+  if (!is_queue && !(command.has_priority() && !said.priority().empty())) return std::nullopt;
+  return error{errc::failed_precondition,
+               reworded("cannot move the step until the expression that sets this field has been evaluated",
+                        "an expression of its plan says that when the step becomes ready"),
+               is_queue ? "queue" : "priority"};
+}
+
+void change_place(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec, bool has_other_queue) {
+  const bool asked_for_limits = on.state.signatures.at(status.signature_id()).has_limits();
+  stand_elsewhere(on, id, status, [&] {
+    forget_limits(on, status);
+    status.set_priority(spec.priority());
+    if (has_other_queue) change_signature(on, status, spec);
+    if (asked_for_limits) ask_for_limits(on, id, status, &spec);
+    status.clear_aged_priority();
+    if (is_in_line(status)) set_age(on, status);
+  });
+}
+
+void change_spec(context& on, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& spec) {
+  replace_spec(on, id, spec);
+  if (status.array_id() == 0) return;
+  v1::TaskSpec shared = spec;
+  shared.clear_fan_out();
+  replace_message(on, table::array_value, key{}.u64(status.array_id()).u32(views::shared_spec_index), shared);
+}
+
+/// A task that waits for a time, or for a worker, does so until then; any other will when it comes to that.
+void change_start(context& on, task_id id, v1::TaskStatus& status, std::int64_t not_before_unix_ms) {
+  status.set_not_before_unix_ms(not_before_unix_ms);
+  const bool lies_ahead = not_before_unix_ms > on.now;
+  if (status.state() == v1::TASK_STATE_SCHEDULED && lies_ahead) {
+    status.set_due_unix_ms(not_before_unix_ms);
+    return arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
+  }
+  const bool is_now = status.state() == v1::TASK_STATE_SCHEDULED;
+  const bool is_later = status.state() == v1::TASK_STATE_QUEUED && lies_ahead;
+  if (!is_now && !is_later) return;
+  make_ready(on, id, status, v1::REASON_WAITS_FOR_WORKER);
+}
+
+std::string describe(const v1::MoveTask& command) {
+  std::string text;
+  const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
+  if (!command.queue().empty()) add("queue " + command.queue());
+  if (command.has_priority()) add("priority " + std::to_string(command.priority()));
+  if (command.has_delay_ms()) add(command.delay_ms() == 0 ? "now" : "in " + format_duration_ms(command.delay_ms()));
+  return text;
+}
+
+}  // namespace
+
+v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
+  const task_id id{command.task_id()};
+  if (const auto failure = check_move(command, on.state.limits)) return refuse(*failure);
+  auto status = load_visible_status(on, id);
+  if (!status) return refuse(no_such_task(id));
+  if (const auto failure = check_waits(on, *status)) return refuse(*failure);
+  if (const auto failure = check_placement(on, command, *status)) return refuse(*failure);
+  if (const auto failure = check_delay(command, *status)) return refuse(*failure);
+
+  v1::TaskSpec spec = require_spec(on, id);
+  const std::string queue = command.queue() == default_queue ? "" : command.queue();
+  const bool has_other_queue = !command.queue().empty() && queue != spec.queue();
+  if (has_other_queue) spec.set_queue(queue);
+  if (command.has_priority()) spec.set_priority(command.priority());
+  const std::int64_t not_before_unix_ms = command.delay_ms() == 0 ? 0 : due_after(on.now, command.delay_ms());
+  if (command.has_delay_ms()) {
+    spec.set_not_before_unix_ms(not_before_unix_ms);
+    spec.clear_delay_ms();
+  }
+  if (has_other_queue) {
+    if (const auto failure = check_changed_signature(on, *status, spec)) return refuse(*failure);
+  }
+  change_place(on, id, *status, spec, has_other_queue);
+  change_spec(on, id, *status, spec);
+  emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(command))});
+  if (command.has_delay_ms()) {
+    change_start(on, id, *status, not_before_unix_ms);
+    store_status(on, id, *status);
+  }
+  return accept(id, *status);
+}
+
+}  // namespace hive::core

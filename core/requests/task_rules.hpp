@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+
+#include "core/tasks/task_transitions.hpp"
+
+/// Internal to core: the commands about one task. Each checks everything before its first write.
+namespace hive::core {
+
+v1::Outcome apply_create_task(context& on, const v1::CreateTask& command);
+v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& command);
+v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command);
+/// The same for a rule that cancels a task. `grace_ms`: 0 for the default.
+v1::Outcome cancel_task(context& on, task_id id, const stored_text& why, std::int64_t grace_ms = 0);
+v1::Outcome apply_retry_task(context& on, const v1::RetryTask& command);
+v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command);
+
+v1::Outcome apply_move_task(context& on, const v1::MoveTask& command);
+/// task.purged, then all its rows go. Not for steps and plan parents.
+void purge_single_task(context& on, task_id id, const v1::TaskStatus& status);
+
+/// cancel_task with a reason of the caller's. Without `may_undo`, a durable function stops like any other task.
+v1::Outcome cancel_task_for(context& on, task_id id, const ending& how, std::int64_t grace_ms = 0,
+                            bool may_undo = true);
+
+}  // namespace hive::core

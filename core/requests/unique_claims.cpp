@@ -1,0 +1,100 @@
+#include "core/requests/unique_claims.hpp"
+
+#include "core/admission/array_record.hpp"
+#include "core/journal/journal.hpp"
+#include "core/plans/plan_line.hpp"
+#include "core/plans/plan_rules.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/tasks/uniqueness.hpp"
+
+namespace hive::core {
+namespace {
+
+/// The task is canceled. Answers who has to end before another one may take its place; not set: nobody.
+task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
+  const stored_text text = hive_text(on, "a newer task took its unique key");
+  const task_id before{status.after_task_id()};
+  if (status.is_plan_parent()) {
+    cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, text);
+  } else if (begin_undo(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text})) {
+    // The new task starts when the function has undone its work.
+  } else if (is_held(status.state())) {
+    request_cancel(on, id, status, v1::REASON_CANCELED_BY_CLIENT, text);
+  } else {
+    finish_task(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text});
+  }
+  for (const task_id one : {before, id}) {
+    const auto now = one.is_set() ? load_status(on, one) : std::nullopt;
+    if (now && !is_final(now->state())) return one;
+  }
+  return {};
+}
+
+/// Whether the task, plan or array has been canceled or has run out of time, and only waits for workers to stop.
+bool is_being_stopped(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (is_final(status.state())) return false;
+  if (status.is_plan_parent()) {
+    const auto plan = views::read_plan_status(on.tables, id.value);
+    return plan && plan->state() == v1::PLAN_STATE_CANCELING;
+  }
+  if (status.is_array() && is_held(status.state())) {
+    const v1::Array::Ending ending = require_array(on, status.array_id()).row.ending();
+    return ending.state() == v1::TASK_STATE_CANCELED || ending.reason() == v1::REASON_TOTAL_TIMEOUT;
+  }
+  return status.cancel_requested() || is_undoing(status) || status.timeout_reason() == v1::REASON_TOTAL_TIMEOUT;
+}
+
+/// Whether a new task takes the key and starts behind the holder, because the holder will not do its work and is about
+/// to release the key.
+bool starts_behind(const context& on, const v1::Unique& unique, task_id holder, const v1::TaskStatus& status) {
+  return on.has_level_20() && unique.on_conflict() != v1::Unique::REJECT &&
+         status.unique_while() != v1::Unique::ALWAYS && is_being_stopped(on, holder, status);
+}
+
+}  // namespace
+
+bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
+  const auto holder =
+      on.has_level_19() && spec.has_unique() ? find_unique_holder(on, spec.unique().key()) : std::nullopt;
+  if (!holder) return false;
+  const auto status = load_status(on, *holder);
+  const bool restarts = spec.unique().on_conflict() == v1::Unique::RESTART;
+  if (restarts && status && is_held(status->state())) return true;  // it waits for that one first
+  if (!restarts && spec.unique().on_conflict() != v1::Unique::REPLACE) return true;
+  return status && status->state() == v1::TASK_STATE_QUEUED &&
+         queue_row(on.state.signatures.at(status->signature_id()).record.queue()) == queue_row(spec.queue());
+}
+
+unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
+  if (!on.has_level_19() || !spec.has_unique()) return {};
+  const v1::Unique& unique = spec.unique();
+  const auto holder = find_unique_holder(on, unique.key());
+  if (!holder) return {};
+  auto status = load_status(on, *holder);
+  if (!status) throw broken_invariant{"a unique key points to no task"};
+  if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
+    return {std::nullopt, *holder};
+  }
+  if (unique.on_conflict() == v1::Unique::RETURN) {
+    v1::Outcome outcome = accept(*holder, *status);
+    outcome.set_is_replay(true);
+    return {outcome, {}};
+  }
+  const bool waits = !is_held(status->state()) && !is_final(status->state()) && !is_active_function(*status);
+  const bool gives_way = unique.on_conflict() == v1::Unique::RESTART
+                             ? !is_final(status->state())
+                             : unique.on_conflict() == v1::Unique::REPLACE && waits;
+  if (!gives_way) return {refuse(key_is_held(unique, *holder, *status, "spec.unique.key")), {}};
+  return {std::nullopt, make_way(on, *holder, *status)};
+}
+
+void start_successor(context& on, task_id id) {
+  auto status = load_status(on, id);
+  if (!status || status->state() != v1::TASK_STATE_BLOCKED || status->reason() != v1::REASON_RESTARTING) return;
+  status->clear_after_task_id();
+  if (!status->is_plan_parent()) return make_ready(on, id, *status, v1::REASON_WAITS_FOR_WORKER);
+  store_status(on, id, *status);
+  begin_successor(on, id);
+}
+
+}  // namespace hive::core

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <optional>
+
+#include "core/state/machine_state.hpp"
+
+/// Internal to core: what happens when a new task asks for a unique key that another one holds.
+namespace hive::core {
+
+struct unique_claim {
+  std::optional<v1::Outcome> answer;  // another task has the key: what the creation answers
+  task_id after;                      // of a new task: it waits until this one, which is canceled, has ended
+};
+
+/// The task that has the key of this spec answers for the new one, or leaves it its place in the same queue.
+bool needs_no_place(const context& on, const v1::TaskSpec& spec);
+/// Whoever has the key of this spec gives way if the spec says so; then there is no answer, and the new task is to be
+/// created.
+unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec);
+/// [stores] That has ended.
+void start_successor(context& on, task_id id);
+
+}  // namespace hive::core

@@ -1,0 +1,21 @@
+#include "core/state/effects.hpp"
+
+namespace hive::core {
+
+void effects::clear() { cut({}); }
+
+effects::sizes effects::count() const {
+  return {events.size(), assignments.size(), revocations.size(), freed_slots.size()};
+}
+
+void effects::cut(const sizes& to) {
+  const auto shorten = [](auto& list, std::size_t size) {
+    list.erase(list.begin() + static_cast<std::ptrdiff_t>(size), list.end());
+  };
+  shorten(events, to.events);
+  shorten(assignments, to.assignments);
+  shorten(revocations, to.revocations);
+  shorten(freed_slots, to.freed_slots);
+}
+
+}  // namespace hive::core

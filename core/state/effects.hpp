@@ -1,0 +1,54 @@
+#pragma once
+
+#include <vector>
+
+#include "base/ids.hpp"
+#include "hive/v1/command.pb.h"
+
+/// What commands ask of the world outside the tables.
+namespace hive::core {
+
+/// A lease that was made by a committed command, ready to be pushed.
+struct assignment {
+  worker_id worker;
+  v1::TaskAssignment message;
+};
+
+/// A task whose worker must be told to stop: canceled, timed out, or taken away.
+struct revocation {
+  worker_id worker;
+  task_id task;
+  attempt attempt_number;
+  v1::Reason reason = v1::REASON_UNSPECIFIED;
+};
+
+/// A leased or running task of this worker ended or was taken away.
+struct freed_slot {
+  worker_id worker;
+  task_id task;
+  attempt attempt_number;
+};
+
+/// What the outside must do or know after the batch is durable. Appended to, in log order.
+struct effects {
+  std::vector<v1::Event> events;
+  std::vector<assignment> assignments;
+  std::vector<revocation> revocations;
+  /// Leases that ended. The slot is free if the worker said so itself; else when it says so.
+  std::vector<freed_slot> freed_slots;
+
+  void clear();
+  struct sizes {
+    std::size_t events = 0;
+    std::size_t assignments = 0;
+    std::size_t revocations = 0;
+    std::size_t freed_slots = 0;
+
+    friend bool operator==(const sizes&, const sizes&) = default;
+  };
+  [[nodiscard]] sizes count() const;
+  /// Forgets what came after.
+  void cut(const sizes& to);
+};
+
+}  // namespace hive::core

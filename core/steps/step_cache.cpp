@@ -1,0 +1,103 @@
+#include "core/steps/step_cache.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "base/file_tree.hpp"
+#include "core/files/cache_entries.hpp"
+#include "core/files/cache_key.hpp"
+#include "core/files/file_uses.hpp"
+#include "core/files/trees.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/tasks/task_rows.hpp"
+#include "core/tasks/task_transitions.hpp"
+
+namespace hive::core {
+namespace {
+
+/// An item that has just been made has no status in the tables yet, by which its spec could be found.
+v1::TaskSpec spec_to_look_up(const context& on, task_id id, const v1::TaskStatus& status) {
+  auto spec = views::read_spec(on.tables, id.value);
+  if (!spec && views::is_item(status)) spec = views::read_shared_spec(on.tables, status.array_id());
+  if (!spec) throw broken_invariant{to_string(id) + " has no spec"};
+  return *std::move(spec);
+}
+
+std::string needs_hash_for(context& on, task_id id, const v1::TaskStatus& status) {
+  if (!views::is_item(status)) return hash_of_needs(on.tables, id, status);
+  const std::string row = cache_row_key(cache_row::inputs, key{}.u64(status.array_id()));
+  if (const auto known = on.tables.get(table::cache, row)) return std::string{*known};
+  std::string hash = hash_of_needs(on.tables, id, status);
+  on.tables.insert(table::cache, row, hash);
+  return hash;
+}
+
+void take_cached_result(context& on, task_id id, v1::TaskStatus& status, const v1::CacheEntry& entry) {
+  put_result(on, id, status, entry.result().payload(), entry.result().content_type());
+  put_result_files(on, id, status, entry.result().files());
+  status.mutable_cache()->set_source_task_id(entry.task_id());
+  change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_hits(totals.cache_hits() + 1); });
+}
+
+void note_changed_parts(const context& on, const std::string& name, v1::CacheStatus& cache) {
+  const auto last_key = on.tables.get(table::cache, cache_row_key(cache_row::by_name, sha256_hex(name)));
+  const auto last = last_key ? read_cache_entry(on.tables, *last_key) : std::nullopt;
+  if (!last) return;
+  for (std::string& part : differing_parts(cache.key_parts(), last->key_parts())) cache.add_changed(std::move(part));
+}
+
+void wait_behind(context& on, task_id id, v1::TaskStatus& status, std::uint64_t runner) {
+  status.mutable_cache()->set_source_task_id(runner);
+  if (status.state() == v1::TASK_STATE_BLOCKED) {
+    status.set_reason(v1::REASON_SAME_KEY_RUNNING);
+  } else {
+    transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_SAME_KEY_RUNNING);
+  }
+  on.tables.put(table::cache, waiter_row(status.cache().key(), id), {});
+  store_status(on, id, status);
+  emit_task(on, "task.blocked", id, status);
+}
+
+}  // namespace
+
+cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, const v1::PlanSpec& plan,
+                           const v1::PlanStep& step) {
+  if (!on.has_level_20()) return cache_answer::miss;
+  const v1::TaskSpec spec = spec_to_look_up(on, id, status);
+  v1::CacheStatus made = cache_key_of(on.tables, id, status, spec, needs_hash_for(on, id, status));
+  const std::string cache_key = made.key();
+  const std::uint64_t runner = read_cache_runner(on.tables, cache_key);
+  if (runner == id.value) return cache_answer::miss;  // it comes back from a pause
+  leave_key(on, id, status.cache().key());
+  made.set_is_forced(std::any_of(plan.no_cache().begin(), plan.no_cache().end(),
+                                 [&](const std::string& name) { return name == "*" || name == step.name(); }));
+  *status.mutable_cache() = std::move(made);
+  if (!status.cache().is_forced()) {
+    const auto entry = read_cache_entry(on.tables, cache_key);
+    if (entry && entry->expires_unix_ms() > on.now &&
+        due_after(entry->created_unix_ms(), ttl_ms_of(spec.cache())) > on.now) {
+      take_cached_result(on, id, status, *entry);
+      return cache_answer::hit;
+    }
+    if (runner != 0) {
+      wait_behind(on, id, status, runner);
+      return cache_answer::waits;
+    }
+  }
+  if (runner == 0) on.tables.insert(table::cache, cache_row_key(cache_row::runner, cache_key), key{}.u64(id.value));
+  note_changed_parts(on, cached_step_name(id, status, step), *status.mutable_cache());
+  change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_misses(totals.cache_misses() + 1); });
+  return cache_answer::miss;
+}
+
+bool consult_cache_for_item(context& on, task_id id, v1::TaskStatus& status, const v1::PlanStep& step) {
+  const v1::PlanSpec plan = views::read_plan(on.tables, status.plan_id()).value_or(v1::PlanSpec{});
+  const cache_answer answer = consult_cache(on, id, status, plan, step);
+  if (answer != cache_answer::hit) return answer == cache_answer::miss;
+  if (status.state() != v1::TASK_STATE_BLOCKED)
+    transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
+  finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_CACHED});
+  return false;
+}
+
+}  // namespace hive::core
