@@ -13,22 +13,11 @@
 #include "core/state/task_at_work.hpp"
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/child_links.hpp"
+#include "core/tasks/inheritance.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
-
-void inherit_trace(const v1::TaskSpec& parent, v1::TaskSpec& child) {
-  if (!child.trace_parent().empty()) return;
-  child.set_trace_parent(parent.trace_parent());
-  child.set_trace_state(parent.trace_state());
-}
-
-void inherit(const v1::TaskSpec& parent, const child_order& order, v1::TaskSpec& child) {
-  if (child.priority() == 0 && !order.has_priority) child.set_priority(parent.priority());
-  if (!child.has_fairness() && parent.has_fairness()) *child.mutable_fairness() = parent.fairness();
-  inherit_trace(parent, child);
-}
 
 v1::Outcome create_child(context& on, const child_order& order) {
   const v1::TaskSpec parent = require_spec_without_payload(on, task_id{order.link.task_id()});
@@ -36,18 +25,17 @@ v1::Outcome create_child(context& on, const child_order& order) {
       !(order.plan != nullptr ? order.plan->begin().idempotency_key() : order.task.idempotency_key()).empty();
   if (has_key)
     return refuse(invalid("idempotency_key", "cannot be set for a child, which is started only once anyway"));
+  const inheritance for_work{.takes_priority = !order.has_priority, .takes_fairness = true};
   if (order.plan == nullptr) {
     v1::CreateTask create;
-    inherit(parent, order, *create.mutable_spec() = order.task);
+    inherit(parent, for_work, *create.mutable_spec() = order.task);
     return apply_create_task(on, create);
   }
   v1::CreatePlan create = *order.plan;
-  v1::TaskSpec& own = *create.mutable_begin()->mutable_parent_spec();
-  if (own.priority() == 0 && !order.has_priority) own.set_priority(parent.priority());
-  inherit_trace(parent, own);
+  inherit(parent, {.takes_priority = !order.has_priority}, *create.mutable_begin()->mutable_parent_spec());
   for (v1::PlannedStep& step : *create.mutable_steps()) {
     const bool needs_worker = !step.step().needs_no_worker() && !step.step().has_wait();
-    if (needs_worker) inherit(parent, order, *step.mutable_task());
+    if (needs_worker) inherit(parent, for_work, *step.mutable_task());
   }
   return apply_create_plan(on, create);
 }

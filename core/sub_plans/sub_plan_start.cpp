@@ -12,6 +12,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
+#include "core/tasks/inheritance.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/sub_plan_task.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -64,9 +65,7 @@ v1::TaskSpec sub_plan_parent(const context& on, const v1::TaskSpec& step, const 
                              const v1::PlanDocument& head) {
   v1::TaskSpec parent;
   parent.set_title(step.title());
-  parent.set_priority(step.priority());
-  parent.set_trace_parent(step.trace_parent());
-  parent.set_trace_state(step.trace_state());
+  inherit(step, {}, parent);
   for (const v1::Label& label : outer.labels()) {
     const bool is_own = std::any_of(head.labels().begin(), head.labels().end(),
                                     [&](const v1::Label& one) { return one.key() == label.key(); });
@@ -116,11 +115,7 @@ result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id
 result<void> inherit_placement(const context& on, const plan_record& plan, const v1::TaskSpec& from,
                                v1::PlannedStep& planned) {
   v1::TaskSpec& task = *planned.mutable_task();
-  if (task.priority() == 0) task.set_priority(from.priority());
-  if (task.queue().empty()) task.set_queue(from.queue());
-  if (!task.has_fairness() && from.has_fairness()) *task.mutable_fairness() = from.fairness();
-  task.set_trace_parent(from.trace_parent());
-  task.set_trace_state(from.trace_state());
+  inherit(from, {.takes_queue = true, .takes_fairness = true, .keeps_own_trace = false}, task);
   leave_out_outer_limits(plan.spec, *task.mutable_limits());
   const v1::PlanStep& step = planned.step();
   if (!step.needs_no_worker() && step.sub_plan() == 0 && step.placement().queue().empty()) {
