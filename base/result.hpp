@@ -1,34 +1,49 @@
 #pragma once
 
 #include <cassert>
+#include <cstdint>
+#include <memory>
+#include <type_traits>
 #include <utility>
-#include <variant>
+#include <variant>  // Programs written for earlier releases may rely on this include.
 
 #include "base/errc.hpp"
 
 namespace hive {
 
 /// A value or an expected failure. Never both, never neither.
+///
+/// The storage is a plain union, because std::variant costs the compiler about 60 ms for each T in each source file.
 template <class T>
 class [[nodiscard]] result {
  public:
-  result(T value) : state_(std::in_place_index<0>, std::move(value)) {}          // NOLINT(google-explicit-constructor)
-  result(error failure) : state_(std::in_place_index<1>, std::move(failure)) {}  // NOLINT(google-explicit-constructor)
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  result(T value) : value_(std::move(value)), content_(content::value) {}
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  result(error failure) : failure_(std::move(failure)), content_(content::failure) {}
+  result(const result& other) requires std::is_copy_constructible_v<T> { construct_from(other); }
+  result(result&& other) noexcept(std::is_nothrow_move_constructible_v<T>) { construct_from(std::move(other)); }
+  result& operator=(result other) noexcept(std::is_nothrow_move_constructible_v<T>) {
+    destroy();
+    construct_from(std::move(other));
+    return *this;
+  }
+  ~result() { destroy(); }
 
-  [[nodiscard]] bool has_value() const { return state_.index() == 0; }
+  [[nodiscard]] bool has_value() const { return content_ == content::value; }
   explicit operator bool() const { return has_value(); }
 
   [[nodiscard]] const T& value() const& {
     assert(has_value());
-    return *std::get_if<0>(&state_);
+    return value_;
   }
   [[nodiscard]] T& value() & {
     assert(has_value());
-    return *std::get_if<0>(&state_);
+    return value_;
   }
   [[nodiscard]] T&& value() && {
     assert(has_value());
-    return std::move(*std::get_if<0>(&state_));
+    return std::move(value_);
   }
   const T& operator*() const& { return value(); }
   T& operator*() & { return value(); }
@@ -39,11 +54,35 @@ class [[nodiscard]] result {
   /// Must not be called on a value.
   [[nodiscard]] const error& failure() const {
     assert(!has_value());
-    return *std::get_if<1>(&state_);
+    return failure_;
   }
 
  private:
-  std::variant<T, error> state_;
+  /// `nothing` outlasts an assignment only if T's move constructor throws.
+  enum class content : std::uint8_t { nothing, value, failure };
+
+  template <class Result>
+  void construct_from(Result&& other) {
+    const content held = other.content_;
+    if (held == content::value) {
+      std::construct_at(std::addressof(value_), std::forward<Result>(other).value_);
+    } else if (held == content::failure) {
+      std::construct_at(&failure_, std::forward<Result>(other).failure_);
+    }
+    content_ = held;
+  }
+
+  void destroy() {
+    if (content_ == content::value) value_.~T();
+    if (content_ == content::failure) failure_.~error();
+    content_ = content::nothing;
+  }
+
+  union {
+    T value_;
+    error failure_;
+  };
+  content content_ = content::nothing;
 };
 
 /// Success or an expected failure.
