@@ -22,10 +22,39 @@ add_dependencies(hive_proto_headers hive_proto_generated)
 target_include_directories(hive_proto_headers SYSTEM INTERFACE ${generated_folder})
 target_link_libraries(hive_proto_headers INTERFACE protobuf::libprotobuf)
 
-add_library(hive_proto STATIC ${outputs})
+add_library(hive_proto STATIC $<TARGET_OBJECTS:hive_proto_requests>)
 add_dependencies(hive_proto hive_proto_generated)
 add_library(hive::proto ALIAS hive_proto)
 set_target_properties(hive_proto PROPERTIES EXPORT_NAME proto)
 target_include_directories(hive_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${generated_folder}> $<INSTALL_INTERFACE:include>)
 target_link_libraries(hive_proto PUBLIC protobuf::libprotobuf)
 hive_precompiled(hive_proto rules)
+
+# The property tests rarely use these messages, so the quick build does not optimize them.
+add_library(hive_proto_requests OBJECT)
+target_link_libraries(hive_proto_requests PRIVATE hive_proto_headers)
+hive_precompiled(hive_proto_requests base)
+
+# message_batch(TARGET BATCH NAME...): compiles the generated sources of these .proto files as one file.
+set(unbatched ${outputs})
+list(FILTER unbatched INCLUDE REGEX "\\.cc$")
+list(TRANSFORM unbatched REPLACE ".*/hive/v1/(.+)\\.pb\\.cc$" "\\1")
+function(message_batch target batch)
+  set(text)
+  foreach(name IN LISTS ARGN)
+    # Every generated source has static arrays with these two names.
+    string(MAKE_C_IDENTIFIER ${name} suffix)
+    string(APPEND text "#include \"hive/v1/${name}.pb.h\"\n"
+                       "#define schemas schemas_${suffix}\n#define file_default_instances instances_${suffix}\n"
+                       "#include \"hive/v1/${name}.pb.cc\"\n#undef schemas\n#undef file_default_instances\n")
+  endforeach()
+  file(CONFIGURE OUTPUT ${batch}.cpp CONTENT "${text}" @ONLY)
+  target_sources(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${batch}.cpp)
+  list(REMOVE_ITEM unbatched ${ARGN})
+  set(unbatched ${unbatched} PARENT_SCOPE)
+endfunction()
+message_batch(hive_proto task_messages status call common resource task worker event array family)
+message_batch(hive_proto plan_messages plan journal files schedule)
+message_batch(hive_proto log_messages command limit replication)
+message_batch(hive_proto_requests api_messages api event_api node_api plan_api)
+message_batch(hive_proto_requests other_messages ${unbatched})
