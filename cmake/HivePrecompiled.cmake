@@ -1,7 +1,7 @@
 # Headers that are read once for many sources. A third of the time of a build goes into reading CAF, protobuf and the
 # standard library again and again.
 #
-#   hive_precompiled(TARGET base|rules|commands|actors)   the headers for a library or program
+#   hive_precompiled(TARGET [base|rules|commands|actors])   the headers for a library or program
 #   hive_precompiled(TARGET tests|actor_tests|property_tests)   the same with Catch2
 #
 # A compiler accepts such a file only where the flags of code generation are the same, so executables are compiled with
@@ -9,7 +9,7 @@
 # A source still includes what it uses: clang-tidy reads it without these.
 option(HIVE_PRECOMPILE "Precompile the headers of CAF, protobuf, Catch2 and the standard library" ON)
 
-set(hive_base_headers
+set(hive_rules_headers
   <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <cstdint> <cstring> <deque> <filesystem> <fstream>
   <functional> <future> <iostream> <limits> <map> <memory> <mutex> <optional> <random> <set> <span> <sstream> <stdexcept>
   <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>
@@ -17,8 +17,8 @@ set(hive_base_headers
   <google/protobuf/generated_message_reflection.h> <google/protobuf/generated_message_util.h>
   <google/protobuf/io/coded_stream.h> <google/protobuf/map_entry.h> <google/protobuf/map_field_inl.h>
   <google/protobuf/message.h> <google/protobuf/repeated_field.h> <google/protobuf/unknown_field_set.h>
-  <nlohmann/json.hpp>
   <hive/v1/api.pb.h> <hive/v1/command.pb.h> <hive/v1/replication.pb.h> <hive/v1/operation.pb.h>)
+set(hive_base_headers ${hive_rules_headers} <nlohmann/json.hpp>)
 set(hive_actor_headers
   <caf/actor.hpp> <caf/actor_cast.hpp> <caf/actor_system.hpp> <caf/actor_system_config.hpp> <caf/event_based_actor.hpp>
   <caf/io/middleman.hpp> <caf/make_message.hpp> <caf/message.hpp> <caf/response_promise.hpp> <caf/result.hpp>
@@ -72,7 +72,7 @@ endif()
 
 if(HIVE_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "GNU|Clang")
   hive_precompile_once(base ${hive_base_headers})
-  hive_precompile_once(rules ${hive_base_headers})
+  hive_precompile_once(rules ${hive_rules_headers})
   hive_precompile_once(commands ${hive_base_headers} ${hive_command_headers})
   hive_precompile_once(actors ${hive_base_headers} ${hive_actor_headers})
 endif()
@@ -82,7 +82,11 @@ if(TARGET hive_precompiled_base AND TARGET hive_catch)
   hive_precompile_once(actor_tests ${hive_base_headers} ${hive_actor_headers} ${hive_test_headers})
 endif()
 
-function(hive_precompiled target name)
+function(hive_precompiled target)
+  set(name base)
+  if(ARGN)
+    set(name ${ARGN})
+  endif()
   if(TARGET hive_precompiled_${name})
     target_precompile_headers(${target} REUSE_FROM hive_precompiled_${name})
     # CMake would give an executable -fPIE.

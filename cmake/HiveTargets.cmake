@@ -1,5 +1,5 @@
 # hive_library(NAME SOURCES ... LINKS ... [PRECOMPILED base|rules|commands|actors]): a static library hive_NAME (alias hive::NAME) of one folder.
-# hive_program(NAME SOURCES ... LINKS ...): an executable in build/bin.
+# hive_program(NAME SOURCES ... LINKS ... [PRECOMPILED ...]): an executable in build/bin.
 # hive_test(NAME SOURCES ... LINKS ... [PRECOMPILED tests|actor_tests|property_tests]): the Catch2 program of one folder. Each
 #   test case is a ctest, except those with the tag [slow], which the folder adds with hive_discover_tests.
 # hive_test_library(NAME SOURCES ... LINKS ... [PRECOMPILED ...]): code that tests share.
@@ -31,19 +31,16 @@ function(hive_library name)
   target_link_libraries(hive_${name} PUBLIC ${ARG_LINKS} PRIVATE ${ARG_PRIVATE_LINKS})
   target_compile_features(hive_${name} PUBLIC cxx_std_20)  # travels to consumers of the installed package
   hive_warnings(hive_${name})
-  if(NOT ARG_PRECOMPILED)
-    set(ARG_PRECOMPILED base)
-  endif()
   hive_precompiled(hive_${name} ${ARG_PRECOMPILED})
 endfunction()
 
 function(hive_program name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
+  cmake_parse_arguments(ARG "" "PRECOMPILED" "SOURCES;LINKS" ${ARGN})
   add_executable(${name})
   hive_sources(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LINKS} $<TARGET_NAME_IF_EXISTS:hive_allocator>)
   hive_warnings(${name})
-  hive_precompiled(${name} base)
+  hive_precompiled(${name} ${ARG_PRECOMPILED})
 endfunction()
 
 function(hive_test_sources name)
@@ -52,9 +49,6 @@ function(hive_test_sources name)
   target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${ARG_LINKS})
   hive_warnings(${name})
-  if(NOT ARG_PRECOMPILED)
-    set(ARG_PRECOMPILED base)
-  endif()
   hive_precompiled(${name} ${ARG_PRECOMPILED})
 endfunction()
 

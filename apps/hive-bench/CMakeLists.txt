@@ -10,7 +10,7 @@ string(REGEX REPLACE "[^0-9;]+" "" lmdb_version "${lmdb_version_lines}")
 string(REPLACE ";" "." lmdb_version "${lmdb_version}")
 
 # hive::bench_parts: what needs no node, for the tests.
-hive_library(bench_parts SOURCES latency_histogram.cpp options.cpp report.cpp scenarios/plan_documents.cpp
+hive_library(bench_parts PRECOMPILED commands SOURCES latency_histogram.cpp options.cpp report.cpp scenarios/plan_documents.cpp
              LINKS hive::proto CLI11::CLI11 nlohmann_json::nlohmann_json)
 add_dependencies(hive_bench_parts hive_commit)
 target_include_directories(hive_bench_parts PRIVATE ${commit_folder})

@@ -5,7 +5,8 @@ hive_test_program(hive_test_worker SOURCES support/test_worker.cpp support/durab
 
 # The next version of hived, as far as others can tell.
 set(next_version ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}.99)
-hive_test_program(hive_test_next_hived SOURCES ${PROJECT_SOURCE_DIR}/apps/hived/hived.cpp support/next_rules.cpp
+hive_test_program(hive_test_next_hived PRECOMPILED actors
+                  SOURCES ${PROJECT_SOURCE_DIR}/apps/hived/hived.cpp support/next_rules.cpp
                   LINKS hive::command_line hive::hived_parts)
 target_compile_definitions(hive_test_next_hived PRIVATE HIVE_VERSION="${next_version}")
 
