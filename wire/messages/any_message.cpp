@@ -2,7 +2,6 @@
 
 #include <stdexcept>
 
-#include <caf/detail/dynamic_message_data.hpp>
 #include <caf/make_counted.hpp>
 
 #include "wire/messages/message_types.hpp"
@@ -15,12 +14,9 @@ using google::protobuf::Message;
 caf::message pack_message(const Message& message) { return pack_message(copy_of(message)); }
 
 caf::message pack_message(std::unique_ptr<Message> message) {
-  auto value = std::make_unique<protobuf_value>(std::move(message));
-  if (!wire_types().contains(*value->type().second))
-    throw std::invalid_argument(value->stringify() + " is not a wire type");
-  auto elements = caf::make_counted<caf::detail::dynamic_message_data>();
-  elements->append(std::move(value));
-  return caf::message{caf::message::data_ptr{std::move(elements)}};
+  const Message& packed = *message;
+  if (!wire_types().contains(typeid(packed))) throw std::invalid_argument(packed.GetTypeName() + " is not a wire type");
+  return caf::message{caf::message::data_ptr{caf::make_counted<protobuf_content>(std::move(message))}};
 }
 
 const Message* view_message(const caf::message& content) {

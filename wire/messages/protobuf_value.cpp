@@ -33,4 +33,19 @@ caf::error protobuf_value::save(caf::serializer& sink) const { return v1::inspec
 std::string protobuf_value::stringify() const { return message_->GetTypeName(); }
 caf::type_erased_value_ptr protobuf_value::copy() const { return std::make_unique<protobuf_value>(copy_of(*message_)); }
 
+protobuf_content::protobuf_content(std::unique_ptr<google::protobuf::Message> message) : value_(std::move(message)) {}
+
+void* protobuf_content::get_mutable(std::size_t) { return value_.get_mutable(); }
+const void* protobuf_content::get(std::size_t) const noexcept { return value_.get(); }
+std::size_t protobuf_content::size() const noexcept { return 1; }
+std::uint32_t protobuf_content::type_token() const noexcept {
+  return caf::make_type_token<google::protobuf::Message>();
+}
+caf::rtti_pair protobuf_content::type(std::size_t) const noexcept { return value_.type(); }
+caf::error protobuf_content::load(std::size_t, caf::deserializer& source) { return value_.load(source); }
+caf::error protobuf_content::save(std::size_t, caf::serializer& sink) const { return value_.save(sink); }
+std::string protobuf_content::stringify(std::size_t) const { return value_.stringify(); }
+caf::type_erased_value_ptr protobuf_content::copy(std::size_t) const { return value_.copy(); }
+protobuf_content* protobuf_content::copy() const { return new protobuf_content(copy_of(value_.message())); }
+
 }  // namespace hive
