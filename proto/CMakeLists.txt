@@ -1,12 +1,13 @@
 # hive::proto: the generated hive.v1 types.
 set(names status call common resource task journal files worker plan token event command api event_api node_api plan_api
-          cluster replication array family limit schedule definition bulk webhook operation services
-          services/node services/task_manager services/worker_registry services/dispatcher services/plan_supervisor services/event_bus services/cluster_manager)
+          cluster replication array family limit schedule definition bulk webhook operation services)
+set(services node task_manager worker_registry dispatcher plan_supervisor event_bus cluster_manager file_service)
+list(TRANSFORM services PREPEND services/ OUTPUT_VARIABLE service_names)
 set(generated_folder ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(outputs)
 file(MAKE_DIRECTORY ${generated_folder})
 # One command for each: what is generated does not depend on the files that it imports.
-foreach(name IN LISTS names)
+foreach(name IN LISTS names service_names)
   set(source ${CMAKE_CURRENT_SOURCE_DIR}/hive/v1/${name}.proto)
   set(generated ${generated_folder}/hive/v1/${name}.pb.cc ${generated_folder}/hive/v1/${name}.pb.h)
   add_custom_command(OUTPUT ${generated}
@@ -14,6 +15,7 @@ foreach(name IN LISTS names)
                      DEPENDS ${source} VERBATIM COMMENT "protoc hive.v1 ${name}")
   list(APPEND outputs ${generated})
 endforeach()
+include(interfaces.cmake)
 
 # The precompiled headers hold generated headers, and the generated sources use the precompiled headers.
 add_custom_target(hive_proto_generated DEPENDS ${outputs})

@@ -167,9 +167,11 @@ using worker_registry_service =
     worker_registry_actor::extend<caf::reacts_to<session_opened_ptr>, caf::reacts_to<leadership_changed>,
                                   caf::reacts_to<caf::tick_atom>>;
 using event_bus_service = event_bus_actor::extend<caf::reacts_to<committed_effects>, caf::reacts_to<caf::tick_atom>>;
-/// The other nodes reach this one's cluster_manager too: the answer names the actor that takes PeerMessage.
-using cluster_manager_service = cluster_manager_actor::extend<
-    caf::replies_to<v1::PeerHelloRequest>::with<v1::PeerHelloResponse, caf::strong_actor_ptr>>;
+/// It also receives the file operations, and passes them on.
+using cluster_manager_service = cluster_manager_actor::extend_with<file_service_actor>;
+/// It also reads the pieces of a backup, for the cluster_manager.
+using file_service_inner =
+    file_service_actor::extend<caf::replies_to<v1::ReadBackupRequest>::with<v1::ReadBackupResponse>>;
 using plan_supervisor_service = plan_supervisor_actor::extend<caf::reacts_to<caf::tick_atom>>;
 
 }  // namespace hive

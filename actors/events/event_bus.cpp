@@ -4,7 +4,6 @@
 
 #include <caf/actor_cast.hpp>
 
-#include "actors/events/webhook_requests.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "core/queries/queries.hpp"
@@ -148,7 +147,7 @@ void event_bus_state::on_committed(const committed_effects& committed) {
   for (const auto& event : committed->events) context->probe->event_committed(event);
 }
 
-caf::result<v1::SubscribeResponse> event_bus_state::on_subscribe(const v1::SubscribeRequest& request) {
+caf::result<v1::SubscribeResponse> event_bus_state::serve(v1::SubscribeRequest& request) {
   auto handle = self->current_sender();
   if (!handle) return refuse(*context, name, {errc::invalid_argument, "a subscription needs a sender", {}});
   // The log may be ahead of the events that have reached this actor.
@@ -172,20 +171,20 @@ caf::result<v1::SubscribeResponse> event_bus_state::on_subscribe(const v1::Subsc
   return std::move(*response);
 }
 
-void event_bus_state::on_acknowledge(const v1::AckEvents& ack) {
+void event_bus_state::serve(v1::AckEvents& ack) {
   const bool was_full = table->is_full(ack.subscription_id());
   table->acknowledge(ack.subscription_id(), ack.cursor(), self->clock().now());
   if (was_full) schedule_pump(ack.subscription_id());
 }
 
-caf::result<v1::UnsubscribeResponse> event_bus_state::on_unsubscribe(const v1::UnsubscribeRequest& request) {
+caf::result<v1::UnsubscribeResponse> event_bus_state::serve(v1::UnsubscribeRequest& request) {
   v1::UnsubscribeResponse response;
   response.set_found(table->contains(request.subscription_id()));
   forget(request.subscription_id());
   return response;
 }
 
-caf::result<v1::PublishEventsResponse> event_bus_state::on_publish(v1::PublishEventsRequest& request) {
+caf::result<v1::PublishEventsResponse> event_bus_state::serve(v1::PublishEventsRequest& request) {
   if (auto fits = check_batch_size(request.items_size(), "items"); !fits) {
     return refuse(*context, name, fits.failure());
   }
@@ -208,7 +207,7 @@ caf::result<v1::PublishEventsResponse> event_bus_state::on_publish(v1::PublishEv
   return delegate_to<v1::PublishEventsResponse>(self, writer, std::move(change));
 }
 
-caf::result<v1::ReadEventsResponse> event_bus_state::on_read(const v1::ReadEventsRequest& request) {
+caf::result<v1::ReadEventsResponse> event_bus_state::serve(v1::ReadEventsRequest& request) {
   if (request.limit() > read_limit_max) {
     return refuse(*context, name,
                   {errc::invalid_argument, "limit must be 1 to " + std::to_string(read_limit_max), "limit"});
@@ -251,23 +250,11 @@ event_bus_inner::behavior_type event_bus(event_bus_inner::stateful_pointer<event
   state.table.emplace(limits, core::summarize(*state.context->store->read()).event_seq_last());
   self->set_down_handler(guarded(self, [&state](caf::scheduled_actor*, caf::down_msg& down) { state.on_down(down); }));
   self->delayed_send(self, state.ack_timeout() / 4, caf::tick_atom::value);
-  return {
-      guarded(self, [&state](const v1::SubscribeRequest& request) { return state.on_subscribe(request); }),
-      guarded(self, [&state](const v1::AckEvents& ack) { state.on_acknowledge(ack); }),
-      guarded(self, [&state](const v1::UnsubscribeRequest& request) { return state.on_unsubscribe(request); }),
-      guarded(self, [&state](v1::PublishEventsRequest& request) { return state.on_publish(request); }),
-      guarded(self, [&state](v1::SetWebhookRequest& request) { return set_webhook(state, request); }),
-      guarded(self, [&state](const v1::PauseWebhookRequest& request) { return pause_webhook(state, request); }),
-      guarded(self, [&state](const v1::ResumeWebhookRequest& request) { return resume_webhook(state, request); }),
-      guarded(self, [&state](const v1::DeleteWebhookRequest& request) { return delete_webhook(state, request); }),
-      guarded(self, [&state](const v1::TestWebhookRequest& request) { return test_webhook(state, request); }),
-      guarded(self, [&state](const v1::ListWebhooksRequest& request) { return show_webhooks(state, request); }),
-      guarded(self, [&state](const v1::ReadEventsRequest& request) { return state.on_read(request); }),
-      guarded(self, [&state](const committed_effects& committed) { state.on_committed(committed); }),
+  return serve_operations<event_bus_actor>(
+      state, guarded(self, [&state](const committed_effects& committed) { state.on_committed(committed); }),
       guarded(self, [&state](caf::tick_atom) { state.on_tick(); }),
       guarded(self, [&state](const pump_subscription& pump) { state.on_pump(pump.id); }),
-      guarded(self, [&state](pump_round) { state.on_round(); }),
-  };
+      guarded(self, [&state](pump_round) { state.on_round(); }));
 }
 
 }  // namespace hive

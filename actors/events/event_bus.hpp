@@ -31,11 +31,7 @@ struct event_bus_state {
   static inline const char* const name = "event_bus";
   using pointer = event_bus_inner::stateful_pointer<event_bus_state>;
 
-  caf::result<v1::SubscribeResponse> on_subscribe(const v1::SubscribeRequest& request);
-  void on_acknowledge(const v1::AckEvents& ack);
-  caf::result<v1::UnsubscribeResponse> on_unsubscribe(const v1::UnsubscribeRequest& request);
-  caf::result<v1::PublishEventsResponse> on_publish(v1::PublishEventsRequest& request);
-  caf::result<v1::ReadEventsResponse> on_read(const v1::ReadEventsRequest& request);
+  HIVE_EVENT_BUS_HANDLERS(caf::result)
   void on_committed(const committed_effects& committed);
   /// Sends one batch, so that a subscriber that replays a long past does not hold up the others.
   void on_pump(std::uint64_t id);

@@ -1,11 +1,11 @@
-#include "actors/events/webhook_requests.hpp"
-
+// The event_bus's handlers for webhooks.
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "actors/context/poster.hpp"
+#include "actors/events/event_bus.hpp"
 #include "actors/front/basp_bridge.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "core/queries/queries.hpp"
@@ -78,59 +78,57 @@ bool may_see_urls(const event_bus_state& state) {
 
 }  // namespace
 
-caf::result<v1::SetWebhookResponse> set_webhook(event_bus_state& state, v1::SetWebhookRequest& request) {
+caf::result<v1::SetWebhookResponse> event_bus_state::serve(v1::SetWebhookRequest& request) {
   v1::Webhook& webhook = *request.mutable_webhook();
   if (webhook.is_url_masked())
-    return refuse(*state.context, state.name, core::invalid("webhook.url", "is masked: give the whole URL"));
-  if (webhook.secret().empty() && !read_webhook(state, webhook.name())) {
+    return refuse(*context, name, core::invalid("webhook.url", "is masked: give the whole URL"));
+  if (webhook.secret().empty() && !read_webhook(*this, webhook.name())) {
     auto secret = gate::make_webhook_secret();
-    if (!secret) return refuse(*state.context, state.name, secret.failure());
+    if (!secret) return refuse(*context, name, secret.failure());
     webhook.set_secret(*std::move(secret));
   }
   auto change = prepare_change<v1::SetWebhookResponse>(
-      state, request, /*shows_secret=*/!webhook.secret().empty(),
+      *this, request, /*shows_secret=*/!webhook.secret().empty(),
       [&](v1::Command& command) { *command.mutable_set_webhook()->mutable_webhook() = webhook; });
-  if (!change) return refuse(*state.context, state.name, change.failure());
-  if (!state.context->poster) return delegate_to<v1::SetWebhookResponse>(state.self, state.writer, std::move(*change));
-  state.context->poster->check_url(webhook.url(), [asked = deferred_request(*state.self), writer = state.writer,
-                                                   command = std::move(*change)](const std::string& refusal) mutable {
+  if (!change) return refuse(*context, name, change.failure());
+  if (!context->poster) return delegate_to<v1::SetWebhookResponse>(self, writer, std::move(*change));
+  context->poster->check_url(webhook.url(), [asked = deferred_request(*self), writer = writer,
+                                             command = std::move(*change)](const std::string& refusal) mutable {
     if (refusal.empty()) return asked.pass_to(writer, std::move(command));
     asked.answer(caf::make_message(make_error(error{errc::invalid_argument, refusal, "webhook.url"})));
   });
   return caf::delegated<v1::SetWebhookResponse>{};
 }
 
-caf::result<v1::PauseWebhookResponse> pause_webhook(event_bus_state& state, const v1::PauseWebhookRequest& request) {
-  return change_webhook<v1::PauseWebhookResponse>(state, request, [&](v1::Command& command) {
+caf::result<v1::PauseWebhookResponse> event_bus_state::serve(v1::PauseWebhookRequest& request) {
+  return change_webhook<v1::PauseWebhookResponse>(*this, request, [&](v1::Command& command) {
     command.mutable_pause_webhook()->set_name(request.name());
     command.mutable_pause_webhook()->set_is_paused(true);
     command.mutable_pause_webhook()->set_message(request.message());
   });
 }
 
-caf::result<v1::ResumeWebhookResponse> resume_webhook(event_bus_state& state, const v1::ResumeWebhookRequest& request) {
-  return change_webhook<v1::ResumeWebhookResponse>(state, request, [&](v1::Command& command) {
+caf::result<v1::ResumeWebhookResponse> event_bus_state::serve(v1::ResumeWebhookRequest& request) {
+  return change_webhook<v1::ResumeWebhookResponse>(*this, request, [&](v1::Command& command) {
     command.mutable_pause_webhook()->set_name(request.name());
     if (request.has_after_seq()) command.mutable_pause_webhook()->set_after_seq(request.after_seq());
   });
 }
 
-caf::result<v1::DeleteWebhookResponse> delete_webhook(event_bus_state& state, const v1::DeleteWebhookRequest& request) {
+caf::result<v1::DeleteWebhookResponse> event_bus_state::serve(v1::DeleteWebhookRequest& request) {
   return change_webhook<v1::DeleteWebhookResponse>(
-      state, request, [&](v1::Command& command) { command.mutable_delete_webhook()->set_name(request.name()); });
+      *this, request, [&](v1::Command& command) { command.mutable_delete_webhook()->set_name(request.name()); });
 }
 
-caf::result<v1::TestWebhookResponse> test_webhook(event_bus_state& state, const v1::TestWebhookRequest& request) {
-  const service_context& context = *state.context;
-  if (context.is_stopping) return refuse(context, state.name, node_is_stopping());
-  const auto webhook = read_webhook(state, request.name());
+caf::result<v1::TestWebhookResponse> event_bus_state::serve(v1::TestWebhookRequest& request) {
+  if (context->is_stopping) return refuse(*context, name, node_is_stopping());
+  const auto webhook = read_webhook(*this, request.name());
   if (!webhook)
-    return refuse(context, state.name,
-                  {errc::not_found, "there is no webhook " + core::in_quotes(request.name()), "name"});
-  if (!context.poster)
-    return refuse(context, state.name, {errc::failed_precondition, "this node cannot send webhooks", {}});
-  context.poster->post_test(
-      *webhook, [asked = deferred_request(*state.self), now = context.now_unix_ms()](const poster::answer& answer) {
+    return refuse(*context, name, {errc::not_found, "there is no webhook " + core::in_quotes(request.name()), "name"});
+  if (!context->poster)
+    return refuse(*context, name, {errc::failed_precondition, "this node cannot send webhooks", {}});
+  context->poster->post_test(
+      *webhook, [asked = deferred_request(*self), now = context->now_unix_ms()](const poster::answer& answer) {
         v1::TestWebhookResponse response;
         v1::WebhookPost& post = *response.mutable_post();
         post.set_time_unix_ms(now);
@@ -144,10 +142,9 @@ caf::result<v1::TestWebhookResponse> test_webhook(event_bus_state& state, const 
   return caf::delegated<v1::TestWebhookResponse>{};
 }
 
-caf::result<v1::ListWebhooksResponse> show_webhooks(event_bus_state& state, const v1::ListWebhooksRequest& request) {
-  v1::ListWebhooksRequest allowed = request;
-  if (!may_see_urls(state)) allowed.set_mask_urls(true);
-  return state.reads.answer(state, allowed, &core::list_webhooks);
+caf::result<v1::ListWebhooksResponse> event_bus_state::serve(v1::ListWebhooksRequest& request) {
+  if (!may_see_urls(*this)) request.set_mask_urls(true);
+  return reads.answer(*this, request, &core::list_webhooks);
 }
 
 }  // namespace hive

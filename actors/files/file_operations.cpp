@@ -161,7 +161,7 @@ result<v1::WantPiecesResponse> file_operations::serve(v1::WantPiecesRequest& req
   return response;
 }
 
-result<v1::PutPieceResponse> file_operations::serve(const v1::PutPieceRequest& request) {
+result<v1::PutPieceResponse> file_operations::serve(v1::PutPieceRequest& request) {
   if (auto ready = prepare_change(); !ready) return ready.failure();
   if (sha256_hex(request.data()) != request.hash())
     return error{errc::invalid_argument, "the data does not have this SHA-256", "hash"};
@@ -194,11 +194,11 @@ result<v1::AddTreeResponse> file_operations::serve(v1::AddTreeRequest& request) 
   return response;
 }
 
-result<v1::GetTreeResponse> file_operations::serve(const v1::GetTreeRequest& request) {
+result<v1::GetTreeResponse> file_operations::serve(v1::GetTreeRequest& request) {
   return core::get_tree(*context_->store->read(), request.tree());
 }
 
-result<v1::GetTreeResponse> file_operations::serve(const v1::GetTaskTreeRequest& request) {
+result<v1::GetTreeResponse> file_operations::serve(v1::GetTaskTreeRequest& request) {
   const auto tables = context_->store->read();
   if (auto allowed = core::check_task_may_read(*tables, request.task_id(), request.attempt(), request.tree()); !allowed)
     return allowed.failure();
@@ -217,18 +217,18 @@ result<v1::GetPieceResponse> file_operations::read_piece(const std::string& tree
   return response;
 }
 
-result<v1::GetPieceResponse> file_operations::serve(const v1::GetPieceRequest& request) {
+result<v1::GetPieceResponse> file_operations::serve(v1::GetPieceRequest& request) {
   return read_piece(request.tree(), request.hash());
 }
 
-result<v1::GetPieceResponse> file_operations::serve(const v1::GetTaskPieceRequest& request) {
+result<v1::GetPieceResponse> file_operations::serve(v1::GetTaskPieceRequest& request) {
   const auto allowed =
       core::check_task_may_read(*context_->store->read(), request.task_id(), request.attempt(), request.tree());
   if (!allowed) return allowed.failure();
   return read_piece(request.tree(), request.hash());
 }
 
-result<v1::CheckFilesResponse> file_operations::serve(const v1::CheckFilesRequest& request) {
+result<v1::CheckFilesResponse> file_operations::serve(v1::CheckFilesRequest& request) {
   if (!request.after().empty() && !is_sha256_hex(request.after()))
     return error{errc::invalid_argument, "must be next_after of the page before", "after"};
   if (auto ready = prepare_change(); !ready) return ready.failure();
@@ -251,7 +251,7 @@ result<v1::CheckFilesResponse> file_operations::serve(const v1::CheckFilesReques
   return response;
 }
 
-result<v1::AdoptFileStoreResponse> file_operations::serve(const v1::AdoptFileStoreRequest& request) {
+result<v1::AdoptFileStoreResponse> file_operations::serve(v1::AdoptFileStoreRequest& request) {
   if (auto ready = prepare_change(); !ready) return ready.failure();
   // No command writes the mark. So one that changes nothing looks the call up, and a second one remembers it.
   v1::ChangeFiles nothing;
@@ -287,11 +287,11 @@ result<v1::ReadBackupResponse> file_operations::serve(const v1::ReadBackupReques
   return response;
 }
 
-result<v1::ListCacheResponse> file_operations::serve(const v1::ListCacheRequest& request) {
+result<v1::ListCacheResponse> file_operations::serve(v1::ListCacheRequest& request) {
   return core::list_cache(*context_->store->read(), request);
 }
 
-result<v1::DropCacheResponse> file_operations::serve(const v1::DropCacheRequest& request) {
+result<v1::DropCacheResponse> file_operations::serve(v1::DropCacheRequest& request) {
   v1::ChangeFiles change;
   *change.mutable_drop_cache() = request;
   change.mutable_drop_cache()->clear_call_identity();

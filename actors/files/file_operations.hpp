@@ -18,20 +18,10 @@ class file_operations {
   /// `member` is null on a standalone node.
   file_operations(caf::actor_system& system, service_context_ptr context, ledger_actor writer, replicator_actor member);
 
-  result<v1::WantPiecesResponse> serve(v1::WantPiecesRequest& request);
-  result<v1::PutPieceResponse> serve(const v1::PutPieceRequest& request);
-  result<v1::AddTreeResponse> serve(v1::AddTreeRequest& request);
-  result<v1::GetTreeResponse> serve(const v1::GetTreeRequest& request);
-  result<v1::GetTreeResponse> serve(const v1::GetTaskTreeRequest& request);
-  result<v1::GetPieceResponse> serve(const v1::GetPieceRequest& request);
-  result<v1::GetPieceResponse> serve(const v1::GetTaskPieceRequest& request);
-  result<v1::CheckFilesResponse> serve(const v1::CheckFilesRequest& request);
-  result<v1::AdoptFileStoreResponse> serve(const v1::AdoptFileStoreRequest& request);
+  HIVE_FILE_SERVICE_HANDLERS(result)
   /// Reads request.piece() whatever the tables say. The data is empty if the piece is lost, which is recorded as by any
   /// read. not_found means that it is gone because the tables no longer name it.
   result<v1::ReadBackupResponse> serve(const v1::ReadBackupRequest& request);
-  result<v1::ListCacheResponse> serve(const v1::ListCacheRequest& request);
-  result<v1::DropCacheResponse> serve(const v1::DropCacheRequest& request);
 
   /// Looks at the store if `is_look_due` or if something waits. The leader also removes a batch of unused pieces, and
   /// looks for lost ones. True: more can be removed at once.

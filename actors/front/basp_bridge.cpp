@@ -1,8 +1,6 @@
 #include "actors/front/basp_bridge.hpp"
 
 #include <algorithm>
-#include <map>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -80,14 +78,12 @@ gate::basp::node_key wire_id_of(caf::actor_system& system, const caf::node_id& p
 
 std::shared_ptr<const access_rules> make_access_rules(const node_actor& node, const node_directory& directory,
                                                       const caf::strong_actor_ptr& peer_receiver) {
-  const std::map<std::string_view, caf::strong_actor_ptr> fronts{
-      {"Node", caf::actor_cast<caf::strong_actor_ptr>(node)}, {"TaskManager", directory.task_manager},
-      {"WorkerRegistry", directory.worker_registry},          {"Dispatcher", directory.dispatcher},
-      {"PlanSupervisor", directory.plan_supervisor},          {"EventBus", directory.event_bus},
-      {"ClusterManager", directory.cluster_manager}};
+  const auto published = caf::actor_cast<caf::strong_actor_ptr>(node);
   auto rules = std::make_shared<access_rules>();
-  for (const auto& one : schema::operations())
-    rules->allow(fronts.at(one.service)->id(), one.request->full_name(), schema::allowed_roles(one.rules));
+  for (const auto& one : schema::operations()) {
+    rules->allow(receiver_of(*one.request, published, directory)->id(), one.request->full_name(),
+                 schema::allowed_roles(one.rules));
+  }
   if (peer_receiver) rules->allow(peer_receiver->id(), v1::PeerMessage::descriptor()->full_name(), gate::role::node);
   // An entry of the log travels in one message, and may have a request's 64 MiB of commands besides smaller ones.
   constexpr std::uint32_t peer_message_bytes_max = 72U << 20U;

@@ -238,6 +238,29 @@ auto guarded(Self* self, Handler handler) {
   return detail::handler_signature<Handler>::wrap(self, std::move(handler));
 }
 
+namespace detail {
+
+template <class Request, class State>
+auto handler_of(State& state) {
+  return guarded(state.self, [&state](Request& request) { return state.serve(request); });
+}
+
+template <class State, class... Requests, class... Responses, class... Others>
+typename std::remove_pointer_t<typename State::pointer>::behavior_type handlers_of(
+    State& state, caf::detail::type_list<caf::typed_mpi<caf::detail::type_list<Requests>, Responses>...>,
+    Others... others) {
+  return {handler_of<Requests>(state)..., std::move(others)...};
+}
+
+}  // namespace detail
+
+/// The behavior of a front actor. Each request of `Interface` goes to a guarded `state.serve(request)`, which may move
+/// from it. `others` are the handlers of the actor's remaining messages.
+template <class Interface, class State, class... Others>
+auto serve_operations(State& state, Others... others) {
+  return detail::handlers_of(state, typename Interface::signatures{}, std::move(others)...);
+}
+
 /// What `asked` (of self->request) will bring, to handlers that cannot kill their actor: what `on_value` throws goes to
 /// `on_failure`, as if it had been the answer, so that whoever waits is told; what that one throws is logged.
 /// `on_failure` takes caf::error&.

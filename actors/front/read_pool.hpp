@@ -49,12 +49,6 @@ class read_pool {
     return refusal ? caf::result<response>(std::move(refusal)) : caf::result<response>(caf::delegated<response>{});
   }
 
-  /// The handler of requests whose query needs the tables alone.
-  template <class State, class Response, class Request>
-  auto handler(State& state, result<Response> (*query)(const core::table_reader&, const Request&)) {
-    return guarded(state.self, [this, &state, query](const Request& request) { return answer(state, request, query); });
-  }
-
  private:
   struct made_answer {
     std::size_t bytes;

@@ -108,7 +108,7 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   return status;
 }
 
-caf::result<v1::HelloResponse, node_directory> node_state::on_hello(const v1::HelloRequest& request) {
+caf::result<v1::HelloResponse, node_directory> node_state::serve(v1::HelloRequest& request) {
   if (request.protocol_version() != protocol_version) {
     return refuse(*context, name,
                   {errc::failed_precondition,
@@ -134,7 +134,21 @@ caf::result<v1::HelloResponse, node_directory> node_state::on_hello(const v1::He
   return {std::move(response), directory};
 }
 
-caf::result<v1::CheckResponse> node_state::on_check() {
+caf::result<v1::PingResponse> node_state::serve(v1::PingRequest& request) {
+  v1::PingResponse response;
+  response.set_nonce(request.nonce());
+  response.set_log_unix_ms(log_time_for_clients(*context));
+  *response.mutable_leadership() = leadership_of(*context);
+  return response;
+}
+
+caf::result<v1::StatusResponse> node_state::serve(v1::StatusRequest& request) {
+  if (!metrics::activity::has_period(activity_period_of(request)))
+    return refuse(*context, name, {errc::invalid_argument, "must be 5000, 30000 or 600000", "activity_period_ms"});
+  return describe_node(*context, started_at, request);
+}
+
+caf::result<v1::CheckResponse> node_state::serve(v1::CheckRequest&) {
   if (context->is_stopping) return refuse(*context, name, node_is_stopping());
   if (check) {
     return refuse(*context, name,
@@ -168,27 +182,7 @@ node_actor::behavior_type node(node_actor::stateful_pointer<node_state> self, se
   state.context = std::move(context);
   state.directory = std::move(directory);
   self->set_exit_handler([&state](const caf::exit_msg& message) { state.on_exit(message); });
-  return {
-      guarded(self, [&state](const v1::HelloRequest& request) { return state.on_hello(request); }),
-      guarded(self,
-              [&state](const v1::PingRequest& request) -> caf::result<v1::PingResponse> {
-                v1::PingResponse response;
-                response.set_nonce(request.nonce());
-                response.set_log_unix_ms(log_time_for_clients(*state.context));
-                *response.mutable_leadership() = leadership_of(*state.context);
-                return response;
-              }),
-      guarded(self,
-              [&state, started_at = std::chrono::steady_clock::now()](
-                  const v1::StatusRequest& request) -> caf::result<v1::StatusResponse> {
-                if (!metrics::activity::has_period(activity_period_of(request))) {
-                  return refuse(*state.context, state.name,
-                                {errc::invalid_argument, "must be 5000, 30000 or 600000", "activity_period_ms"});
-                }
-                return describe_node(*state.context, started_at, request);
-              }),
-      guarded(self, [&state](const v1::CheckRequest&) { return state.on_check(); }),
-  };
+  return serve_operations<node_actor>(state);
 }
 
 }  // namespace hive

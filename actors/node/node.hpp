@@ -17,14 +17,14 @@ struct node_state {
   static inline const char* const name = "node";
   using pointer = node_actor::stateful_pointer<node_state>;
 
-  caf::result<v1::HelloResponse, node_directory> on_hello(const v1::HelloRequest& request);
-  caf::result<v1::CheckResponse> on_check();
+  HIVE_NODE_HANDLERS(caf::result)
   /// Answers whoever waits for a check: the node ends now.
   void on_exit(const caf::exit_msg& message);
 
   pointer self = nullptr;
   service_context_ptr context;
   node_directory directory;
+  std::chrono::steady_clock::time_point started_at = std::chrono::steady_clock::now();
   std::optional<caf::typed_response_promise<v1::CheckResponse>> check;  // under way
 };
 

@@ -11,6 +11,7 @@
 
 #include "actors/context/storage_watch.hpp"
 #include "actors/events/event_bus.hpp"
+#include "actors/files/file_service.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/node/node.hpp"
 #include "actors/plans/plan_supervisor.hpp"
@@ -120,9 +121,13 @@ void node_runtime::spawn_all() {
       system_, context, [context, ledger_handle](auto* self) { return worker_registry(self, context, ledger_handle); });
   const auto dispatch = spawn_front<dispatcher_actor, dispatcher_state>(
       system_, context, [context, ledger_handle](auto* self) { return dispatcher(self, context, ledger_handle); });
+  const auto files = spawn_front<file_service_inner, file_service_state>(
+      system_, context, [context, ledger_handle, member = member_](auto* self) {
+        return file_service(self, context, ledger_handle, member);
+      });
   const auto manager = spawn_front<cluster_manager_service, cluster_manager_state>(
-      system_, context, [context, ledger_handle, member = member_, copies = copies_](auto* self) {
-        return cluster_manager(self, context, ledger_handle, member, copies);
+      system_, context, [context, ledger_handle, member = member_, copies = copies_, files](auto* self) {
+        return cluster_manager(self, context, ledger_handle, member, copies, files);
       });
   const auto clockwork = system_.spawn(timekeeper, context, ledger_handle);
   const auto schedules = system_.spawn(scheduler, context, ledger_handle);
@@ -142,10 +147,11 @@ void node_runtime::spawn_all() {
   sinks->scheduler = to_pointer(schedules);
   sinks->worker_registry = directory_.worker_registry;
   sinks->effect_readers.push_back(directory_.event_bus);
-  actors_ = {
-      caf::actor_cast<caf::actor>(node_), caf::actor_cast<caf::actor>(clockwork), caf::actor_cast<caf::actor>(tasks),
-      caf::actor_cast<caf::actor>(plans), caf::actor_cast<caf::actor>(registry),  caf::actor_cast<caf::actor>(dispatch),
-      caf::actor_cast<caf::actor>(bus),   caf::actor_cast<caf::actor>(manager),   caf::actor_cast<caf::actor>(writer_)};
+  actors_ = {caf::actor_cast<caf::actor>(node_),    caf::actor_cast<caf::actor>(clockwork),
+             caf::actor_cast<caf::actor>(tasks),    caf::actor_cast<caf::actor>(plans),
+             caf::actor_cast<caf::actor>(registry), caf::actor_cast<caf::actor>(dispatch),
+             caf::actor_cast<caf::actor>(bus),      caf::actor_cast<caf::actor>(manager),
+             caf::actor_cast<caf::actor>(files),    caf::actor_cast<caf::actor>(writer_)};
   actors_.push_back(caf::actor_cast<caf::actor>(schedules));
   actors_.push_back(caf::actor_cast<caf::actor>(webhooks));
   if (purge_threshold_bytes(context->config, context->store->figures()) != 0)

@@ -1,5 +1,4 @@
-#include "actors/plans/definition_requests.hpp"
-
+// The plan_supervisor's handlers for plan files and definitions.
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +9,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/definition_preparation.hpp"
+#include "actors/plans/plan_supervisor.hpp"
 #include "actors/plans/prepare_then.hpp"
 #include "core/queries/definition_queries.hpp"
 #include "core/records/record_reader.hpp"
@@ -81,34 +81,32 @@ void store_definition(plan_supervisor_state& state, prepared_definition&& prepar
 
 }  // namespace
 
-caf::result<v1::SubmitPlanFileResponse> submit_plan_file(plan_supervisor_state& state,
-                                                         v1::SubmitPlanFileRequest& request) {
-  return prepare_and_submit<v1::SubmitPlanFileResponse>(state, request, &prepare_plan_file);
+caf::result<v1::SubmitPlanFileResponse> plan_supervisor_state::serve(v1::SubmitPlanFileRequest& request) {
+  return prepare_and_submit<v1::SubmitPlanFileResponse>(*this, request, &prepare_plan_file);
 }
 
-caf::result<v1::RunDefinitionResponse> run_definition(plan_supervisor_state& state, v1::RunDefinitionRequest& request) {
-  return prepare_and_submit<v1::RunDefinitionResponse>(state, request, &prepare_run);
+caf::result<v1::RunDefinitionResponse> plan_supervisor_state::serve(v1::RunDefinitionRequest& request) {
+  return prepare_and_submit<v1::RunDefinitionResponse>(*this, request, &prepare_run);
 }
 
-caf::result<v1::DefinePlanResponse> define_plan(plan_supervisor_state& state, v1::DefinePlanRequest& request) {
-  const auto proceed = [&state, is_dry_run = request.is_dry_run()](
+caf::result<v1::DefinePlanResponse> plan_supervisor_state::serve(v1::DefinePlanRequest& request) {
+  const auto proceed = [this, is_dry_run = request.is_dry_run()](
                            prepared_definition&& prepared, const askers& who,
                            caf::typed_response_promise<v1::DefinePlanResponse> promise) {
     if (is_dry_run) {
       promise.deliver(std::move(prepared.response));
     } else {
-      store_definition(state, std::move(prepared), who, std::move(promise));
+      store_definition(*this, std::move(prepared), who, std::move(promise));
     }
   };
-  return prepare_then<v1::DefinePlanResponse>(state, request, &prepare_definition, proceed);
+  return prepare_then<v1::DefinePlanResponse>(*this, request, &prepare_definition, proceed);
 }
 
-caf::result<v1::DeleteDefinitionResponse> delete_definition(plan_supervisor_state& state,
-                                                            v1::DeleteDefinitionRequest& request) {
-  auto change = change_asked_by({state.self, *state.context, request});
+caf::result<v1::DeleteDefinitionResponse> plan_supervisor_state::serve(v1::DeleteDefinitionRequest& request) {
+  auto change = change_asked_by({self, *context, request});
   change->commands.front().mutable_delete_definition()->set_name(request.name());
-  if (auto admitted = admit(*state.context, *change, request.ByteSizeLong(), true); !admitted)
-    return refuse(*state.context, state.name, admitted.failure());
+  if (auto admitted = admit(*context, *change, request.ByteSizeLong(), true); !admitted)
+    return refuse(*context, name, admitted.failure());
   change->respond = [](std::vector<v1::Outcome>&& outcomes) {
     v1::Outcome& outcome = outcomes.front();
     if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
@@ -116,22 +114,20 @@ caf::result<v1::DeleteDefinitionResponse> delete_definition(plan_supervisor_stat
     response.mutable_definition()->Swap(outcome.mutable_definition());
     return caf::make_message(std::move(response));
   };
-  return delegate_to<v1::DeleteDefinitionResponse>(state.self, state.writer, std::move(change));
+  return delegate_to<v1::DeleteDefinitionResponse>(self, writer, std::move(change));
 }
 
-caf::result<v1::GetDefinitionResponse> get_definition(plan_supervisor_state& state, v1::GetDefinitionRequest& request) {
-  return state.reads.answer(state, request, core::get_definition);
+caf::result<v1::GetDefinitionResponse> plan_supervisor_state::serve(v1::GetDefinitionRequest& request) {
+  return reads.answer(*this, request, core::get_definition);
 }
 
-caf::result<v1::ListDefinitionsResponse> list_definitions(plan_supervisor_state& state,
-                                                          v1::ListDefinitionsRequest& request) {
-  return state.reads.answer(state, request, core::list_definitions);
+caf::result<v1::ListDefinitionsResponse> plan_supervisor_state::serve(v1::ListDefinitionsRequest& request) {
+  return reads.answer(*this, request, core::list_definitions);
 }
 
-caf::result<v1::ListDefinitionRunsResponse> list_definition_runs(plan_supervisor_state& state,
-                                                                 v1::ListDefinitionRunsRequest& request) {
+caf::result<v1::ListDefinitionRunsResponse> plan_supervisor_state::serve(v1::ListDefinitionRunsRequest& request) {
   const bool is_search = request.with_steps() || request.version() != 0 || !request.schedule().empty();
-  return (is_search ? state.searches : state.reads).answer(state, request, core::list_definition_runs);
+  return (is_search ? searches : reads).answer(*this, request, core::list_definition_runs);
 }
 
 }  // namespace hive

@@ -78,14 +78,15 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
   return prepared;
 }
 
-caf::result<v1::RerunPlanResponse> rerun_plan(plan_supervisor_state& state, v1::RerunPlanRequest& request) {
-  const auto proceed = [&state](prepared_rerun&& prepared, const askers& who,
-                                caf::typed_response_promise<v1::RerunPlanResponse> promise) {
+/// Compares the plan with its earlier run in the background, and submits the new plan unless it is a dry run.
+caf::result<v1::RerunPlanResponse> plan_supervisor_state::serve(v1::RerunPlanRequest& request) {
+  const auto proceed = [this](prepared_rerun&& prepared, const askers& who,
+                              caf::typed_response_promise<v1::RerunPlanResponse> promise) {
     if (!prepared.origin.rerun) {
       promise.deliver(std::move(prepared.response));
       return;
     }
-    state.start_intake(
+    start_intake(
         {}, who, std::move(prepared.origin),
         [promise, response = std::move(prepared.response)](v1::CreatePlanResponse&& plan) mutable {
           response.set_plan_id(plan.plan_id());
@@ -94,7 +95,7 @@ caf::result<v1::RerunPlanResponse> rerun_plan(plan_supervisor_state& state, v1::
         },
         [promise](caf::error failure) mutable { promise.deliver(std::move(failure)); });
   };
-  return prepare_then<v1::RerunPlanResponse>(state, request, prepare_rerun, proceed);
+  return prepare_then<v1::RerunPlanResponse>(*this, request, prepare_rerun, proceed);
 }
 
 }  // namespace hive

@@ -5,10 +5,7 @@
 #include "actors/context/cluster_view.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
-#include "actors/plans/definition_requests.hpp"
 #include "actors/plans/plan_intake.hpp"
-#include "actors/plans/plan_rerun.hpp"
-#include "actors/plans/schedule_requests.hpp"
 #include "core/queries/queries.hpp"
 
 namespace hive {
@@ -80,12 +77,12 @@ void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const 
       });
 }
 
-caf::result<v1::CreatePlanResponse> plan_supervisor_state::on_create(v1::CreatePlanRequest& request) {
+caf::result<v1::CreatePlanResponse> plan_supervisor_state::serve(v1::CreatePlanRequest& request) {
   return take_in<v1::CreatePlanResponse>(*this, std::move(request),
                                          [](v1::CreatePlanResponse&& response) { return std::move(response); });
 }
 
-caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::on_upload(v1::UploadPlanPartRequest& part) {
+caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::serve(v1::UploadPlanPartRequest& part) {
   if (context->is_stopping) return refuse(*context, name, node_is_stopping());
   const auto upload_id = part.upload_id();
   const auto part_number = part.part();
@@ -106,7 +103,7 @@ caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::on_upload(v1::Upl
   });
 }
 
-caf::result<v1::ControlPlanResponse> plan_supervisor_state::on_control(v1::ControlPlanRequest& request) {
+caf::result<v1::ControlPlanResponse> plan_supervisor_state::serve(v1::ControlPlanRequest& request) {
   if (request.action() == 0 || !v1::ControlPlan::Action_IsValid(static_cast<int>(request.action()))) {
     return refuse(*context, name,
                   {errc::invalid_argument,
@@ -141,7 +138,7 @@ caf::result<v1::ControlPlanResponse> plan_supervisor_state::on_control(v1::Contr
   return promise;
 }
 
-caf::result<v1::AnswerStepResponse> plan_supervisor_state::on_answer(const v1::AnswerStepRequest& request) {
+caf::result<v1::AnswerStepResponse> plan_supervisor_state::serve(v1::AnswerStepRequest& request) {
   const auto step = core::find_approval(*context->store->read(), {request.plan_id()}, request.step());
   if (!step && context->cluster && !context->cluster->leadership().is_leader())  // its tables may be behind
     return refuse(*context, name, {errc::not_leader, "this node does not lead the cluster", {}});
@@ -174,14 +171,22 @@ void plan_supervisor_state::on_exit(const caf::exit_msg& message) {
   self->quit(message.reason);
 }
 
-caf::result<v1::GetPlanStatusResponse> plan_supervisor_state::on_status(const v1::GetPlanStatusRequest& request) {
+caf::result<v1::GetPlanStatusResponse> plan_supervisor_state::serve(v1::GetPlanStatusRequest& request) {
   return (request.with_columns() ? searches : reads).answer(*this, request, core::get_plan_status);
 }
 
-caf::result<v1::ListPlansResponse> plan_supervisor_state::on_list(const v1::ListPlansRequest& request) {
+caf::result<v1::ListPlansResponse> plan_supervisor_state::serve(v1::ListPlansRequest& request) {
   return reads.answer(*this, request, [&node = *context](const auto& tables, const auto& asked) {
     return core::list_plans(tables, asked, log_now_unix_ms(node));
   });
+}
+
+caf::result<v1::GetNextStepResponse> plan_supervisor_state::serve(v1::GetNextStepRequest& request) {
+  return reads.answer(*this, request, get_next_step);
+}
+
+caf::result<v1::CheckDependenciesResponse> plan_supervisor_state::serve(v1::CheckDependenciesRequest& request) {
+  return reads.answer(*this, request, check_dependencies);
 }
 
 void plan_supervisor_state::on_tick() {
@@ -203,32 +208,7 @@ plan_supervisor_service::behavior_type plan_supervisor(
   state.uploads.emplace(limits);
   self->delayed_send(self, tick_interval, caf::tick_atom::value);
   self->set_exit_handler([&state](const caf::exit_msg& message) { state.on_exit(message); });
-  return {
-      guarded(self, [&state](v1::CreatePlanRequest& request) { return state.on_create(request); }),
-      guarded(self, [&state](v1::UploadPlanPartRequest& part) { return state.on_upload(part); }),
-      guarded(self, [&state](const v1::GetPlanStatusRequest& request) { return state.on_status(request); }),
-      guarded(self, [&state](const v1::ListPlansRequest& request) { return state.on_list(request); }),
-      state.reads.handler(state, get_next_step),
-      state.reads.handler(state, check_dependencies),
-      guarded(self, [&state](const v1::AnswerStepRequest& request) { return state.on_answer(request); }),
-      guarded(self, [&state](v1::RerunPlanRequest& request) { return rerun_plan(state, request); }),
-      guarded(self, [&state](v1::ControlPlanRequest& request) { return state.on_control(request); }),
-      guarded(self, [&state](v1::SetScheduleRequest& request) { return set_schedule(state, request); }),
-      guarded(self, [&state](const v1::GetScheduleRequest& request) { return get_schedule(state, request); }),
-      guarded(self, [&state](const v1::ListSchedulesRequest& request) { return list_schedules(state, request); }),
-      guarded(self, [&state](const v1::DeleteScheduleRequest& request) { return delete_schedule(state, request); }),
-      guarded(self, [&state](const v1::PauseScheduleRequest& request) { return pause_schedule(state, request); }),
-      guarded(self, [&state](const v1::ResumeScheduleRequest& request) { return resume_schedule(state, request); }),
-      guarded(self, [&state](const v1::TriggerScheduleRequest& request) { return trigger_schedule(state, request); }),
-      guarded(self, [&state](v1::SubmitPlanFileRequest& request) { return submit_plan_file(state, request); }),
-      guarded(self, [&state](v1::DefinePlanRequest& request) { return define_plan(state, request); }),
-      guarded(self, [&state](v1::GetDefinitionRequest& request) { return get_definition(state, request); }),
-      guarded(self, [&state](v1::ListDefinitionsRequest& request) { return list_definitions(state, request); }),
-      guarded(self, [&state](v1::DeleteDefinitionRequest& request) { return delete_definition(state, request); }),
-      guarded(self, [&state](v1::RunDefinitionRequest& request) { return run_definition(state, request); }),
-      guarded(self, [&state](v1::ListDefinitionRunsRequest& request) { return list_definition_runs(state, request); }),
-      guarded(self, [&state](caf::tick_atom) { state.on_tick(); }),
-  };
+  return serve_operations<plan_supervisor_actor>(state, guarded(self, [&state](caf::tick_atom) { state.on_tick(); }));
 }
 
 }  // namespace hive

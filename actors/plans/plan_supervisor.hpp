@@ -24,12 +24,7 @@ struct plan_supervisor_state {
   static inline const char* const name = "plan_supervisor";
   using pointer = plan_supervisor_service::stateful_pointer<plan_supervisor_state>;
 
-  caf::result<v1::CreatePlanResponse> on_create(v1::CreatePlanRequest& request);
-  caf::result<v1::UploadPlanPartResponse> on_upload(v1::UploadPlanPartRequest& part);
-  caf::result<v1::GetPlanStatusResponse> on_status(const v1::GetPlanStatusRequest& request);
-  caf::result<v1::ListPlansResponse> on_list(const v1::ListPlansRequest& request);
-  caf::result<v1::ControlPlanResponse> on_control(v1::ControlPlanRequest& request);
-  caf::result<v1::AnswerStepResponse> on_answer(const v1::AnswerStepRequest& request);
+  HIVE_PLAN_SUPERVISOR_HANDLERS(caf::result)
   /// Hands a whole plan to an intake actor. One of the callbacks is called in this actor, possibly at once.
   void start_intake(v1::CreatePlanRequest&& request, const askers& who, plan_origin origin,
                     std::function<void(v1::CreatePlanResponse&&)> on_created,

@@ -1,5 +1,4 @@
-#include "actors/plans/schedule_requests.hpp"
-
+// The plan_supervisor's handlers for schedules. They compute the next times, because the rules know no time zones.
 #include <algorithm>
 #include <deque>
 #include <memory>
@@ -13,6 +12,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
+#include "actors/plans/plan_supervisor.hpp"
 #include "actors/plans/warning_codes.hpp"
 #include "base/edition.hpp"
 #include "core/cron/firings.hpp"
@@ -256,94 +256,86 @@ void send_next_part(plan_supervisor_state& state, const std::shared_ptr<trigger_
 
 }  // namespace
 
-caf::result<v1::SetScheduleResponse> set_schedule(plan_supervisor_state& state, v1::SetScheduleRequest& request) {
+caf::result<v1::SetScheduleResponse> plan_supervisor_state::serve(v1::SetScheduleRequest& request) {
   const std::uint64_t bytes = request.ByteSizeLong();
-  auto change = change_asked_by({state.self, *state.context, request});
+  auto change = change_asked_by({self, *context, request});
   v1::SetSchedule& command = *change->commands.front().mutable_set_schedule();
-  auto response =
-      prepare(request, *state.context, *state.context->store->read(), log_now_unix_ms(*state.context), command);
-  const auto& cluster = state.context->cluster;
+  auto response = prepare(request, *context, *context->store->read(), log_now_unix_ms(*context), command);
+  const auto& cluster = context->cluster;
   if (!response && response.failure().code == errc::not_found && cluster && !cluster->leadership().is_leader())
-    return refuse(*state.context, state.name, {errc::not_leader, "this node does not lead the cluster", {}});
-  if (!response) return refuse(*state.context, state.name, response.failure());
+    return refuse(*context, name, {errc::not_leader, "this node does not lead the cluster", {}});
+  if (!response) return refuse(*context, name, response.failure());
   if (request.is_dry_run()) {
     response->mutable_schedule()->mutable_spec()->Swap(command.mutable_spec());
     response->mutable_schedule()->mutable_status()->set_next_fire_unix_ms(command.next_fire_unix_ms());
     return *std::move(response);
   }
   change->respond = answer_with_schedule(*std::move(response));
-  return submit<v1::SetScheduleResponse>(state, std::move(change), bytes, false);
+  return submit<v1::SetScheduleResponse>(*this, std::move(change), bytes, false);
 }
 
-caf::result<v1::GetScheduleResponse> get_schedule(plan_supervisor_state& state, const v1::GetScheduleRequest& request) {
+caf::result<v1::GetScheduleResponse> plan_supervisor_state::serve(v1::GetScheduleRequest& request) {
   if (request.next_count() > next_count_max)
-    return refuse(*state.context, state.name,
-                  core::out_of_range("next_count", request.next_count(), 0, next_count_max));
-  const auto read = [limits = state.context->limits](const core::table_reader& tables,
-                                                     const v1::GetScheduleRequest& asked) {
+    return refuse(*context, name, core::out_of_range("next_count", request.next_count(), 0, next_count_max));
+  const auto read = [limits = context->limits](const core::table_reader& tables, const v1::GetScheduleRequest& asked) {
     return read_schedule_view(tables, limits, asked);
   };
-  if (request.with_steps()) return state.searches.answer(state, request, read);
-  auto response = read(*state.context->store->read(), request);
-  if (!response) return refuse(*state.context, state.name, response.failure());
+  if (request.with_steps()) return searches.answer(*this, request, read);
+  auto response = read(*context->store->read(), request);
+  if (!response) return refuse(*context, name, response.failure());
   return *std::move(response);
 }
 
-caf::result<v1::ListSchedulesResponse> list_schedules(plan_supervisor_state& state,
-                                                      const v1::ListSchedulesRequest& request) {
-  const auto read = [limits = state.context->limits](const core::table_reader& tables,
-                                                     const v1::ListSchedulesRequest& asked) {
+caf::result<v1::ListSchedulesResponse> plan_supervisor_state::serve(v1::ListSchedulesRequest& request) {
+  const auto read = [limits = context->limits](const core::table_reader& tables,
+                                               const v1::ListSchedulesRequest& asked) {
     auto page = core::list_schedules(tables, asked);
     if (!page) return page;
     for (v1::Schedule& schedule : *page->mutable_schedules()) core::add_run_policies(tables, limits, schedule);
     return page;
   };
-  return state.reads.answer(state, request, read);
+  return reads.answer(*this, request, read);
 }
 
-caf::result<v1::DeleteScheduleResponse> delete_schedule(plan_supervisor_state& state,
-                                                        const v1::DeleteScheduleRequest& request) {
-  auto change = change_asked_by({state.self, *state.context, request});
+caf::result<v1::DeleteScheduleResponse> plan_supervisor_state::serve(v1::DeleteScheduleRequest& request) {
+  auto change = change_asked_by({self, *context, request});
   change->commands.front().mutable_delete_schedule()->set_name(request.name());
   change->respond = answer_with_schedule<v1::DeleteScheduleResponse>();
-  return submit<v1::DeleteScheduleResponse>(state, std::move(change), request.ByteSizeLong(), true);
+  return submit<v1::DeleteScheduleResponse>(*this, std::move(change), request.ByteSizeLong(), true);
 }
 
-caf::result<v1::PauseScheduleResponse> pause_schedule(plan_supervisor_state& state,
-                                                      const v1::PauseScheduleRequest& request) {
-  auto change = change_asked_by({state.self, *state.context, request});
+caf::result<v1::PauseScheduleResponse> plan_supervisor_state::serve(v1::PauseScheduleRequest& request) {
+  auto change = change_asked_by({self, *context, request});
   v1::PauseSchedule& pause = *change->commands.front().mutable_pause_schedule();
   pause.set_name(request.name());
   pause.set_message(request.message());
   pause.set_is_paused(true);
   change->respond = answer_with_schedule<v1::PauseScheduleResponse>();
-  return submit<v1::PauseScheduleResponse>(state, std::move(change), request.ByteSizeLong(), true);
+  return submit<v1::PauseScheduleResponse>(*this, std::move(change), request.ByteSizeLong(), true);
 }
 
-caf::result<v1::ResumeScheduleResponse> resume_schedule(plan_supervisor_state& state,
-                                                        const v1::ResumeScheduleRequest& request) {
-  const auto schedule = find(state, request.name());
-  if (!schedule) return refuse(*state.context, state.name, schedule.failure());
-  auto change = change_asked_by({state.self, *state.context, request});
+caf::result<v1::ResumeScheduleResponse> plan_supervisor_state::serve(v1::ResumeScheduleRequest& request) {
+  const auto schedule = find(*this, request.name());
+  if (!schedule) return refuse(*context, name, schedule.failure());
+  auto change = change_asked_by({self, *context, request});
   v1::PauseSchedule& resume = *change->commands.front().mutable_pause_schedule();
   resume.set_name(request.name());
-  if (const auto next = schedule->times.next(log_now_unix_ms(*state.context))) {
+  if (const auto next = schedule->times.next(log_now_unix_ms(*context))) {
     resume.set_next_fire_unix_ms(*next);
     resume.set_next_start_unix_ms(cron::start_of(schedule->record.spec(), schedule->times, *next));
   }
   change->respond = answer_with_schedule<v1::ResumeScheduleResponse>();
-  return submit<v1::ResumeScheduleResponse>(state, std::move(change), request.ByteSizeLong(), true);
+  return submit<v1::ResumeScheduleResponse>(*this, std::move(change), request.ByteSizeLong(), true);
 }
 
-caf::result<v1::TriggerScheduleResponse> trigger_schedule(plan_supervisor_state& state,
-                                                          const v1::TriggerScheduleRequest& request) {
-  const auto schedule = find(state, request.name());
-  if (!schedule) return refuse(*state.context, state.name, schedule.failure());
-  const auto times = triggered_times(request, *schedule, log_now_unix_ms(*state.context));
-  if (!times) return refuse(*state.context, state.name, times.failure());
+caf::result<v1::TriggerScheduleResponse> plan_supervisor_state::serve(v1::TriggerScheduleRequest& request) {
+  const auto schedule = find(*this, request.name());
+  if (!schedule) return refuse(*context, name, schedule.failure());
+  const auto times = triggered_times(request, *schedule, log_now_unix_ms(*context));
+  if (!times) return refuse(*context, name, times.failure());
   const auto progress = std::make_shared<trigger_progress>();
-  const std::size_t weight = firing_weight(*state.context->store->read(), schedule->record);
-  const askers who{state.self, *state.context, request};
+  const std::size_t weight = firing_weight(*context->store->read(), schedule->record);
+  const askers who{self, *context, request};
   auto& parts = progress->parts;
   for (const std::int64_t at : *times) {
     if (parts.empty() || parts.back()->commands.size() * weight >= request_weight_max)
@@ -363,10 +355,10 @@ caf::result<v1::TriggerScheduleResponse> trigger_schedule(plan_supervisor_state&
     if (i > 0) parts[i]->call->mutable_id()->append("/" + std::to_string(i));
   }
   // The last part holds the ticket, so the request counts until it is answered.
-  if (auto admitted = admit(*state.context, *parts.back(), request.ByteSizeLong()); !admitted)
-    return refuse(*state.context, state.name, admitted.failure());
-  progress->promise = state.self->make_response_promise<v1::TriggerScheduleResponse>();
-  send_next_part(state, progress);
+  if (auto admitted = admit(*context, *parts.back(), request.ByteSizeLong()); !admitted)
+    return refuse(*context, name, admitted.failure());
+  progress->promise = self->make_response_promise<v1::TriggerScheduleResponse>();
+  send_next_part(*this, progress);
   return progress->promise;
 }
 

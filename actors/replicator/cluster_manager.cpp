@@ -33,14 +33,14 @@ std::string made_up_name(v1::TokenRole role) {
 
 }  // namespace
 
-caf::result<v1::ClusterStatusResponse> cluster_manager_state::on_status() const {
+caf::result<v1::ClusterStatusResponse> cluster_manager_state::serve(v1::ClusterStatusRequest&) {
   if (context->cluster) return context->cluster->status();
   v1::ClusterStatusResponse alone;
   alone.set_role("standalone");
   return alone;
 }
 
-caf::result<v1::ChangeClusterResponse> cluster_manager_state::on_change(const v1::ChangeClusterRequest& request) {
+caf::result<v1::ChangeClusterResponse> cluster_manager_state::serve(v1::ChangeClusterRequest& request) {
   if (!member) return refuse(*context, name, stands_alone());
   config::logger(name)->info("a change of the cluster was asked for by \"{}\": {}",
                              askers(self, *context, request).of(), request.ShortDebugString());
@@ -48,20 +48,21 @@ caf::result<v1::ChangeClusterResponse> cluster_manager_state::on_change(const v1
   return caf::delegated<v1::ChangeClusterResponse>{};
 }
 
-caf::result<v1::ReadBarrierResponse> cluster_manager_state::on_barrier() {
+caf::result<v1::ReadBarrierResponse> cluster_manager_state::serve(v1::ReadBarrierRequest&) {
   if (!member) return v1::ReadBarrierResponse{};
   self->delegate(member, v1::ReadBarrierRequest{});
   return caf::delegated<v1::ReadBarrierResponse>{};
 }
 
-caf::result<v1::PeerHelloResponse, caf::strong_actor_ptr> cluster_manager_state::on_peer_hello(
-    const v1::PeerHelloRequest& request) {
+caf::result<v1::PeerHelloResponse, caf::strong_actor_ptr> cluster_manager_state::serve(v1::PeerHelloRequest& request) {
   if (!member) return refuse(*context, name, stands_alone());
   self->delegate(member, request);
   return caf::delegated<v1::PeerHelloResponse, caf::strong_actor_ptr>{};
 }
 
-caf::result<v1::OpenBackupResponse> cluster_manager_state::on_open_backup(bool with_files) {
+/// In a cluster, a read barrier comes first: the copy must hold what was acknowledged anywhere.
+caf::result<v1::OpenBackupResponse> cluster_manager_state::serve(v1::OpenBackupRequest& request) {
+  const bool with_files = request.with_files();
   auto answer = self->make_response_promise<v1::OpenBackupResponse>();
   if (!member) {
     copy_state(answer, with_files);
@@ -88,14 +89,13 @@ void cluster_manager_state::copy_state(caf::typed_response_promise<v1::OpenBacku
       [answer](caf::error& failure) mutable { answer.deliver(std::move(failure)); });
 }
 
-caf::result<v1::ReadBackupResponse> cluster_manager_state::on_read_backup(v1::ReadBackupRequest& request) {
+caf::result<v1::ReadBackupResponse> cluster_manager_state::serve(v1::ReadBackupRequest& request) {
   if (request.has_piece()) {
     // Reading a byte of the copy keeps it open.
     when_answered(
         self, self->request(copies, caf::infinite, read_copy{request.backup_id(), 0, 1}), [](const copy_bytes&) {},
         [](const caf::error&) {});
-    files->take(*self, request);
-    return caf::delegated<v1::ReadBackupResponse>{};
+    return self->delegate(files, std::move(request));
   }
   const read_copy wanted{request.backup_id(), request.offset(), request.bytes_max(), request.lists_pieces()};
   auto answer = self->make_response_promise<v1::ReadBackupResponse>();
@@ -111,12 +111,12 @@ caf::result<v1::ReadBackupResponse> cluster_manager_state::on_read_backup(v1::Re
   return answer;
 }
 
-caf::result<v1::CloseBackupResponse> cluster_manager_state::on_close_backup(const v1::CloseBackupRequest& request) {
+caf::result<v1::CloseBackupResponse> cluster_manager_state::serve(v1::CloseBackupRequest& request) {
   self->send(copies, drop_copy{request.backup_id()});
   return v1::CloseBackupResponse{};
 }
 
-caf::result<v1::CreateTokenResponse> cluster_manager_state::on_create_token(const v1::CreateTokenRequest& request) {
+caf::result<v1::CreateTokenResponse> cluster_manager_state::serve(v1::CreateTokenRequest& request) {
   auto secret = gate::make_access_token();
   if (!secret) return refuse(*context, name, secret.failure());
   auto change = change_asked_by({self, *context, request});
@@ -133,7 +133,7 @@ caf::result<v1::CreateTokenResponse> cluster_manager_state::on_create_token(cons
   return delegate_to<v1::CreateTokenResponse>(self, writer, std::move(change));
 }
 
-caf::result<v1::RevokeTokenResponse> cluster_manager_state::on_revoke_token(const v1::RevokeTokenRequest& request) {
+caf::result<v1::RevokeTokenResponse> cluster_manager_state::serve(v1::RevokeTokenRequest& request) {
   auto change = change_asked_by({self, *context, request});
   change->commands.front().mutable_revoke_token()->set_name(request.name());
   if (auto admitted = admit(*context, *change, request.ByteSizeLong(), true); !admitted)
@@ -142,51 +142,21 @@ caf::result<v1::RevokeTokenResponse> cluster_manager_state::on_revoke_token(cons
   return delegate_to<v1::RevokeTokenResponse>(self, writer, std::move(change));
 }
 
-template <class Request, class Response>
-static auto file_handler(cluster_manager_state& state) {
-  return guarded(state.self, [&state](Request& request) -> caf::result<Response> {
-    state.files->take(*state.self, request);
-    return caf::delegated<Response>{};
-  });
+caf::result<v1::ListTokensResponse> cluster_manager_state::serve(v1::ListTokensRequest&) {
+  return core::list_tokens(*context->store->read());
 }
 
 cluster_manager_service::behavior_type cluster_manager(
     cluster_manager_service::stateful_pointer<cluster_manager_state> self, service_context_ptr context,
-    ledger_actor writer, replicator_actor member, copy_server_actor copies) {
+    ledger_actor writer, replicator_actor member, copy_server_actor copies, file_service_inner files) {
   auto& state = self->state;
   state.self = self;
   state.context = std::move(context);
   state.writer = std::move(writer);
   state.member = std::move(member);
   state.copies = std::move(copies);
-  state.files = std::make_unique<file_service>(self->system(), state.context, state.writer, state.member);
-  return {
-      guarded(self, [&state](const v1::ClusterStatusRequest&) { return state.on_status(); }),
-      guarded(self, [&state](const v1::ChangeClusterRequest& request) { return state.on_change(request); }),
-      guarded(self, [&state](const v1::ReadBarrierRequest&) { return state.on_barrier(); }),
-      guarded(self,
-              [&state](const v1::OpenBackupRequest& request) { return state.on_open_backup(request.with_files()); }),
-      guarded(self, [&state](v1::ReadBackupRequest& request) { return state.on_read_backup(request); }),
-      guarded(self, [&state](const v1::CloseBackupRequest& request) { return state.on_close_backup(request); }),
-      guarded(self, [&state](const v1::CreateTokenRequest& request) { return state.on_create_token(request); }),
-      guarded(self,
-              [&state](const v1::ListTokensRequest&) -> caf::result<v1::ListTokensResponse> {
-                return core::list_tokens(*state.context->store->read());
-              }),
-      guarded(self, [&state](const v1::RevokeTokenRequest& request) { return state.on_revoke_token(request); }),
-      file_handler<v1::WantPiecesRequest, v1::WantPiecesResponse>(state),
-      file_handler<v1::PutPieceRequest, v1::PutPieceResponse>(state),
-      file_handler<v1::AddTreeRequest, v1::AddTreeResponse>(state),
-      file_handler<v1::GetTreeRequest, v1::GetTreeResponse>(state),
-      file_handler<v1::GetTaskTreeRequest, v1::GetTreeResponse>(state),
-      file_handler<v1::GetPieceRequest, v1::GetPieceResponse>(state),
-      file_handler<v1::GetTaskPieceRequest, v1::GetPieceResponse>(state),
-      file_handler<v1::CheckFilesRequest, v1::CheckFilesResponse>(state),
-      file_handler<v1::AdoptFileStoreRequest, v1::AdoptFileStoreResponse>(state),
-      file_handler<v1::ListCacheRequest, v1::ListCacheResponse>(state),
-      file_handler<v1::DropCacheRequest, v1::DropCacheResponse>(state),
-      guarded(self, [&state](const v1::PeerHelloRequest& request) { return state.on_peer_hello(request); }),
-  };
+  state.files = std::move(files);
+  return serve_operations<cluster_manager_service>(state);
 }
 
 }  // namespace hive

@@ -1,5 +1,4 @@
-#include "actors/tasks/journal_requests.hpp"
-
+// The task_manager's handlers for durable functions.
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -8,6 +7,7 @@
 #include <caf/mailbox_element.hpp>
 
 #include "actors/tasks/change_one.hpp"
+#include "actors/tasks/task_manager.hpp"
 #include "core/queries/journal_queries.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -45,28 +45,26 @@ void take_signal_outcome(const v1::Outcome& outcome, v1::SignalTaskResponse& res
 
 }  // namespace
 
-caf::result<v1::GetJournalResponse> on_get_journal(task_manager_state& state, const v1::GetJournalRequest& request) {
+caf::result<v1::GetJournalResponse> task_manager_state::serve(v1::GetJournalRequest& request) {
   if (request.wait_ms() < 0 || request.wait_ms() > journal_wait_ms_max)
-    return refuse(*state.context, state.name, core::out_of_range("wait_ms", request.wait_ms(), 0, journal_wait_ms_max));
-  if (request.wait_ms() > 0 && !state.context->is_stopping &&
-      !core::has_journal_news(*state.context->store->read(), request)) {
-    ask_again_later(state, request);
+    return refuse(*context, name, core::out_of_range("wait_ms", request.wait_ms(), 0, journal_wait_ms_max));
+  if (request.wait_ms() > 0 && !context->is_stopping && !core::has_journal_news(*context->store->read(), request)) {
+    ask_again_later(*this, request);
     return caf::delegated<v1::GetJournalResponse>{};
   }
-  return state.reads.answer(state, request, [&node = *state.context](const auto& tables, const auto& asked) {
+  return reads.answer(*this, request, [&node = *context](const auto& tables, const auto& asked) {
     return core::get_journal(tables, asked, log_now_unix_ms(node));
   });
 }
 
-caf::result<v1::SignalTaskResponse> on_signal_task(task_manager_state& state, v1::SignalTaskRequest& request) {
+caf::result<v1::SignalTaskResponse> task_manager_state::serve(v1::SignalTaskRequest& request) {
   return change_one<v1::SignalTaskResponse>(
-      state, request, false, [&](v1::Command& command) { copy_request(request, *command.mutable_signal_task()); },
+      *this, request, false, [&](v1::Command& command) { copy_request(request, *command.mutable_signal_task()); },
       &take_signal_outcome);
 }
 
-caf::result<v1::SignalTaskResponse> on_signal_by_key(task_manager_state& state, v1::SignalByKeyRequest& request) {
-  if (request.unique_key().empty())
-    return refuse(*state.context, state.name, core::invalid("unique_key", "must not be empty"));
+caf::result<v1::SignalTaskResponse> task_manager_state::serve(v1::SignalByKeyRequest& request) {
+  if (request.unique_key().empty()) return refuse(*context, name, core::invalid("unique_key", "must not be empty"));
   v1::SignalTaskRequest signal;
   signal.set_unique_key(request.unique_key());
   signal.set_name(request.name());
@@ -74,21 +72,21 @@ caf::result<v1::SignalTaskResponse> on_signal_by_key(task_manager_state& state, 
   signal.set_idempotency_key(request.idempotency_key());
   *signal.mutable_on_behalf_of() = request.on_behalf_of();
   *signal.mutable_call_identity() = request.call_identity();
-  return on_signal_task(state, signal);
+  return serve(signal);
 }
 
-caf::result<v1::ApproveTaskResponse> on_approve_task(task_manager_state& state, v1::ApproveTaskRequest& request) {
+caf::result<v1::ApproveTaskResponse> task_manager_state::serve(v1::ApproveTaskRequest& request) {
   return change_one<v1::ApproveTaskResponse>(
-      state, request, true, [&](v1::Command& command) { copy_request(request, *command.mutable_approve_task()); },
+      *this, request, true, [&](v1::Command& command) { copy_request(request, *command.mutable_approve_task()); },
       [](const v1::Outcome& outcome, v1::ApproveTaskResponse& response) {
         *response.mutable_key() = outcome.journal().entry().key();
         response.set_state(outcome.state());
       });
 }
 
-caf::result<v1::RerunTaskResponse> on_rerun_task(task_manager_state& state, v1::RerunTaskRequest& request) {
+caf::result<v1::RerunTaskResponse> task_manager_state::serve(v1::RerunTaskRequest& request) {
   return change_one<v1::RerunTaskResponse>(
-      state, request, false, [&](v1::Command& command) { copy_request(request, *command.mutable_rerun_task()); },
+      *this, request, false, [&](v1::Command& command) { copy_request(request, *command.mutable_rerun_task()); },
       [](v1::Outcome& outcome, v1::RerunTaskResponse& response) {
         response.set_task_id(outcome.id());
         response.mutable_kept()->Swap(outcome.mutable_copied());

@@ -5,6 +5,7 @@
 #include "actors/tasks/change_one.hpp"
 #include "actors/tasks/task_manager.hpp"
 #include "base/label_search.hpp"
+#include "core/queries/queries.hpp"
 #include "core/records/limit_table.hpp"
 
 namespace hive {
@@ -43,7 +44,7 @@ constexpr auto take_queue = [](v1::Outcome& outcome, auto& response) {
 
 }  // namespace
 
-caf::result<v1::SetLimitResponse> task_manager_state::on_set_limit(v1::SetLimitRequest& request) {
+caf::result<v1::SetLimitResponse> task_manager_state::serve(v1::SetLimitRequest& request) {
   auto& keys = *request.mutable_limit()->mutable_keys();
   std::sort(keys.pointer_begin(), keys.pointer_end(),
             [](const v1::KeyLimit* left, const v1::KeyLimit* right) { return left->key() < right->key(); });
@@ -52,13 +53,13 @@ caf::result<v1::SetLimitResponse> task_manager_state::on_set_limit(v1::SetLimitR
       [&](v1::Command& command) { *command.mutable_set_limit()->mutable_limit() = request.limit(); }, take_limit);
 }
 
-caf::result<v1::DeleteLimitResponse> task_manager_state::on_delete_limit(const v1::DeleteLimitRequest& request) {
+caf::result<v1::DeleteLimitResponse> task_manager_state::serve(v1::DeleteLimitRequest& request) {
   return change_one<v1::DeleteLimitResponse>(
       *this, request, true, [&](v1::Command& command) { command.mutable_delete_limit()->set_name(request.name()); },
       take_limit);
 }
 
-caf::result<v1::HoldLimitResponse> task_manager_state::on_hold_limit(const v1::HoldLimitRequest& request) {
+caf::result<v1::HoldLimitResponse> task_manager_state::serve(v1::HoldLimitRequest& request) {
   return change_one<v1::HoldLimitResponse>(
       *this, request, true,
       [&](v1::Command& command) {
@@ -73,40 +74,39 @@ caf::result<v1::HoldLimitResponse> task_manager_state::on_hold_limit(const v1::H
       });
 }
 
-caf::result<v1::SetQueueResponse> task_manager_state::on_set_queue(const v1::SetQueueRequest& request) {
+caf::result<v1::SetQueueResponse> task_manager_state::serve(v1::SetQueueRequest& request) {
   return change_one<v1::SetQueueResponse>(
       *this, request, false,
       [&](v1::Command& command) { *command.mutable_set_queue()->mutable_queue() = request.queue(); }, take_queue);
 }
 
-caf::result<v1::PauseQueueResponse> task_manager_state::on_pause_queue(const v1::PauseQueueRequest& request) {
+caf::result<v1::PauseQueueResponse> task_manager_state::serve(v1::PauseQueueRequest& request) {
   return change_one<v1::PauseQueueResponse>(
       *this, request, true, [&](v1::Command& command) { fill_pause(command, request, true); }, take_queue);
 }
 
-caf::result<v1::ResumeQueueResponse> task_manager_state::on_resume_queue(const v1::ResumeQueueRequest& request) {
+caf::result<v1::ResumeQueueResponse> task_manager_state::serve(v1::ResumeQueueRequest& request) {
   return change_one<v1::ResumeQueueResponse>(
       *this, request, true, [&](v1::Command& command) { fill_pause(command, request, false); }, take_queue);
 }
 
-caf::result<v1::DeleteQueueResponse> task_manager_state::on_delete_queue(const v1::DeleteQueueRequest& request) {
+caf::result<v1::DeleteQueueResponse> task_manager_state::serve(v1::DeleteQueueRequest& request) {
   return change_one<v1::DeleteQueueResponse>(
       *this, request, true, [&](v1::Command& command) { command.mutable_delete_queue()->set_name(request.name()); },
       take_queue);
 }
 
-caf::result<v1::CreateHoldResponse> task_manager_state::on_create_hold(const v1::CreateHoldRequest& request) {
+caf::result<v1::CreateHoldResponse> task_manager_state::serve(v1::CreateHoldRequest& request) {
   if (request.name() == core::restore_hold)
     return refuse(*context, name, {errc::invalid_argument, "only hivectl restore --paused creates this hold", "name"});
   return hold_tasks<v1::CreateHoldResponse>(*this, request, true);
 }
 
-caf::result<v1::ReleaseHoldResponse> task_manager_state::on_release_hold(const v1::ReleaseHoldRequest& request) {
+caf::result<v1::ReleaseHoldResponse> task_manager_state::serve(v1::ReleaseHoldRequest& request) {
   return hold_tasks<v1::ReleaseHoldResponse>(*this, request, false);
 }
 
-caf::result<v1::StartBulkChangeResponse> task_manager_state::on_start_bulk_change(
-    const v1::StartBulkChangeRequest& request) {
+caf::result<v1::StartBulkChangeResponse> task_manager_state::serve(v1::StartBulkChangeRequest& request) {
   if (!request.change().filter().label_contains().empty()) return make_error(label_search_in_bulk_change());
   return change_one<v1::StartBulkChangeResponse>(
       *this, request, true,
@@ -114,11 +114,34 @@ caf::result<v1::StartBulkChangeResponse> task_manager_state::on_start_bulk_chang
       take_change);
 }
 
-caf::result<v1::StopBulkChangeResponse> task_manager_state::on_stop_bulk_change(
-    const v1::StopBulkChangeRequest& request) {
+caf::result<v1::StopBulkChangeResponse> task_manager_state::serve(v1::StopBulkChangeRequest& request) {
   return change_one<v1::StopBulkChangeResponse>(
       *this, request, true, [&](v1::Command& command) { command.mutable_stop_bulk_change()->set_id(request.id()); },
       take_change);
+}
+
+caf::result<v1::ListLimitsResponse> task_manager_state::serve(v1::ListLimitsRequest& request) {
+  return searches.answer(*this, request, core::list_limits);
+}
+
+caf::result<v1::GetLimitResponse> task_manager_state::serve(v1::GetLimitRequest& request) {
+  return searches.answer(*this, request, core::get_limit);
+}
+
+caf::result<v1::ListQueuesResponse> task_manager_state::serve(v1::ListQueuesRequest& request) {
+  return searches.answer(*this, request, core::list_queues);
+}
+
+caf::result<v1::ListHoldsResponse> task_manager_state::serve(v1::ListHoldsRequest& request) {
+  return searches.answer(*this, request, core::list_holds);
+}
+
+caf::result<v1::GetBulkChangeResponse> task_manager_state::serve(v1::GetBulkChangeRequest& request) {
+  return reads.answer(*this, request, core::get_bulk_change);
+}
+
+caf::result<v1::ListBulkChangesResponse> task_manager_state::serve(v1::ListBulkChangesRequest& request) {
+  return searches.answer(*this, request, core::list_bulk_changes);
 }
 
 }  // namespace hive

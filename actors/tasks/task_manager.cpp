@@ -4,7 +4,6 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/tasks/change_one.hpp"
-#include "actors/tasks/journal_requests.hpp"
 #include "core/explain/hung_attempts.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/queries/demand.hpp"
@@ -93,23 +92,9 @@ caf::result<Response> change_by_id(task_manager_state& state, const Request& req
   return batch.submit<Response>(state.self, *state.context, state.writer, request.ByteSizeLong(), is_ending_work);
 }
 
-caf::result<v1::CloseCallResponse> close_call(task_manager_state& state, const v1::CloseCallRequest& request) {
-  return change_one<v1::CloseCallResponse>(
-      state, request, true,
-      [&](v1::Command& command) {
-        v1::RememberCall& remember = *command.mutable_remember_call();
-        remember.set_id(request.call().id());
-        remember.mutable_record()->set_request_hash(request.call().request_hash());
-        *remember.mutable_record()->mutable_refusal() = request.refusal();
-      },
-      [](const v1::Outcome& outcome, v1::CloseCallResponse& response) {
-        response.set_had_effect(outcome.count() != 0);
-      });
-}
-
 }  // namespace
 
-caf::result<v1::CreateTasksResponse> task_manager_state::on_create(v1::CreateTasksRequest& request) {
+caf::result<v1::CreateTasksResponse> task_manager_state::serve(v1::CreateTasksRequest& request) {
   if (auto fits = check_batch_size(request.specs_size(), "specs"); !fits) {
     return refuse(*context, name, fits.failure());
   }
@@ -132,7 +117,7 @@ caf::result<v1::CreateTasksResponse> task_manager_state::on_create(v1::CreateTas
   return batch.submit<v1::CreateTasksResponse>(self, *context, writer, bytes);
 }
 
-caf::result<v1::UpdateTaskStatusesResponse> task_manager_state::on_update(v1::UpdateTaskStatusesRequest& request) {
+caf::result<v1::UpdateTaskStatusesResponse> task_manager_state::serve(v1::UpdateTaskStatusesRequest& request) {
   if (auto fits = check_batch_size(request.updates_size(), "updates"); !fits) {
     return refuse(*context, name, fits.failure());
   }
@@ -170,7 +155,7 @@ caf::result<v1::UpdateTaskStatusesResponse> task_manager_state::on_update(v1::Up
   return batch.submit<v1::UpdateTaskStatusesResponse>(self, *context, writer, bytes, true);
 }
 
-caf::result<v1::CancelTasksResponse> task_manager_state::on_cancel(const v1::CancelTasksRequest& request) {
+caf::result<v1::CancelTasksResponse> task_manager_state::serve(v1::CancelTasksRequest& request) {
   if (request.grace_ms() < 0) {
     return refuse(*context, name, {errc::invalid_argument, "grace_ms must not be negative", "grace_ms"});
   }
@@ -182,13 +167,13 @@ caf::result<v1::CancelTasksResponse> task_manager_state::on_cancel(const v1::Can
   });
 }
 
-caf::result<v1::RetryTasksResponse> task_manager_state::on_retry(const v1::RetryTasksRequest& request) {
+caf::result<v1::RetryTasksResponse> task_manager_state::serve(v1::RetryTasksRequest& request) {
   return change_by_id<v1::RetryTasksResponse>(*this, request, false, [](v1::Command& command, std::uint64_t id) {
     command.mutable_retry_task()->set_task_id(id);
   });
 }
 
-caf::result<v1::MoveTasksResponse> task_manager_state::on_move(const v1::MoveTasksRequest& request) {
+caf::result<v1::MoveTasksResponse> task_manager_state::serve(v1::MoveTasksRequest& request) {
   return change_by_id<v1::MoveTasksResponse>(*this, request, false, [&](v1::Command& command, std::uint64_t id) {
     v1::MoveTask& move = *command.mutable_move_task();
     move.set_task_id(id);
@@ -198,13 +183,13 @@ caf::result<v1::MoveTasksResponse> task_manager_state::on_move(const v1::MoveTas
   });
 }
 
-caf::result<v1::PurgeTasksResponse> task_manager_state::on_purge(const v1::PurgeTasksRequest& request) {
+caf::result<v1::PurgeTasksResponse> task_manager_state::serve(v1::PurgeTasksRequest& request) {
   return change_by_id<v1::PurgeTasksResponse>(*this, request, true, [](v1::Command& command, std::uint64_t id) {
     command.mutable_purge_task()->set_task_id(id);
   });
 }
 
-caf::result<v1::GetTasksResponse> task_manager_state::on_get(const v1::GetTasksRequest& request) {
+caf::result<v1::GetTasksResponse> task_manager_state::serve(v1::GetTasksRequest& request) {
   if (auto fits = check_batch_size(request.task_ids_size(), "task_ids"); !fits) {
     return refuse(*context, name, fits.failure());
   }
@@ -213,7 +198,7 @@ caf::result<v1::GetTasksResponse> task_manager_state::on_get(const v1::GetTasksR
   });
 }
 
-caf::result<v1::ListTasksResponse> task_manager_state::on_list(const v1::ListTasksRequest& request) {
+caf::result<v1::ListTasksResponse> task_manager_state::serve(v1::ListTasksRequest& request) {
   const std::int64_t now_unix_ms = log_now_unix_ms(*context);
   read_pool& pool = is_search(request, now_unix_ms) ? searches : reads;
   return pool.answer(*this, request, [now_unix_ms](const auto& tables, const auto& asked) {
@@ -221,13 +206,13 @@ caf::result<v1::ListTasksResponse> task_manager_state::on_list(const v1::ListTas
   });
 }
 
-caf::result<v1::GetDemandResponse> task_manager_state::on_demand(const v1::GetDemandRequest& request) {
+caf::result<v1::GetDemandResponse> task_manager_state::serve(v1::GetDemandRequest& request) {
   return reads.answer(*this, request, [&node = *context](const auto& tables, const auto& asked) {
     return core::get_demand(tables, asked, node.now_unix_ms());
   });
 }
 
-caf::result<v1::ExplainTaskResponse> task_manager_state::on_explain(const v1::ExplainTaskRequest& request) {
+caf::result<v1::ExplainTaskResponse> task_manager_state::serve(v1::ExplainTaskRequest& request) {
   const auto liveness = [sessions = context->sessions](worker_id worker) -> core::worker_liveness {
     const auto session = sessions->find(worker);
     if (!session) return {};
@@ -248,50 +233,35 @@ caf::result<v1::ExplainTaskResponse> task_manager_state::on_explain(const v1::Ex
   });
 }
 
+caf::result<v1::GetTaskLogsResponse> task_manager_state::serve(v1::GetTaskLogsRequest& request) {
+  return reads.answer(*this, request, core::get_task_logs);
+}
+
+caf::result<v1::GetStepInputsResponse> task_manager_state::serve(v1::GetStepInputsRequest& request) {
+  return reads.answer(*this, request, core::get_step_inputs);
+}
+
+caf::result<v1::CloseCallResponse> task_manager_state::serve(v1::CloseCallRequest& request) {
+  return change_one<v1::CloseCallResponse>(
+      *this, request, true,
+      [&](v1::Command& command) {
+        v1::RememberCall& remember = *command.mutable_remember_call();
+        remember.set_id(request.call().id());
+        remember.mutable_record()->set_request_hash(request.call().request_hash());
+        *remember.mutable_record()->mutable_refusal() = request.refusal();
+      },
+      [](const v1::Outcome& outcome, v1::CloseCallResponse& response) {
+        response.set_had_effect(outcome.count() != 0);
+      });
+}
+
 task_manager_actor::behavior_type task_manager(task_manager_actor::stateful_pointer<task_manager_state> self,
                                                service_context_ptr context, ledger_actor writer) {
   auto& state = self->state;
   state.self = self;
   state.context = std::move(context);
   state.writer = std::move(writer);
-  return {
-      guarded(self, [&state](v1::CreateTasksRequest& request) { return state.on_create(request); }),
-      guarded(self, [&state](const v1::GetTasksRequest& request) { return state.on_get(request); }),
-      guarded(self, [&state](const v1::ListTasksRequest& request) { return state.on_list(request); }),
-      guarded(self, [&state](v1::UpdateTaskStatusesRequest& request) { return state.on_update(request); }),
-      guarded(self, [&state](const v1::CancelTasksRequest& request) { return state.on_cancel(request); }),
-      guarded(self, [&state](const v1::RetryTasksRequest& request) { return state.on_retry(request); }),
-      guarded(self, [&state](const v1::MoveTasksRequest& request) { return state.on_move(request); }),
-      guarded(self, [&state](const v1::PurgeTasksRequest& request) { return state.on_purge(request); }),
-      state.reads.handler(state, core::get_task_logs),
-      state.reads.handler(state, core::get_step_inputs),
-      guarded(self, [&state](const v1::GetDemandRequest& request) { return state.on_demand(request); }),
-      guarded(self, [&state](const v1::ExplainTaskRequest& request) { return state.on_explain(request); }),
-      guarded(self, [&state](const v1::GetJournalRequest& request) { return on_get_journal(state, request); }),
-      guarded(self, [&state](v1::SignalTaskRequest& request) { return on_signal_task(state, request); }),
-      guarded(self, [&state](v1::SignalByKeyRequest& request) { return on_signal_by_key(state, request); }),
-      guarded(self, [&state](v1::ApproveTaskRequest& request) { return on_approve_task(state, request); }),
-      guarded(self, [&state](v1::RerunTaskRequest& request) { return on_rerun_task(state, request); }),
-      guarded(self, [&state](v1::SetLimitRequest& request) { return state.on_set_limit(request); }),
-      guarded(self, [&state](const v1::DeleteLimitRequest& request) { return state.on_delete_limit(request); }),
-      guarded(self, [&state](const v1::HoldLimitRequest& request) { return state.on_hold_limit(request); }),
-      state.searches.handler(state, core::list_limits),
-      state.searches.handler(state, core::get_limit),
-      guarded(self, [&state](const v1::SetQueueRequest& request) { return state.on_set_queue(request); }),
-      guarded(self, [&state](const v1::PauseQueueRequest& request) { return state.on_pause_queue(request); }),
-      guarded(self, [&state](const v1::ResumeQueueRequest& request) { return state.on_resume_queue(request); }),
-      guarded(self, [&state](const v1::DeleteQueueRequest& request) { return state.on_delete_queue(request); }),
-      state.searches.handler(state, core::list_queues),
-      guarded(self, [&state](const v1::CreateHoldRequest& request) { return state.on_create_hold(request); }),
-      guarded(self, [&state](const v1::ReleaseHoldRequest& request) { return state.on_release_hold(request); }),
-      state.searches.handler(state, core::list_holds),
-      guarded(self,
-              [&state](const v1::StartBulkChangeRequest& request) { return state.on_start_bulk_change(request); }),
-      guarded(self, [&state](const v1::StopBulkChangeRequest& request) { return state.on_stop_bulk_change(request); }),
-      state.reads.handler(state, core::get_bulk_change),
-      state.searches.handler(state, core::list_bulk_changes),
-      guarded(self, [&state](const v1::CloseCallRequest& request) { return close_call(state, request); }),
-  };
+  return serve_operations<task_manager_actor>(state);
 }
 
 }  // namespace hive

@@ -22,29 +22,7 @@ struct task_manager_state {
            is_brief_request(content.get_as<v1::CreateTasksRequest>(0));
   }
 
-  caf::result<v1::CreateTasksResponse> on_create(v1::CreateTasksRequest& request);
-  caf::result<v1::UpdateTaskStatusesResponse> on_update(v1::UpdateTaskStatusesRequest& request);
-  caf::result<v1::CancelTasksResponse> on_cancel(const v1::CancelTasksRequest& request);
-  caf::result<v1::RetryTasksResponse> on_retry(const v1::RetryTasksRequest& request);
-  caf::result<v1::MoveTasksResponse> on_move(const v1::MoveTasksRequest& request);
-  caf::result<v1::PurgeTasksResponse> on_purge(const v1::PurgeTasksRequest& request);
-  caf::result<v1::GetTasksResponse> on_get(const v1::GetTasksRequest& request);
-  caf::result<v1::ListTasksResponse> on_list(const v1::ListTasksRequest& request);
-  caf::result<v1::GetDemandResponse> on_demand(const v1::GetDemandRequest& request);
-  caf::result<v1::ExplainTaskResponse> on_explain(const v1::ExplainTaskRequest& request);
-
-  // actors/tasks/limit_requests.cpp
-  caf::result<v1::SetLimitResponse> on_set_limit(v1::SetLimitRequest& request);
-  caf::result<v1::DeleteLimitResponse> on_delete_limit(const v1::DeleteLimitRequest& request);
-  caf::result<v1::HoldLimitResponse> on_hold_limit(const v1::HoldLimitRequest& request);
-  caf::result<v1::SetQueueResponse> on_set_queue(const v1::SetQueueRequest& request);
-  caf::result<v1::PauseQueueResponse> on_pause_queue(const v1::PauseQueueRequest& request);
-  caf::result<v1::ResumeQueueResponse> on_resume_queue(const v1::ResumeQueueRequest& request);
-  caf::result<v1::DeleteQueueResponse> on_delete_queue(const v1::DeleteQueueRequest& request);
-  caf::result<v1::CreateHoldResponse> on_create_hold(const v1::CreateHoldRequest& request);
-  caf::result<v1::ReleaseHoldResponse> on_release_hold(const v1::ReleaseHoldRequest& request);
-  caf::result<v1::StartBulkChangeResponse> on_start_bulk_change(const v1::StartBulkChangeRequest& request);
-  caf::result<v1::StopBulkChangeResponse> on_stop_bulk_change(const v1::StopBulkChangeRequest& request);
+  HIVE_TASK_MANAGER_HANDLERS(caf::result)
 
   pointer self = nullptr;
   service_context_ptr context;

@@ -17,7 +17,7 @@ error session_over(const session_table& sessions, std::uint64_t worker, std::uin
 
 }  // namespace
 
-caf::result<v1::ReportTasksResponse> dispatcher_state::on_report(v1::ReportTasksRequest& request) {
+caf::result<v1::ReportTasksResponse> dispatcher_state::serve(v1::ReportTasksRequest& request) {
   if (auto fits = check_batch_size(request.reports_size(), "reports"); !fits) {
     return refuse(*context, name, fits.failure());
   }
@@ -58,9 +58,7 @@ dispatcher_actor::behavior_type dispatcher(dispatcher_actor::stateful_pointer<di
   state.self = self;
   state.context = std::move(context);
   state.writer = std::move(writer);
-  return {
-      guarded(self, [&state](v1::ReportTasksRequest& request) { return state.on_report(request); }),
-  };
+  return serve_operations<dispatcher_actor>(state);
 }
 
 }  // namespace hive

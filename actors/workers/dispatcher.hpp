@@ -21,7 +21,7 @@ struct dispatcher_state {
            is_brief_request(content.get_as<v1::ReportTasksRequest>(0));
   }
 
-  caf::result<v1::ReportTasksResponse> on_report(v1::ReportTasksRequest& request);
+  HIVE_DISPATCHER_HANDLERS(caf::result)
 
   pointer self = nullptr;
   service_context_ptr context;

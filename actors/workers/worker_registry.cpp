@@ -43,7 +43,7 @@ std::set<lease> leases_of(const core::table_reader& tables, worker_id worker) {
 
 }  // namespace
 
-caf::result<v1::RegisterWorkerResponse> worker_registry_state::on_register(v1::RegisterWorkerRequest& request) {
+caf::result<v1::RegisterWorkerResponse> worker_registry_state::serve(v1::RegisterWorkerRequest& request) {
   if (auto checked = prepare_registration(*context, request); !checked)
     return refuse(*context, name, checked.failure());
   auto work = change_asked_by({self, *context, request});
@@ -144,7 +144,7 @@ caf::error worker_registry_state::session_over(std::uint64_t worker, std::uint64
   return refuse(*context, name, failure);
 }
 
-caf::result<v1::HeartbeatResponse> worker_registry_state::on_heartbeat(const v1::HeartbeatRequest& request) {
+caf::result<v1::HeartbeatResponse> worker_registry_state::serve(v1::HeartbeatRequest& request) {
   const auto found = workers.find({request.worker_id()});
   if (found == workers.end()) {
     auto stored = core::get_worker(*context->store->read(), {request.worker_id()});
@@ -235,7 +235,7 @@ void worker_registry_state::reclaim(worker_id worker, session_number session,
       });
 }
 
-caf::result<v1::DrainWorkerResponse> worker_registry_state::on_drain(const v1::DrainWorkerRequest& request) {
+caf::result<v1::DrainWorkerResponse> worker_registry_state::serve(v1::DrainWorkerRequest& request) {
   auto work = change_asked_by({self, *context, request});
   work->commands.front().set_expected_revision(request.expected_revision());
   auto& command = *work->commands.front().mutable_drain_worker();
@@ -271,8 +271,7 @@ caf::result<v1::DrainWorkerResponse> worker_registry_state::on_drain(const v1::D
   return promise;
 }
 
-caf::result<v1::DeregisterWorkerResponse> worker_registry_state::on_deregister(
-    const v1::DeregisterWorkerRequest& request) {
+caf::result<v1::DeregisterWorkerResponse> worker_registry_state::serve(v1::DeregisterWorkerRequest& request) {
   auto work = change_asked_by({self, *context, request});
   work->commands.front().set_expected_revision(request.expected_revision());
   auto& command = *work->commands.front().mutable_end_worker();
@@ -338,7 +337,7 @@ void worker_registry_state::overlay(v1::Worker& worker) const {
   }
 }
 
-caf::result<v1::ListWorkersResponse> worker_registry_state::on_list(const v1::ListWorkersRequest& request) {
+caf::result<v1::ListWorkersResponse> worker_registry_state::serve(v1::ListWorkersRequest& request) {
   const auto snapshot = context->store->read();
   auto response = core::list_workers(*snapshot, request);
   if (!response) return make_error(response.failure());
@@ -346,7 +345,7 @@ caf::result<v1::ListWorkersResponse> worker_registry_state::on_list(const v1::Li
   return std::move(*response);
 }
 
-caf::result<v1::GetWorkerResponse> worker_registry_state::on_get(const v1::GetWorkerRequest& request) {
+caf::result<v1::GetWorkerResponse> worker_registry_state::serve(v1::GetWorkerRequest& request) {
   const auto snapshot = context->store->read();
   auto worker = request.worker_id() != 0 ? core::get_worker(*snapshot, {request.worker_id()})
                                          : core::get_worker_by_name(*snapshot, request.name());
@@ -379,17 +378,10 @@ worker_registry_service::behavior_type worker_registry(
   if (!state.context->cluster) state.restore();
   self->set_down_handler(guarded(self, [&state](caf::scheduled_actor*, caf::down_msg& down) { state.on_down(down); }));
   self->delayed_send(self, state.tick_interval(), caf::tick_atom::value);
-  return {
-      guarded(self, [&state](v1::RegisterWorkerRequest& request) { return state.on_register(request); }),
-      guarded(self, [&state](const v1::HeartbeatRequest& request) { return state.on_heartbeat(request); }),
-      guarded(self, [&state](const v1::DrainWorkerRequest& request) { return state.on_drain(request); }),
-      guarded(self, [&state](const v1::DeregisterWorkerRequest& request) { return state.on_deregister(request); }),
-      guarded(self, [&state](const v1::ListWorkersRequest& request) { return state.on_list(request); }),
-      guarded(self, [&state](const v1::GetWorkerRequest& request) { return state.on_get(request); }),
-      guarded(self, [&state](const session_opened_ptr& opened) { state.on_opened(*opened); }),
+  return serve_operations<worker_registry_actor>(
+      state, guarded(self, [&state](const session_opened_ptr& opened) { state.on_opened(*opened); }),
       guarded(self, [&state](leadership_changed changed) { state.on_leadership(changed); }),
-      guarded(self, [&state](caf::tick_atom) { state.on_tick(); }),
-  };
+      guarded(self, [&state](caf::tick_atom) { state.on_tick(); }));
 }
 
 }  // namespace hive

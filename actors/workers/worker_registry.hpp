@@ -46,12 +46,7 @@ struct worker_registry_state {
   static inline const char* const name = "worker_registry";
   using pointer = worker_registry_service::stateful_pointer<worker_registry_state>;
 
-  caf::result<v1::RegisterWorkerResponse> on_register(v1::RegisterWorkerRequest& request);
-  caf::result<v1::HeartbeatResponse> on_heartbeat(const v1::HeartbeatRequest& request);
-  caf::result<v1::DrainWorkerResponse> on_drain(const v1::DrainWorkerRequest& request);
-  caf::result<v1::DeregisterWorkerResponse> on_deregister(const v1::DeregisterWorkerRequest& request);
-  caf::result<v1::ListWorkersResponse> on_list(const v1::ListWorkersRequest& request);
-  caf::result<v1::GetWorkerResponse> on_get(const v1::GetWorkerRequest& request);
+  HIVE_WORKER_REGISTRY_HANDLERS(caf::result)
   void on_opened(const session_opened& opened);
   void on_down(const caf::down_msg& down);
   /// Declares silent workers lost. Time in which this node did not listen does not count as silence.

@@ -67,22 +67,23 @@ result<v1::Task> to_task(result<v1::GetTaskItem> reply) {
 }
 
 /// A change of one task by a request that holds a list of them.
-template <class Response, class Request>
+template <class Request>
 std::future<result<task_change>> change_task(channel& owner, task_id id, std::string expected_revision,
-                                             repeat may_repeat, Request request = {}) {
+                                             Request request) {
+  using response = response_to<Request>;
   request.add_task_ids(id.value);
   request.set_expected_revision(std::move(expected_revision));
-  const auto pick = [](const Response& reply) -> result<task_change> {
+  const auto pick = [](const response& reply) -> result<task_change> {
     if (reply.items_size() != 1) return error{errc::internal, "the node's response has no item", {}};
     const auto& item = reply.items(0);
     if (!is_ok(item.status())) return to_error(item.status());
     return to_change(item);
   };
   answer<task_change> made;
-  owner.start<Response>(front::task_manager, std::move(request), may_repeat,
-                        [promise = made.promise, pick](const result<Response>& reply) {
-                          promise->set_value(reply ? pick(*reply) : result<task_change>{reply.failure()});
-                        });
+  owner.start(std::move(request), repeat_of(*Request::descriptor()),
+              [promise = made.promise, pick](const result<response>& reply) {
+                promise->set_value(reply ? pick(*reply) : result<task_change>{reply.failure()});
+              });
   return std::move(made.future);
 }
 
@@ -171,7 +172,7 @@ async_client::future<task_change> async_client::update_task_status(v1::TaskStatu
 }
 
 async_client::future<v1::ListTasksResponse> async_client::list_tasks(v1::ListTasksRequest request) {
-  return ask<v1::ListTasksResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::ListTasksResponse> async_client::get_tasks_by_status(v1::TaskState state,
@@ -203,8 +204,7 @@ async_client::future<task_change> async_client::cancel_task(task_id id, std::str
     v1::CancelTasksRequest request;
     request.set_message(std::move(message));
     request.set_grace_ms(grace.count());
-    return change_task<v1::CancelTasksResponse>(*channel_, id, std::move(expected_revision), repeat::always,
-                                                std::move(request));
+    return change_task(*channel_, id, std::move(expected_revision), std::move(request));
   }
   return std::move(made.future);
 }
@@ -215,13 +215,11 @@ async_client::future<task_change> async_client::cancel_task_now(task_id id, std:
   v1::CancelTasksRequest request;
   request.set_message(std::move(message));
   request.set_is_immediate(true);
-  return change_task<v1::CancelTasksResponse>(*channel_, id, std::move(expected_revision), repeat::always,
-                                              std::move(request));
+  return change_task(*channel_, id, std::move(expected_revision), std::move(request));
 }
 
 async_client::future<task_change> async_client::retry_task(task_id id, std::string expected_revision) {
-  return change_task<v1::RetryTasksResponse, v1::RetryTasksRequest>(*channel_, id, std::move(expected_revision),
-                                                                    repeat::never);
+  return change_task(*channel_, id, std::move(expected_revision), v1::RetryTasksRequest{});
 }
 
 async_client::future<task_change> async_client::move_task(task_id id, task_place to, std::string expected_revision) {
@@ -229,13 +227,11 @@ async_client::future<task_change> async_client::move_task(task_id id, task_place
   request.set_queue(std::move(to.queue));
   if (to.priority) request.set_priority(*to.priority);
   if (to.delay) request.set_delay_ms(to.delay->count());
-  return change_task<v1::MoveTasksResponse>(*channel_, id, std::move(expected_revision), repeat::always,
-                                            std::move(request));
+  return change_task(*channel_, id, std::move(expected_revision), std::move(request));
 }
 
 async_client::future<task_change> async_client::purge_task(task_id id, std::string expected_revision) {
-  return change_task<v1::PurgeTasksResponse, v1::PurgeTasksRequest>(*channel_, id, std::move(expected_revision),
-                                                                    repeat::always);
+  return change_task(*channel_, id, std::move(expected_revision), v1::PurgeTasksRequest{});
 }
 
 async_client::future<v1::GetTaskLogsResponse> async_client::get_task_logs(task_id id, std::uint64_t offset,
@@ -244,17 +240,17 @@ async_client::future<v1::GetTaskLogsResponse> async_client::get_task_logs(task_i
   request.set_task_id(id.value);
   request.set_offset(offset);
   request.set_limit_bytes(limit_bytes);
-  return ask<v1::GetTaskLogsResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::GetDemandResponse> async_client::get_demand(v1::GetDemandRequest request) {
-  return ask<v1::GetDemandResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::ExplainTaskResponse> async_client::explain_task(task_id id) {
   v1::ExplainTaskRequest request;
   request.set_task_id(id.value);
-  return ask<v1::ExplainTaskResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::Task> async_client::wait_task(task_id id, milliseconds timeout) {
@@ -268,7 +264,7 @@ async_client::future<v1::RegisterWorkerResponse> async_client::register_worker(v
   v1::RegisterWorkerRequest request;
   if (spec.incarnation() == 0) spec.set_incarnation(channel_->connection().shared().incarnation());
   *request.mutable_spec() = std::move(spec);
-  return ask<v1::RegisterWorkerResponse>(*channel_, front::worker_registry, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::HeartbeatResponse> async_client::update_worker_heartbeat(worker_id id) {
@@ -278,7 +274,7 @@ async_client::future<v1::HeartbeatResponse> async_client::update_worker_heartbea
 }
 
 async_client::future<v1::HeartbeatResponse> async_client::heartbeat(v1::HeartbeatRequest request) {
-  return ask<v1::HeartbeatResponse>(*channel_, front::worker_registry, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::WorkerState> async_client::heartbeat(std::string worker_name, v1::WorkerState wanted) {
@@ -295,21 +291,20 @@ async_client::future<v1::WorkerState> async_client::heartbeat(std::string worker
   const auto beat = [owner = channel_, wanted, finish](const v1::Worker& found) {
     v1::HeartbeatRequest alive;
     alive.set_worker_id(found.id());
-    owner->start<v1::HeartbeatResponse>(
-        front::worker_registry, std::move(alive), repeat::always,
-        [owner, wanted, finish, id = found.id()](const result<v1::HeartbeatResponse>& reply) {
-          if (!reply || reply->state() == wanted) return finish(reply);
-          v1::DrainWorkerRequest change;
-          change.set_worker_id(id);
-          change.set_undrain(wanted == v1::WORKER_STATE_ACTIVE);
-          owner->start<v1::DrainWorkerResponse>(front::worker_registry, std::move(change), repeat::always, finish);
-        });
+    owner->start(std::move(alive), repeat::always,
+                 [owner, wanted, finish, id = found.id()](const result<v1::HeartbeatResponse>& reply) {
+                   if (!reply || reply->state() == wanted) return finish(reply);
+                   v1::DrainWorkerRequest change;
+                   change.set_worker_id(id);
+                   change.set_undrain(wanted == v1::WORKER_STATE_ACTIVE);
+                   owner->start(std::move(change), repeat::always, finish);
+                 });
   };
-  channel_->start<v1::GetWorkerResponse>(front::worker_registry, std::move(request), repeat::always,
-                                         [promise = made.promise, beat](const result<v1::GetWorkerResponse>& found) {
-                                           if (!found) return promise->set_value(found.failure());
-                                           beat(found->worker());
-                                         });
+  channel_->start(std::move(request), repeat::always,
+                  [promise = made.promise, beat](const result<v1::GetWorkerResponse>& found) {
+                    if (!found) return promise->set_value(found.failure());
+                    beat(found->worker());
+                  });
   return std::move(made.future);
 }
 
@@ -322,7 +317,7 @@ async_client::future<v1::ListWorkersResponse> async_client::get_active_workers(s
 }
 
 async_client::future<v1::ListWorkersResponse> async_client::list_workers(v1::ListWorkersRequest request) {
-  return ask<v1::ListWorkersResponse>(*channel_, front::worker_registry, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 namespace {
@@ -332,13 +327,13 @@ v1::Worker to_worker(v1::GetWorkerResponse& reply) { return std::move(*reply.mut
 async_client::future<v1::Worker> async_client::get_worker(worker_id id) {
   v1::GetWorkerRequest request;
   request.set_worker_id(id.value);
-  return ask_for<v1::GetWorkerResponse, v1::Worker>(*channel_, front::worker_registry, std::move(request), to_worker);
+  return ask_for(*channel_, std::move(request), to_worker);
 }
 
 async_client::future<v1::Worker> async_client::get_worker(std::string name) {
   v1::GetWorkerRequest request;
   request.set_name(std::move(name));
-  return ask_for<v1::GetWorkerResponse, v1::Worker>(*channel_, front::worker_registry, std::move(request), to_worker);
+  return ask_for(*channel_, std::move(request), to_worker);
 }
 
 async_client::future<v1::WorkerState> async_client::drain_worker(worker_id id, bool undrain,
@@ -347,18 +342,15 @@ async_client::future<v1::WorkerState> async_client::drain_worker(worker_id id, b
   request.set_worker_id(id.value);
   request.set_undrain(undrain);
   request.set_expected_revision(std::move(expected_revision));
-  return ask_for<v1::DrainWorkerResponse, v1::WorkerState>(
-      *channel_, front::worker_registry, std::move(request),
-      [](const v1::DrainWorkerResponse& reply) { return reply.state(); });
+  return ask_for(*channel_, std::move(request), [](const v1::DrainWorkerResponse& reply) { return reply.state(); });
 }
 
 async_client::future<std::uint32_t> async_client::deregister_worker(worker_id id, std::string expected_revision) {
   v1::DeregisterWorkerRequest request;
   request.set_worker_id(id.value);
   request.set_expected_revision(std::move(expected_revision));
-  return ask_for<v1::DeregisterWorkerResponse, std::uint32_t>(
-      *channel_, front::worker_registry, std::move(request),
-      [](const v1::DeregisterWorkerResponse& reply) { return reply.tasks_requeued(); });
+  return ask_for(*channel_, std::move(request),
+                 [](const v1::DeregisterWorkerResponse& reply) { return reply.tasks_requeued(); });
 }
 
 async_client::future<event_seq> async_client::publish(v1::TaskEvent event) {
@@ -369,35 +361,35 @@ async_client::future<event_seq> async_client::publish(v1::WorkflowEvent event) {
 }
 
 async_client::future<v1::ReadEventsResponse> async_client::read_events(v1::ReadEventsRequest request) {
-  return ask<v1::ReadEventsResponse>(*channel_, front::event_bus, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<void> async_client::read_barrier() {
   answer<void> made;
-  channel_->start<v1::ReadBarrierResponse>(front::cluster_manager, v1::ReadBarrierRequest{}, repeat::always,
-                                           [promise = made.promise](const result<v1::ReadBarrierResponse>& reply) {
-                                             promise->set_value(reply ? result<void>{} : result<void>{reply.failure()});
-                                           });
+  channel_->start(v1::ReadBarrierRequest{}, repeat::always,
+                  [promise = made.promise](const result<v1::ReadBarrierResponse>& reply) {
+                    promise->set_value(reply ? result<void>{} : result<void>{reply.failure()});
+                  });
   return std::move(made.future);
 }
 
 async_client::future<v1::StatusResponse> async_client::status(std::uint32_t activity_periods) {
   v1::StatusRequest request;
   request.set_activity_periods(activity_periods);
-  return ask<v1::StatusResponse>(*channel_, front::node, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::CheckResponse> async_client::check() {
-  return ask<v1::CheckResponse>(*channel_, front::node, v1::CheckRequest{}, repeat::always, check_timeout);
+  return ask(*channel_, v1::CheckRequest{}, repeat::always, check_timeout);
 }
 
 async_client::future<v1::ClusterStatusResponse> async_client::cluster_status() {
-  return ask<v1::ClusterStatusResponse>(*channel_, front::cluster_manager, v1::ClusterStatusRequest{});
+  return ask(*channel_, v1::ClusterStatusRequest{});
 }
 
 async_client::future<v1::ChangeClusterResponse> async_client::change_cluster(v1::ChangeClusterRequest request,
                                                                              milliseconds timeout) {
-  return ask<v1::ChangeClusterResponse>(*channel_, front::cluster_manager, std::move(request), repeat::never, timeout);
+  return ask(*channel_, std::move(request), repeat::never, timeout);
 }
 
 }  // namespace hive

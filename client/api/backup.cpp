@@ -10,8 +10,8 @@
 
 #include "base/file_tree.hpp"
 #include "client/calls/backup_seal.hpp"
-#include "client/calls/channel.hpp"
 #include "client/calls/newer_fields.hpp"
+#include "client/calls/single_call.hpp"
 #include "client/calls/transfer_channel.hpp"
 #include "client/client.hpp"
 #include "wire/gate/access/sha256.hpp"
@@ -26,16 +26,6 @@ constexpr std::uint32_t chunk_bytes = 512U << 10U;
 constexpr std::size_t reads_ahead = 4;
 /// The copy is gone when the node was started anew, or another node has become the leader.
 constexpr int tries_max = 3;
-
-template <class Response, class Request>
-std::future<result<Response>> ask(channel& owner, Request request, milliseconds timeout = {}) {
-  auto promise = std::make_shared<std::promise<result<Response>>>();
-  auto answer = promise->get_future();
-  owner.start<Response>(
-      front::cluster_manager, std::move(request), repeat::always,
-      [promise](result<Response> reply) { promise->set_value(std::move(reply)); }, timeout);
-  return answer;
-}
 
 error cannot(const std::string& what, const std::filesystem::path& path) {
   const errc code = errno == ENOSPC || errno == EDQUOT ? errc::resource_exhausted
@@ -157,7 +147,7 @@ class backup_download {
   answer read(v1::ReadBackupRequest request) {
     request.set_backup_id(copy_.backup_id());
     // The answer waits behind those of the earlier reads. On a slow link, asking again would only lengthen that queue.
-    return ask<v1::ReadBackupResponse>(owner_, std::move(request), milliseconds{owner_.settings().total_timeout_ms});
+    return ask(owner_, std::move(request), repeat::always, milliseconds{owner_.settings().total_timeout_ms});
   }
 
   result<void> write(const std::string& data) {
@@ -242,14 +232,14 @@ result<backup_summary> backup_once(channel& owner, const std::filesystem::path& 
   if (auto created = part.create(); !created) return created.failure();
   v1::OpenBackupRequest opening;
   opening.set_with_files(with_files);
-  const auto copy = ask<v1::OpenBackupResponse>(owner, std::move(opening), open_timeout).get();
+  const auto copy = ask(owner, std::move(opening), repeat::always, open_timeout).get();
   if (!copy) return copy.failure();
   const result<backup_summary> fetched = with_files && !copy->has_pieces()
                                              ? result<backup_summary>{node_is_too_old()}
                                              : backup_download{owner, *copy, part, on_progress}.run();
   v1::CloseBackupRequest closing;
   closing.set_backup_id(copy->backup_id());
-  auto closed = ask<v1::CloseBackupResponse>(owner, std::move(closing));
+  auto closed = ask(owner, std::move(closing));
   if (!fetched) {
     closed.wait_for(close_patience);  // an open backup keeps the node from removing unused files
     return fetched;

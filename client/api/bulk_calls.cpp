@@ -13,23 +13,20 @@ constexpr auto its_change = [](auto& response) { return std::move(*response.muta
 async_client::future<v1::BulkChange> async_client::start_bulk_change(v1::BulkChange change) {
   v1::StartBulkChangeRequest request;
   *request.mutable_change() = std::move(change);
-  return ask_for<v1::StartBulkChangeResponse, v1::BulkChange>(*channel_, front::task_manager, std::move(request),
-                                                              its_change, repeat::never);
+  return ask_for(*channel_, std::move(request), its_change);
 }
 async_client::future<v1::BulkChange> async_client::stop_bulk_change(std::uint64_t id) {
   v1::StopBulkChangeRequest request;
   request.set_id(id);
-  return ask_for<v1::StopBulkChangeResponse, v1::BulkChange>(*channel_, front::task_manager, std::move(request),
-                                                             its_change);
+  return ask_for(*channel_, std::move(request), its_change);
 }
 async_client::future<v1::BulkChange> async_client::get_bulk_change(std::uint64_t id) {
   v1::GetBulkChangeRequest request;
   request.set_id(id);
-  return ask_for<v1::GetBulkChangeResponse, v1::BulkChange>(*channel_, front::task_manager, std::move(request),
-                                                            its_change);
+  return ask_for(*channel_, std::move(request), its_change);
 }
 async_client::future<v1::ListBulkChangesResponse> async_client::list_bulk_changes(v1::ListBulkChangesRequest request) {
-  return ask<v1::ListBulkChangesResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 result<v1::BulkChange> client::start_bulk_change(v1::BulkChange change) {

@@ -8,38 +8,38 @@ namespace hive {
 
 async_client::future<v1::SubmitPlanFileResponse> async_client::submit_plan_file(v1::SubmitPlanFileRequest request) {
   if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
-  return ask<v1::SubmitPlanFileResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request), repeat::always);
 }
 
 async_client::future<v1::DefinePlanResponse> async_client::define_plan(v1::DefinePlanRequest request) {
-  return ask<v1::DefinePlanResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::GetDefinitionResponse> async_client::get_definition(std::string name, std::uint32_t version) {
   v1::GetDefinitionRequest request;
   request.set_name(std::move(name));
   request.set_version(version);
-  return ask<v1::GetDefinitionResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::ListDefinitionsResponse> async_client::list_definitions(v1::ListDefinitionsRequest request) {
-  return ask<v1::ListDefinitionsResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::DeleteDefinitionResponse> async_client::delete_definition(std::string name) {
   v1::DeleteDefinitionRequest request;
   request.set_name(std::move(name));
-  return ask<v1::DeleteDefinitionResponse>(*channel_, front::plan_supervisor, std::move(request), repeat::never);
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::RunDefinitionResponse> async_client::run_definition(v1::RunDefinitionRequest request) {
   if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
-  return ask<v1::RunDefinitionResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request), repeat::always);
 }
 
 async_client::future<v1::ListDefinitionRunsResponse> async_client::list_definition_runs(
     v1::ListDefinitionRunsRequest request) {
-  return ask<v1::ListDefinitionRunsResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 result<v1::SubmitPlanFileResponse> client::submit_plan_file(v1::SubmitPlanFileRequest request) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/calls/call_batchers.hpp"
+#include "client/calls/single_call.hpp"
 #include "client/calls/subscriber.hpp"
 #include "client/calls/text_rules.hpp"
 
@@ -89,12 +90,7 @@ result<subscription> event_bus::subscribe(subscribe_options options, event_callb
 }
 
 result<v1::ReadEventsResponse> event_bus::read(v1::ReadEventsRequest request) {
-  auto promise = std::make_shared<std::promise<result<v1::ReadEventsResponse>>>();
-  auto ready = promise->get_future();
-  channel_->start<v1::ReadEventsResponse>(
-      front::event_bus, std::move(request), repeat::always,
-      [promise](result<v1::ReadEventsResponse> reply) { promise->set_value(std::move(reply)); });
-  return ready.get();
+  return ask(*channel_, std::move(request)).get();
 }
 
 }  // namespace hive

@@ -7,18 +7,18 @@
 namespace hive {
 
 async_client::future<v1::GetJournalResponse> async_client::journal(v1::GetJournalRequest request) {
-  return ask<v1::GetJournalResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 async_client::future<v1::SignalTaskResponse> async_client::signal(v1::SignalTaskRequest request) {
   if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
-  return ask<v1::SignalTaskResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request), repeat::always);
 }
 async_client::future<v1::ApproveTaskResponse> async_client::approve(v1::ApproveTaskRequest request) {
-  return ask<v1::ApproveTaskResponse>(*channel_, front::task_manager, std::move(request), repeat::never);
+  return ask(*channel_, std::move(request));
 }
 async_client::future<v1::RerunTaskResponse> async_client::rerun(v1::RerunTaskRequest request) {
   if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
-  return ask<v1::RerunTaskResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request), repeat::always);
 }
 
 result<task_change> client::cancel_task_now(task_id id, std::string message, std::string expected_revision) {

@@ -23,13 +23,12 @@ Request about(std::string name, std::string message) {
 async_client::future<v1::Limit> async_client::set_limit(v1::Limit limit) {
   v1::SetLimitRequest request;
   *request.mutable_limit() = std::move(limit);
-  return ask_for<v1::SetLimitResponse, v1::Limit>(*channel_, front::task_manager, std::move(request), its_limit);
+  return ask_for(*channel_, std::move(request), its_limit);
 }
 async_client::future<v1::Limit> async_client::delete_limit(std::string name) {
   v1::DeleteLimitRequest request;
   request.set_name(std::move(name));
-  return ask_for<v1::DeleteLimitResponse, v1::Limit>(*channel_, front::task_manager, std::move(request), its_limit,
-                                                     repeat::never);
+  return ask_for(*channel_, std::move(request), its_limit);
 }
 async_client::future<std::int64_t> async_client::hold_limit(std::string name, std::string key, milliseconds duration,
                                                             std::string message) {
@@ -38,49 +37,42 @@ async_client::future<std::int64_t> async_client::hold_limit(std::string name, st
   request.set_key(std::move(key));
   request.set_duration_ms(duration.count());
   request.set_message(std::move(message));
-  return ask_for<v1::HoldLimitResponse, std::int64_t>(
-      *channel_, front::task_manager, std::move(request),
-      [](const auto& response) { return response.held_until_unix_ms(); });
+  return ask_for(*channel_, std::move(request), [](const auto& response) { return response.held_until_unix_ms(); });
 }
 async_client::future<v1::ListLimitsResponse> async_client::list_limits(v1::ListLimitsRequest request) {
-  return ask<v1::ListLimitsResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 async_client::future<v1::GetLimitResponse> async_client::get_limit(v1::GetLimitRequest request) {
-  return ask<v1::GetLimitResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 async_client::future<v1::Queue> async_client::set_queue(v1::Queue queue) {
   v1::SetQueueRequest request;
   *request.mutable_queue() = std::move(queue);
-  return ask_for<v1::SetQueueResponse, v1::Queue>(*channel_, front::task_manager, std::move(request), its_queue);
+  return ask_for(*channel_, std::move(request), its_queue);
 }
 async_client::future<v1::Queue> async_client::pause_queue(std::string name, std::string message) {
-  return ask_for<v1::PauseQueueResponse, v1::Queue>(
-      *channel_, front::task_manager, about<v1::PauseQueueRequest>(std::move(name), std::move(message)), its_queue);
+  return ask_for(*channel_, about<v1::PauseQueueRequest>(std::move(name), std::move(message)), its_queue);
 }
 async_client::future<v1::Queue> async_client::resume_queue(std::string name, std::string message) {
-  return ask_for<v1::ResumeQueueResponse, v1::Queue>(
-      *channel_, front::task_manager, about<v1::ResumeQueueRequest>(std::move(name), std::move(message)), its_queue);
+  return ask_for(*channel_, about<v1::ResumeQueueRequest>(std::move(name), std::move(message)), its_queue);
 }
 async_client::future<v1::Queue> async_client::delete_queue(std::string name) {
   v1::DeleteQueueRequest request;
   request.set_name(std::move(name));
-  return ask_for<v1::DeleteQueueResponse, v1::Queue>(*channel_, front::task_manager, std::move(request), its_queue,
-                                                     repeat::never);
+  return ask_for(*channel_, std::move(request), its_queue);
 }
 async_client::future<v1::ListQueuesResponse> async_client::list_queues(v1::ListQueuesRequest request) {
-  return ask<v1::ListQueuesResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::Hold> async_client::create_hold(std::string name, std::string message) {
-  return ask_for<v1::CreateHoldResponse, v1::Hold>(
-      *channel_, front::task_manager, about<v1::CreateHoldRequest>(std::move(name), std::move(message)), its_hold);
+  return ask_for(*channel_, about<v1::CreateHoldRequest>(std::move(name), std::move(message)), its_hold);
 }
 async_client::future<v1::Hold> async_client::release_hold(std::string name, std::string message) {
-  return ask_for<v1::ReleaseHoldResponse, v1::Hold>(
-      *channel_, front::task_manager, about<v1::ReleaseHoldRequest>(std::move(name), std::move(message)), its_hold);
+  return ask_for(*channel_, about<v1::ReleaseHoldRequest>(std::move(name), std::move(message)), its_hold);
 }
 async_client::future<v1::ListHoldsResponse> async_client::list_holds(v1::ListHoldsRequest request) {
-  return ask<v1::ListHoldsResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 result<v1::Limit> client::set_limit(v1::Limit limit) { return async().set_limit(std::move(limit)).get(); }

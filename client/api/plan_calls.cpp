@@ -17,9 +17,8 @@ std::future<result<v1::PlanState>> control(channel& owner, plan_id id, v1::Contr
   request.set_action(static_cast<std::uint32_t>(action));
   request.set_message(std::move(message));
   request.set_expected_revision(std::move(expected_revision));
-  return ask_for<v1::ControlPlanResponse, v1::PlanState>(
-      owner, front::plan_supervisor, std::move(request),
-      [](const v1::ControlPlanResponse& reply) { return reply.state(); }, may_repeat);
+  return ask_for(
+      owner, std::move(request), [](const v1::ControlPlanResponse& reply) { return reply.state(); }, may_repeat);
 }
 
 std::future<result<v1::CreatePlanResponse>> refused_plan(const error& failure) {
@@ -79,23 +78,23 @@ async_client::future<v1::GetPlanStatusResponse> async_client::get_execution_plan
 
 async_client::future<v1::GetPlanStatusResponse> async_client::get_execution_plan_status(
     v1::GetPlanStatusRequest request) {
-  return ask<v1::GetPlanStatusResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::CheckDependenciesResponse> async_client::check_subtask_dependencies(task_id step) {
   v1::CheckDependenciesRequest request;
   request.set_task_id(step.value);
-  return ask<v1::CheckDependenciesResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::GetNextStepResponse> async_client::get_next_planned_subtask(plan_id id) {
   v1::GetNextStepRequest request;
   request.set_plan_id(id.value);
-  return ask<v1::GetNextStepResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::ListPlansResponse> async_client::list_plans(v1::ListPlansRequest request) {
-  return ask<v1::ListPlansResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::PlanState> async_client::pause_plan(plan_id id, std::string message,
@@ -122,19 +121,19 @@ async_client::future<v1::PlanState> async_client::retry_plan(plan_id id, std::st
 }
 
 async_client::future<v1::AnswerStepResponse> async_client::answer_step(v1::AnswerStepRequest request) {
-  return ask<v1::AnswerStepResponse>(*channel_, front::plan_supervisor, std::move(request), repeat::never);
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::RerunPlanResponse> async_client::rerun_plan(v1::RerunPlanRequest request) {
   if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
-  return ask<v1::RerunPlanResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request), repeat::always);
 }
 
 async_client::future<v1::ExplainTaskResponse> async_client::explain_step(plan_id plan, std::string step) {
   v1::ExplainTaskRequest request;
   request.set_task_id(plan.value);
   request.set_step(std::move(step));
-  return ask<v1::ExplainTaskResponse>(*channel_, front::task_manager, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::Plan> async_client::wait_plan(plan_id id, milliseconds timeout) {

@@ -17,37 +17,35 @@ Request named(std::string name) {
 }  // namespace
 
 async_client::future<v1::SetScheduleResponse> async_client::set_schedule(v1::SetScheduleRequest request) {
-  return ask<v1::SetScheduleResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::GetScheduleResponse> async_client::get_schedule(std::string name, std::uint32_t next_count) {
   auto request = named<v1::GetScheduleRequest>(std::move(name));
   request.set_next_count(next_count);
-  return ask<v1::GetScheduleResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::ListSchedulesResponse> async_client::list_schedules(v1::ListSchedulesRequest request) {
-  return ask<v1::ListSchedulesResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::DeleteScheduleResponse> async_client::delete_schedule(std::string name) {
-  return ask<v1::DeleteScheduleResponse>(*channel_, front::plan_supervisor,
-                                         named<v1::DeleteScheduleRequest>(std::move(name)), repeat::never);
+  return ask(*channel_, named<v1::DeleteScheduleRequest>(std::move(name)));
 }
 
 async_client::future<v1::PauseScheduleResponse> async_client::pause_schedule(std::string name, std::string message) {
   auto request = named<v1::PauseScheduleRequest>(std::move(name));
   request.set_message(std::move(message));
-  return ask<v1::PauseScheduleResponse>(*channel_, front::plan_supervisor, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::ResumeScheduleResponse> async_client::resume_schedule(std::string name) {
-  return ask<v1::ResumeScheduleResponse>(*channel_, front::plan_supervisor,
-                                         named<v1::ResumeScheduleRequest>(std::move(name)));
+  return ask(*channel_, named<v1::ResumeScheduleRequest>(std::move(name)));
 }
 
 async_client::future<v1::TriggerScheduleResponse> async_client::trigger_schedule(v1::TriggerScheduleRequest request) {
-  return ask<v1::TriggerScheduleResponse>(*channel_, front::plan_supervisor, std::move(request), repeat::never);
+  return ask(*channel_, std::move(request));
 }
 
 result<v1::SetScheduleResponse> client::set_schedule(v1::SetScheduleRequest request) {

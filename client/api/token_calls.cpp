@@ -6,17 +6,17 @@
 namespace hive {
 
 async_client::future<v1::CreateTokenResponse> async_client::create_token(v1::CreateTokenRequest request) {
-  return ask<v1::CreateTokenResponse>(*channel_, front::cluster_manager, std::move(request), repeat::never);
+  return ask(*channel_, std::move(request));
 }
 
 async_client::future<v1::ListTokensResponse> async_client::list_tokens() {
-  return ask<v1::ListTokensResponse>(*channel_, front::cluster_manager, v1::ListTokensRequest{});
+  return ask(*channel_, v1::ListTokensRequest{});
 }
 
 async_client::future<v1::RevokeTokenResponse> async_client::revoke_token(std::string name) {
   v1::RevokeTokenRequest request;
   request.set_name(std::move(name));
-  return ask<v1::RevokeTokenResponse>(*channel_, front::cluster_manager, std::move(request), repeat::never);
+  return ask(*channel_, std::move(request));
 }
 
 result<v1::CreateTokenResponse> client::create_token(v1::CreateTokenRequest request) {

@@ -13,37 +13,34 @@ constexpr auto its_webhook = [](auto& response) { return std::move(*response.mut
 async_client::future<v1::Webhook> async_client::set_webhook(v1::Webhook webhook) {
   v1::SetWebhookRequest request;
   *request.mutable_webhook() = std::move(webhook);
-  return ask_for<v1::SetWebhookResponse, v1::Webhook>(*channel_, front::event_bus, std::move(request), its_webhook);
+  return ask_for(*channel_, std::move(request), its_webhook);
 }
 async_client::future<v1::Webhook> async_client::pause_webhook(std::string name, std::string message) {
   v1::PauseWebhookRequest request;
   request.set_name(std::move(name));
   request.set_message(std::move(message));
-  return ask_for<v1::PauseWebhookResponse, v1::Webhook>(*channel_, front::event_bus, std::move(request), its_webhook);
+  return ask_for(*channel_, std::move(request), its_webhook);
 }
 async_client::future<v1::Webhook> async_client::resume_webhook(std::string name, std::optional<event_seq> after) {
   v1::ResumeWebhookRequest request;
   request.set_name(std::move(name));
   if (after) request.set_after_seq(after->value);
-  return ask_for<v1::ResumeWebhookResponse, v1::Webhook>(*channel_, front::event_bus, std::move(request), its_webhook);
+  return ask_for(*channel_, std::move(request), its_webhook);
 }
 async_client::future<v1::Webhook> async_client::delete_webhook(std::string name) {
   v1::DeleteWebhookRequest request;
   request.set_name(std::move(name));
-  return ask_for<v1::DeleteWebhookResponse, v1::Webhook>(*channel_, front::event_bus, std::move(request), its_webhook,
-                                                         repeat::never);
+  return ask_for(*channel_, std::move(request), its_webhook);
 }
 async_client::future<v1::WebhookPost> async_client::test_webhook(std::string name) {
   v1::TestWebhookRequest request;
   request.set_name(std::move(name));
-  return ask_for<v1::TestWebhookResponse, v1::WebhookPost>(
-      *channel_, front::event_bus, std::move(request),
-      [](auto& response) { return std::move(*response.mutable_post()); }, repeat::never);
+  return ask_for(*channel_, std::move(request), [](auto& response) { return std::move(*response.mutable_post()); });
 }
 async_client::future<v1::ListWebhooksResponse> async_client::list_webhooks(std::string name) {
   v1::ListWebhooksRequest request;
   request.set_name(std::move(name));
-  return ask<v1::ListWebhooksResponse>(*channel_, front::event_bus, std::move(request));
+  return ask(*channel_, std::move(request));
 }
 
 result<v1::Webhook> client::set_webhook(v1::Webhook webhook) { return async().set_webhook(std::move(webhook)).get(); }

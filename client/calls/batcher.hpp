@@ -157,9 +157,7 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
 
   void send(channel& owner, batch one) {
     channel::call call;
-    call.to = Policy::to;
     call.may_repeat = Policy::may_repeat;
-    call.needs_barrier = owner.is_linearizable() && is_read<request>();
     call.deadline = one.deadline;
     owner.identify(one.body, Policy::may_repeat);
     call.content = caf::make_message(std::move(one.body));

@@ -15,7 +15,6 @@ struct create_policy {
   using request = v1::CreateTasksRequest;
   using response = v1::CreateTasksResponse;
   using reply = v1::TaskResultItem;
-  static constexpr front to = front::task_manager;
   static constexpr repeat may_repeat = repeat::always;  // every spec carries an idempotency key
   static constexpr std::size_t items_max = 1'000;
   static constexpr std::size_t batches_max = 2;
@@ -38,7 +37,6 @@ struct get_policy {
   using request = v1::GetTasksRequest;
   using response = v1::GetTasksResponse;
   using reply = v1::GetTaskItem;
-  static constexpr front to = front::task_manager;
   static constexpr repeat may_repeat = repeat::always;
   static constexpr std::size_t items_max = 1'000;
   static constexpr std::size_t batches_max = 2;
@@ -67,7 +65,6 @@ struct update_policy {
   using request = v1::UpdateTaskStatusesRequest;
   using response = v1::UpdateTaskStatusesResponse;
   using reply = v1::TaskResultItem;
-  static constexpr front to = front::task_manager;
   static constexpr repeat may_repeat = repeat::always;  // a repeat that is refused is looked into: confirm_update
   static constexpr std::size_t items_max = 1'000;
   static constexpr std::size_t batches_max = 1;  // updates of one caller stay in order
@@ -89,7 +86,6 @@ struct cancel_policy {
   using request = v1::CancelTasksRequest;
   using response = v1::CancelTasksResponse;
   using reply = v1::TaskResultItem;
-  static constexpr front to = front::task_manager;
   static constexpr repeat may_repeat = repeat::always;
   static constexpr std::size_t items_max = 1'000;
   static constexpr std::size_t batches_max = 1;
@@ -110,7 +106,6 @@ struct publish_policy {
   using request = v1::PublishEventsRequest;
   using response = v1::PublishEventsResponse;
   using reply = v1::PublishResultItem;
-  static constexpr front to = front::event_bus;
   static constexpr repeat may_repeat = repeat::never;
   static constexpr std::size_t items_max = 1'000;
   static constexpr std::size_t batches_max = 1;  // in order

@@ -22,22 +22,12 @@ constexpr milliseconds retry_pause_max{500};
 
 const error closed{errc::unavailable, "the client was closed", {}};
 
-const caf::strong_actor_ptr& target(const link_session& session, front to) {
-  switch (to) {
-    case front::task_manager:
-      return session.directory.task_manager;
-    case front::worker_registry:
-      return session.directory.worker_registry;
-    case front::plan_supervisor:
-      return session.directory.plan_supervisor;
-    case front::event_bus:
-      return session.directory.event_bus;
-    case front::cluster_manager:
-      return session.directory.cluster_manager;
-    case front::node:
-      break;
-  }
-  return session.node;
+const google::protobuf::Descriptor& request_type(const channel::call& one) {
+  return *view_message(one.content)->GetDescriptor();
+}
+
+const caf::strong_actor_ptr& target(const link_session& session, const google::protobuf::Descriptor& request) {
+  return receiver_of(request, session.node, session.directory);
 }
 
 bool is_interruption(errc code) { return code == errc::unavailable || code == errc::deadline_exceeded; }
@@ -72,6 +62,10 @@ result<void> check_settings(const config::client_config& settings) {
 
 }  // namespace
 
+repeat repeat_of(const google::protobuf::Descriptor& request) {
+  return schema::find_operation(request)->rules.is_repeatable() ? repeat::always : repeat::never;
+}
+
 result<std::shared_ptr<channel>> channel::open(const config::client_config& settings,
                                                const std::shared_ptr<runtime>& shared, caf::strong_actor_ptr own_node) {
   if (auto ok = check_settings(settings); !ok) return ok.failure();
@@ -100,7 +94,21 @@ channel::~channel() {
 
 steady_time channel::total_deadline() const { return steady_clock::now() + milliseconds(settings_.total_timeout_ms); }
 
+void channel::start_request(std::unique_ptr<google::protobuf::Message> request, repeat may_repeat,
+                            message_callback done, milliseconds timeout) {
+  call one;
+  one.content = pack_message(std::move(request));
+  one.may_repeat = may_repeat;
+  one.deadline = timeout.count() > 0 ? steady_clock::now() + timeout : total_deadline();
+  one.request_timeout = timeout;
+  one.refused_until = total_deadline();
+  one.done = std::move(done);
+  start(std::move(one));
+}
+
 void channel::start(call request) {
+  request.needs_barrier =
+      is_linearizable_ && schema::find_operation(request_type(request))->rules.kind() == v1::Operation::READ;
   auto one = std::make_shared<call>(std::move(request));
   {
     std::unique_lock lock(mutex_);
@@ -198,7 +206,6 @@ void channel::finish_refused(const call_ptr& one, const error& refusal) {
   *closing->mutable_call() = std::exchange(one->identity, {});
   *closing->mutable_refusal() = to_status(refusal);
   one->content = pack_message(std::move(closing));
-  one->to = front::task_manager;
   one->may_repeat = repeat::always;
   one->was_answer_lost = nullptr;
   one->done = [refusal, done = std::move(one->done)](result<caf::message> reply) {
@@ -214,7 +221,7 @@ steady_time channel::try_deadline(const call& one) const {
 }
 
 void channel::send_behind_barrier(const call_ptr& one, const link_session_ptr& session) {
-  const auto number = requester_.request(target(*session, front::cluster_manager),
+  const auto number = requester_.request(target(*session, *v1::ReadBarrierRequest::descriptor()),
                                          caf::make_message(v1::ReadBarrierRequest{}), try_deadline(*one),
                                          [weak = weak_from_this(), one, session](const result<caf::message>& reply) {
                                            auto self = weak.lock();
@@ -232,7 +239,7 @@ void channel::send_behind_barrier(const call_ptr& one, const link_session_ptr& s
 
 void channel::send(const call_ptr& one, const link_session_ptr& session) {
   const auto number =
-      requester_.request(target(*session, one->to), one->content, try_deadline(*one),
+      requester_.request(target(*session, request_type(*one)), one->content, try_deadline(*one),
                          [weak = weak_from_this(), one, generation = session->generation](result<caf::message> reply) {
                            auto self = weak.lock();
                            if (!self)

@@ -19,18 +19,11 @@
 
 namespace hive {
 
-/// The front actor that a call goes to.
-enum class front : std::uint8_t { node, task_manager, worker_registry, plan_supervisor, event_bus, cluster_manager };
-
 /// May the same request be sent twice without harm?
 enum class repeat : std::uint8_t { never, always };
 
-/// Whether the request shows the state of things, and changes nothing.
-template <class Request>
-bool is_read() {
-  static const bool known = schema::is_read(*Request::descriptor());
-  return known;
-}
+/// What the schema says of the request's operation. A caller that adds an idempotency key may repeat it in any case.
+repeat repeat_of(const google::protobuf::Descriptor& request);
 
 struct call_batchers;
 
@@ -49,10 +42,8 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
   using message_callback = std::function<void(result<caf::message>)>;
 
   struct call {
-    front to = front::node;
-    caf::message content;
+    caf::message content;  // the request of an operation, which decides where it goes
     repeat may_repeat = repeat::always;
-    bool needs_barrier = false;  // a read that must see everything that was acknowledged before
     steady_time deadline;
     std::chrono::milliseconds request_timeout{0};  // of one try; 0: as configured
     /// A node that refuses is not asked again later than this: a longer deadline is for an answer that takes long.
@@ -63,6 +54,7 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
     /// If given, and true before a try: nobody waits for the answer any more, so the call ends.
     std::function<bool()> is_abandoned;
     // Kept by the channel:
+    bool needs_barrier = false;  // a read that must see everything that was acknowledged before
     v1::CallIdentity identity;
     bool has_unanswered_try = false;
     std::uint32_t tries = 0;
@@ -84,20 +76,18 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
   /// message that its caller still shares.
   void identify(google::protobuf::Message& request, repeat may_repeat) const;
 
-  template <class Response, class Request>
-  void start(front to, Request request, repeat may_repeat, std::function<void(result<Response>)> done,
+  /// `timeout`: of the call and of each try; 0: as configured.
+  void start_request(std::unique_ptr<google::protobuf::Message> request, repeat may_repeat, message_callback done,
+                     std::chrono::milliseconds timeout);
+
+  /// The same with the operation's own types.
+  template <class Request>
+  void start(Request request, repeat may_repeat, std::function<void(result<response_to<Request>>)> done,
              std::chrono::milliseconds timeout = {}) {
-    call one;
-    one.to = to;
-    // Through the base class: caf::make_message would instantiate a family of templates for each type of request.
-    one.content = pack_message(std::unique_ptr<google::protobuf::Message>(new Request(std::move(request))));
-    one.may_repeat = may_repeat;
-    one.needs_barrier = is_linearizable_ && is_read<Request>();
-    one.deadline = timeout.count() > 0 ? std::chrono::steady_clock::now() + timeout : total_deadline();
-    one.request_timeout = timeout;
-    one.refused_until = total_deadline();
-    one.done = [done = std::move(done)](result<caf::message> reply) { done(extract<Response>(std::move(reply))); };
-    start(std::move(one));
+    start_request(
+        std::unique_ptr<google::protobuf::Message>(new Request(std::move(request))), may_repeat,
+        [done = std::move(done)](result<caf::message> reply) { done(extract<response_to<Request>>(std::move(reply))); },
+        timeout);
   }
 
   /// The message's one element as Response.
@@ -112,7 +102,6 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
   static error after_closing(error refusal, const result<v1::CloseCallResponse>& closing);
 
   [[nodiscard]] steady_time total_deadline() const;
-  [[nodiscard]] bool is_linearizable() const { return is_linearizable_; }
   [[nodiscard]] const config::client_config& settings() const { return settings_; }
   [[nodiscard]] hive::link& connection() { return *link_; }
   [[nodiscard]] const std::shared_ptr<hive::link>& connection_ptr() { return link_; }

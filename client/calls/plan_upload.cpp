@@ -55,8 +55,8 @@ class plan_upload : public std::enable_shared_from_this<plan_upload> {
     if (is_last && head_.has_call_identity()) *request.mutable_call_identity() = head_.call_identity();
     ++part_;
     // The node takes a part that it has already as done, so each part may be repeated.
-    owner->start<v1::UploadPlanPartResponse>(
-        front::plan_supervisor, std::move(request), repeat::always,
+    owner->start(
+        std::move(request), repeat::always,
         [self = shared_from_this()](result<v1::UploadPlanPartResponse> reply) { self->on_reply(std::move(reply)); },
         is_last ? last_part_timeout : std::chrono::milliseconds{0});
   }
@@ -111,7 +111,7 @@ void upload_plan(const std::shared_ptr<channel>& owner, v1::CreatePlanRequest he
   const std::size_t bytes = plan.step_bytes_total() + step_overhead_bytes * plan.size();
   if (head.ByteSizeLong() + bytes <= part_bytes_max) {
     *head.mutable_document() = plan.document();
-    owner->start<v1::CreatePlanResponse>(front::plan_supervisor, std::move(head), repeat::always, std::move(done));
+    owner->start(std::move(head), repeat::always, std::move(done));
     return;
   }
   std::make_shared<plan_upload>(owner, std::move(head), std::move(plan), std::move(done))->start();

@@ -2,6 +2,7 @@
 
 #include <future>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "client/calls/channel.hpp"
@@ -18,37 +19,49 @@ struct answer {
   std::future<result<T>> future = promise->get_future();
 };
 
-/// A call whose answer is the response itself. A text that is not UTF-8 is refused before it is sent.
-template <class Response, class Request>
-std::future<result<Response>> ask(channel& owner, front to, Request request, repeat may_repeat = repeat::always,
-                                  milliseconds timeout = {}) {
-  answer<Response> made;
-  if (auto checked = check_texts(request); !checked) {
-    made.promise->set_value(checked.failure());
-    return std::move(made.future);
-  }
-  owner.start<Response>(
-      to, std::move(request), may_repeat,
-      [promise = made.promise](result<Response> reply) { promise->set_value(std::move(reply)); }, timeout);
-  return std::move(made.future);
+/// Receives the outcome of one call. The code that calls it is compiled once for all operations.
+class call_outcome {
+ public:
+  virtual ~call_outcome() = default;
+  /// `response` has the operation's response type.
+  virtual void on_response(google::protobuf::Message& response) = 0;
+  virtual void on_failure(const error& failure) = 0;
+};
+
+/// Sends the request, unless one of its texts is not UTF-8.
+void send_single_call(channel& owner, std::unique_ptr<google::protobuf::Message> request,
+                      std::unique_ptr<call_outcome> outcome, repeat may_repeat, milliseconds timeout);
+
+/// A call whose answer is `pick(response)`.
+template <class Request, class Pick>
+auto ask_for(channel& owner, Request request, Pick pick, repeat may_repeat = repeat_of(*Request::descriptor()),
+             milliseconds timeout = {}) {
+  using response_type = response_to<Request>;
+  struct promised final : call_outcome {
+    explicit promised(Pick given) : take(given) {}
+    void on_response(google::protobuf::Message& response) override {
+      promise.set_value(take(static_cast<response_type&>(response)));
+    }
+    void on_failure(const error& failure) override { promise.set_value(failure); }
+
+    Pick take;
+    std::promise<result<std::invoke_result_t<Pick, response_type&>>> promise;
+  };
+  // Pointers to the base classes: a smart pointer for each derived type is slow to compile.
+  std::unique_ptr<call_outcome> outcome(new promised(pick));
+  auto future = static_cast<promised&>(*outcome).promise.get_future();
+  send_single_call(owner, std::unique_ptr<google::protobuf::Message>(new Request(std::move(request))),
+                   std::move(outcome), may_repeat, timeout);
+  return future;
 }
 
-/// The same, and the answer is `pick(response)`.
-template <class Response, class Value, class Request, class Pick>
-std::future<result<Value>> ask_for(channel& owner, front to, Request request, Pick pick,
-                                   repeat may_repeat = repeat::always) {
-  answer<Value> made;
-  if (auto checked = check_texts(request); !checked) {
-    made.promise->set_value(checked.failure());
-    return std::move(made.future);
-  }
-  owner.start<Response>(to, std::move(request), may_repeat, [promise = made.promise, pick](result<Response> reply) {
-    if (reply)
-      promise->set_value(pick(*reply));
-    else
-      promise->set_value(reply.failure());
-  });
-  return std::move(made.future);
+/// A call whose answer is the response itself.
+template <class Request>
+std::future<result<response_to<Request>>> ask(channel& owner, Request request,
+                                              repeat may_repeat = repeat_of(*Request::descriptor()),
+                                              milliseconds timeout = {}) {
+  const auto whole = [](response_to<Request>& response) { return std::move(response); };
+  return ask_for(owner, std::move(request), whole, may_repeat, timeout);
 }
 
 }  // namespace hive

@@ -244,7 +244,7 @@ wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTa
   v1::GetTasksRequest states;
   *states.mutable_task_ids() = asked.task_ids();
   auto read = [states](channel& through, std::function<void(result<v1::GetTasksResponse>)> answer) {
-    through.start<v1::GetTasksResponse>(front::task_manager, states, repeat::always, std::move(answer));
+    through.start(states, repeat::always, std::move(answer));
   };
   auto finish = [owner, asked = std::move(asked), done = std::move(done)](result<v1::GetTasksResponse> all) {
     if (!all && all.failure().code != errc::deadline_exceeded) return done(all.failure());
@@ -280,7 +280,7 @@ wait_canceler wait_for_task_end(const std::shared_ptr<channel>& owner, task_id i
   request.set_task_id(id.value);
   request.set_offset(std::numeric_limits<std::uint64_t>::max());
   auto read = [request](channel& through, std::function<void(result<v1::GetTaskLogsResponse>)> answer) {
-    through.start<v1::GetTaskLogsResponse>(front::task_manager, request, repeat::always, std::move(answer));
+    through.start(request, repeat::always, std::move(answer));
   };
   return std::make_shared<waiter<v1::GetTaskLogsResponse>>(
              owner, ends_of(id), std::move(read), [](const v1::GetTaskLogsResponse& log) { return log.is_final(); },
@@ -296,13 +296,13 @@ wait_canceler wait_for_plan(const std::shared_ptr<channel>& owner, plan_id id, m
   auto read = [id](channel& through, std::function<void(result<v1::Plan>)> answer) {
     v1::GetPlanStatusRequest request;
     request.set_plan_id(id.value);
-    through.start<v1::GetPlanStatusResponse>(front::plan_supervisor, std::move(request), repeat::always,
-                                             [answer = std::move(answer)](result<v1::GetPlanStatusResponse> reply) {
-                                               if (reply)
-                                                 answer(std::move(*reply->mutable_plan()));
-                                               else
-                                                 answer(reply.failure());
-                                             });
+    through.start(std::move(request), repeat::always,
+                  [answer = std::move(answer)](result<v1::GetPlanStatusResponse> reply) {
+                    if (reply)
+                      answer(std::move(*reply->mutable_plan()));
+                    else
+                      answer(reply.failure());
+                  });
   };
   return std::make_shared<waiter<v1::Plan>>(
              owner, std::move(filter), std::move(read),

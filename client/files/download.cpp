@@ -25,8 +25,7 @@ class download {
   result<v1::GetTreeResponse> list() {
     v1::GetTreeResponse response;
     const auto done = through_.keep_trying([&]() -> result<void> {
-      auto answer =
-          through_.await(send<v1::GetTreeResponse, v1::GetTreeRequest, v1::GetTaskTreeRequest>([](const auto&) {}));
+      auto answer = through_.await(send<v1::GetTreeRequest, v1::GetTaskTreeRequest>([](const auto&) {}));
       if (!answer) return answer.failure();
       response = *std::move(answer);
       return {};
@@ -87,12 +86,12 @@ class download {
     std::future<result<v1::GetPieceResponse>> answer;
   };
 
-  template <class Response, class Request, class TaskRequest, class Fill>
-  std::future<result<Response>> send(const Fill& fill) {
+  template <class Request, class TaskRequest, class Fill>
+  std::future<result<response_to<Request>>> send(const Fill& fill) {
     const auto finish = [&](auto request) {
       request.set_tree(tree_);
       fill(&request);
-      return through_.send<Response>(std::move(request));
+      return through_.send(std::move(request));
     };
     if (!from_.task_.is_set()) return finish(Request{});
     TaskRequest request;
@@ -104,8 +103,8 @@ class download {
   coming_piece ask_for_piece(const std::string& hash) {
     coming_piece piece{from_.cache_ ? from_.cache_->find(hash) : std::nullopt, {}};
     if (piece.cached) return piece;
-    piece.answer = send<v1::GetPieceResponse, v1::GetPieceRequest, v1::GetTaskPieceRequest>(
-        [&hash](auto* request) { request->set_hash(hash); });
+    piece.answer =
+        send<v1::GetPieceRequest, v1::GetTaskPieceRequest>([&hash](auto* request) { request->set_hash(hash); });
     return piece;
   }
 

@@ -22,19 +22,19 @@ file_client file_client::with_cache(const std::filesystem::path& folder, std::ui
 }
 
 result<v1::CheckFilesResponse> file_client::check(v1::CheckFilesRequest request) const {
-  return ask<v1::CheckFilesResponse>(*channel_, front::cluster_manager, std::move(request)).get();
+  return ask(*channel_, std::move(request)).get();
 }
 
 result<v1::AdoptFileStoreResponse> file_client::adopt_store() const {
-  return ask<v1::AdoptFileStoreResponse>(*channel_, front::cluster_manager, v1::AdoptFileStoreRequest{}).get();
+  return ask(*channel_, v1::AdoptFileStoreRequest{}).get();
 }
 
 result<v1::ListCacheResponse> file_client::list_cache(v1::ListCacheRequest request) const {
-  return ask<v1::ListCacheResponse>(*channel_, front::cluster_manager, std::move(request)).get();
+  return ask(*channel_, std::move(request)).get();
 }
 
 result<v1::DropCacheResponse> file_client::drop_cache(v1::DropCacheRequest request) const {
-  return ask<v1::DropCacheResponse>(*channel_, front::cluster_manager, std::move(request)).get();
+  return ask(*channel_, std::move(request)).get();
 }
 
 }  // namespace hive

@@ -46,10 +46,9 @@ class transfer {
  public:
   transfer(channel& connection, const transfer_options& options) : connection_(connection), options_(options) {}
 
-  template <class Response, class Request>
-  std::future<result<Response>> send(Request request) {
-    return ask<Response>(connection_.get(), front::cluster_manager, std::move(request), repeat::always,
-                         request_patience());
+  template <class Request>
+  std::future<result<response_to<Request>>> send(Request request) {
+    return ask(connection_.get(), std::move(request), repeat::always, request_patience());
   }
   template <class Response>
   result<Response> await(std::future<result<Response>> answer) const {

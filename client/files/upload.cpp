@@ -144,7 +144,7 @@ class upload_pass {
         wanted.set_hash(piece.hash());
         wanted.set_bytes(piece.bytes());
       }
-      const auto answer = through_.await(through_.send<v1::WantPiecesResponse>(std::move(want)));
+      const auto answer = through_.await(through_.send(std::move(want)));
       if (!answer) return answer.failure();
       missing.insert(answer->missing().begin(), answer->missing().end());
     }
@@ -164,7 +164,7 @@ class upload_pass {
       v1::PutPieceRequest put;
       put.set_hash(piece.hash());
       put.set_data(*std::move(data));
-      window_.push_back({through_.send<v1::PutPieceResponse>(std::move(put)), piece.bytes()});
+      window_.push_back({through_.send(std::move(put)), piece.bytes()});
       window_bytes_ += piece.bytes();
     }
     return {};
@@ -208,7 +208,7 @@ result<v1::FileRef> file_client::put(const std::filesystem::path& path, const tr
     if (auto sent = upload_pass{through, tree}.run(); !sent) return sent;
     v1::AddTreeRequest add;
     *add.mutable_entries() = listing->entries();
-    const auto added = through.await(through.send<v1::AddTreeResponse>(std::move(add)));
+    const auto added = through.await(through.send(std::move(add)));
     return added ? result<void>{} : added.failure();
   });
   if (!done) return done.failure();

@@ -3,6 +3,7 @@
 #include <limits>
 #include <utility>
 
+#include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
 #include "client/session/worker_session.hpp"
 
@@ -82,14 +83,8 @@ std::vector<v1::TaskResultItem> worker_session::ask(const running_task_ptr& task
 }
 
 result<v1::GetJournalResponse> worker_session::read_journal(const v1::GetJournalRequest& request) {
-  using reply_type = result<v1::GetJournalResponse>;
-  const auto promise = std::make_shared<std::promise<reply_type>>();
-  auto answer = promise->get_future();
   const auto timeout = request.wait_ms() == 0 ? milliseconds{0} : milliseconds{request.wait_ms()} + poll_allowance;
-  calls_->start<v1::GetJournalResponse>(
-      front::task_manager, request, repeat::always,
-      [promise](reply_type reply) { promise->set_value(std::move(reply)); }, timeout);
-  return answer.get();
+  return hive::ask(*calls_, request, repeat::always, timeout).get();
 }
 
 bool worker_session::is_draining() const {

@@ -6,6 +6,7 @@
 
 #include <spdlog/logger.h>
 
+#include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
@@ -356,7 +357,6 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
 
 result<void> worker_session::fetch_inputs(const running_task& task, std::uint32_t first,
                                           const std::function<void(const v1::StepInput&)>& visit) {
-  using reply_type = result<v1::GetStepInputsResponse>;
   v1::GetStepInputsRequest request;
   request.set_task_id(task.assignment.task_id());
   request.set_attempt(task.assignment.attempt());
@@ -364,11 +364,7 @@ result<void> worker_session::fetch_inputs(const running_task& task, std::uint32_
   v1::StepInput begun;  // an array, of which there is more
   do {
     if (task.stop.stop_requested()) return error{errc::unavailable, "the task has been asked to stop", {}};
-    const auto promise = std::make_shared<std::promise<reply_type>>();
-    auto answer = promise->get_future();
-    calls_->start<v1::GetStepInputsResponse>(front::task_manager, request, repeat::always,
-                                             [promise](reply_type reply) { promise->set_value(std::move(reply)); });
-    const auto page = answer.get();
+    const auto page = hive::ask(*calls_, request).get();
     if (!page) return page.failure();
     for (const auto& input : page->inputs()) {
       if (!begun.step_name().empty()) {  // more items of an array

@@ -129,8 +129,8 @@ void event_streams::open_stream(const http::exchange_ptr& to, v1::EventFilter fi
 }
 
 void event_streams::read_page(const api_call& call, const v1::ReadEventsRequest& page) const {
-  node_->start<v1::ReadEventsResponse>(
-      front::event_bus, page, repeat::always,
+  node_->start(
+      page, repeat::always,
       [pool = pool_, exchange = call.exchange](result<v1::ReadEventsResponse> reply) {
         if (!reply) return refuse(exchange, reply.failure());
         const std::size_t bytes = json_pool::size_of(*reply);

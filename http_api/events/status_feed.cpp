@@ -29,14 +29,14 @@ void status_feed::join(const http::exchange_ptr& client) {
 void status_feed::ask() {
   v1::StatusRequest request;
   request.set_activity_periods(periods);
-  own_->start<v1::StatusResponse>(
-      front::node, request, repeat::never,
+  own_->start(
+      request, repeat::never,
       [weak = weak_from_this()](result<v1::StatusResponse> status) {
         const auto self = weak.lock();
         if (!self) return;
         if (!status) return self->tell({});
-        self->own_->start<v1::ClusterStatusResponse>(
-            front::cluster_manager, v1::ClusterStatusRequest{}, repeat::never,
+        self->own_->start(
+            v1::ClusterStatusRequest{}, repeat::never,
             [weak, status = std::move(*status)](const result<v1::ClusterStatusResponse>& cluster) {
               const auto again = weak.lock();
               if (!again) return;

@@ -137,7 +137,7 @@ json operation_json(const schema::operation& what, const std::string& method, co
   const json bytes{{raw_content_type, json::object()}};
   json made{{"operationId", what.name},
             {"summary", what.rules.summary()},
-            {"tags", {what.service}},
+            {"tags", {what.front}},
             {"parameters", parameters_of(what, path, has_body, types)}};
   json body = takes_list(what) ? single_or_batch(what, types) : types.message(subject_of(what));
   if (has_body) made["requestBody"] = {{"content", describe_content(std::move(body))}};

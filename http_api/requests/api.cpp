@@ -185,8 +185,8 @@ void api::find_worker(const schema::operation& what, api_call asked) const {
   v1::GetWorkerRequest request;
   request.set_name(*find_worker_name(asked));
   const auto kept = std::make_shared<api_call>(std::move(asked));
-  node_->start<v1::GetWorkerResponse>(
-      front::worker_registry, std::move(request), repeat::always,
+  node_->start(
+      std::move(request), repeat::always,
       [weak = weak_from_this(), &what, kept](const result<v1::GetWorkerResponse>& found) {
         const auto self = weak.lock();
         if (!self) return;  // the gateway has ended

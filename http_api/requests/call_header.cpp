@@ -60,8 +60,8 @@ void refuse_every_try(channel& leader, const schema::operation& what, const api_
   v1::CloseCallRequest closing;
   *closing.mutable_call() = std::move(*identity);
   *closing.mutable_refusal() = to_status(refusal);
-  leader.start<v1::CloseCallResponse>(
-      front::task_manager, std::move(closing), repeat::always,
+  leader.start(
+      std::move(closing), repeat::always,
       [exchange = call.exchange, refusal](const result<v1::CloseCallResponse>& closed) {
         refuse(exchange, channel::after_closing(refusal, closed));
       },

@@ -1,7 +1,5 @@
 #include "http_api/requests/caller.hpp"
 
-#include <array>
-#include <string_view>
 #include <utility>
 
 #include "client/calls/call_batchers.hpp"
@@ -13,20 +11,6 @@ namespace hive::gateway {
 namespace {
 
 using google::protobuf::Message;
-
-/// The front actor of a service.
-front front_of(std::string_view service) {
-  constexpr std::array<std::pair<std::string_view, front>, 6> fronts{{{"Node", front::node},
-                                                                      {"TaskManager", front::task_manager},
-                                                                      {"WorkerRegistry", front::worker_registry},
-                                                                      {"PlanSupervisor", front::plan_supervisor},
-                                                                      {"EventBus", front::event_bus},
-                                                                      {"ClusterManager", front::cluster_manager}}};
-  for (const auto& [name, actor] : fronts) {
-    if (name == service) return actor;
-  }
-  throw std::logic_error("no front actor serves " + std::string(service));
-}
 
 /// That the answer to something was lost is said as its timeout where that is the cause.
 error in_time(error failure, std::chrono::steady_clock::time_point deadline) {
@@ -74,12 +58,10 @@ void call_operation(const std::shared_ptr<channel>& owner, const schema::operati
                     std::chrono::milliseconds timeout, response_callback done, std::function<bool()> is_abandoned) {
   if (auto checked = check_texts(*request); !checked) return done(checked.failure());
   channel::call one;
-  one.to = front_of(what.service);
-  one.may_repeat = what.rules.is_repeatable() ? repeat::always : repeat::never;
+  one.may_repeat = repeat_of(*what.request);
   owner->identify(*request, one.may_repeat);
   one.content = pack_message(std::move(request));
   one.is_abandoned = std::move(is_abandoned);
-  one.needs_barrier = what.rules.kind() == v1::Operation::READ && owner->is_linearizable();
   one.deadline = timeout.count() > 0 ? std::chrono::steady_clock::now() + timeout : owner->total_deadline();
   // What is not sent again, or would only be begun anew, has all the time there is.
   const bool is_patient = !what.rules.is_repeatable() || what.rules.kind() == v1::Operation::NODE;

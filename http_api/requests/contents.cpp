@@ -96,8 +96,8 @@ class log_copy : public std::enable_shared_from_this<log_copy> {
 
   void fetch() {
     if (call_.exchange->waiting_bytes() >= log_ahead_bytes_max) return fetch_later();
-    node_->start<v1::GetTaskLogsResponse>(
-        front::task_manager, request_, repeat::always,
+    node_->start(
+        request_, repeat::always,
         [self = shared_from_this()](const result<v1::GetTaskLogsResponse>& page) { self->on_page(page); },
         call_.timeout);
   }

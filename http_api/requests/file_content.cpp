@@ -43,8 +43,8 @@ class file_copy : public std::enable_shared_from_this<file_copy> {
     v1::GetPieceRequest request;
     request.set_tree(call_.path.front().second);
     request.set_hash(file_.pieces(next_));
-    node_->start<v1::GetPieceResponse>(
-        front::cluster_manager, std::move(request), repeat::always,
+    node_->start(
+        std::move(request), repeat::always,
         [self = shared_from_this()](result<v1::GetPieceResponse> piece) { self->on_piece(std::move(piece)); },
         call_.timeout);
   }
@@ -86,8 +86,8 @@ void answer_file(const std::shared_ptr<channel>& node, api_call call) {
   request.set_tree(as_utf8(call.path.front().second));
   if (name.empty()) name = path.empty() ? request.tree() : path.substr(path.rfind('/') + 1);
   const auto timeout = call.timeout;
-  node->start<v1::GetTreeResponse>(
-      front::cluster_manager, std::move(request), repeat::always,
+  node->start(
+      std::move(request), repeat::always,
       [node, call = std::move(call), path, name](const result<v1::GetTreeResponse>& tree) {
         if (!tree) return refuse(call.exchange, tree.failure());
         const auto file = std::find_if(tree->entries().begin(), tree->entries().end(), [&](const v1::TreeEntry& one) {

@@ -104,10 +104,9 @@ TEST_CASE("a node of the same process is spoken to without a connection, and ans
   const auto calls = channel::open(settings, runtime::instance(), node.actor());
   REQUIRE(calls.has_value());
   std::promise<std::pair<bool, std::thread::id>> answered;
-  (*calls)->start<v1::PingResponse>(front::node, v1::PingRequest{}, repeat::always,
-                                    [&](const result<v1::PingResponse>& reply) {
-                                      answered.set_value({reply.has_value(), std::this_thread::get_id()});
-                                    });
+  (*calls)->start(v1::PingRequest{}, repeat::always, [&](const result<v1::PingResponse>& reply) {
+    answered.set_value({reply.has_value(), std::this_thread::get_id()});
+  });
   const auto [is_answered, where] = answered.get_future().get();
   CHECK(is_answered);
   CHECK(where == runtime::instance()->system().middleman().backend().thread_id());

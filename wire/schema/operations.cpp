@@ -15,11 +15,12 @@ std::vector<operation> read_services() {
   const auto& file = *v1::Services::descriptor()->file();
   for (int i = 0; i < file.dependency_count(); ++i) {
     const auto& service = *file.dependency(i)->service(0);
+    const std::string& through = service.options().GetExtension(v1::reached_through);
     for (int k = 0; k < service.method_count(); ++k) {
       const auto& method = *service.method(k);
       operation one;
       one.name = method.name();
-      one.service = service.name();
+      one.front = through.empty() ? service.name() : through;
       one.request = method.input_type();
       const bool has_answer = method.output_type() != google::protobuf::Empty::descriptor();
       one.response = has_answer ? method.output_type() : nullptr;
@@ -45,11 +46,6 @@ const operation* find_operation(const google::protobuf::Descriptor& request) {
   }();
   const auto found = by_request.find(&request);
   return found == by_request.end() ? nullptr : found->second;
-}
-
-bool is_read(const google::protobuf::Descriptor& request) {
-  const auto* const found = find_operation(request);
-  return found != nullptr && found->rules.kind() == v1::Operation::READ;
 }
 
 }  // namespace hive::schema

@@ -12,8 +12,8 @@ namespace hive::schema {
 
 /// One operation as the service blocks of proto/hive/v1/services/ say it.
 struct operation {
-  std::string name;     // "CreateTasks"
-  std::string service;  // "TaskManager": the front actor that does it
+  std::string name;   // "CreateTasks"
+  std::string front;  // "TaskManager": the service whose actor receives the request
   const google::protobuf::Descriptor* request = nullptr;
   const google::protobuf::Descriptor* response = nullptr;  // nullptr: it has no answer
   v1::Operation rules;
@@ -24,8 +24,5 @@ const std::vector<operation>& operations();
 
 /// The operation that takes this message; nullptr: none does.
 const operation* find_operation(const google::protobuf::Descriptor& request);
-
-/// Whether it shows the state that nodes share, which another node may know better.
-bool is_read(const google::protobuf::Descriptor& request);
 
 }  // namespace hive::schema

@@ -268,10 +268,9 @@ TEST_CASE("with TLS admins make tokens, readers read, and only nodes ask for som
     *request.add_specs() = task_of("t");
     request.add_on_behalf_of("user mallory");
     std::promise<result<v1::CreateTasksResponse>> made;
-    (*connection)
-        ->start<v1::CreateTasksResponse>(
-            front::task_manager, request, repeat::never,
-            [&made](result<v1::CreateTasksResponse> reply) { made.set_value(std::move(reply)); });
+    (*connection)->start(request, repeat::never, [&made](result<v1::CreateTasksResponse> reply) {
+      made.set_value(std::move(reply));
+    });
     const auto reply = made.get_future().get();
     REQUIRE(reply);
     const auto shown_task =

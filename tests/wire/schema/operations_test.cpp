@@ -20,7 +20,7 @@ struct signature_types<caf::detail::type_list<Input>, caf::output_tuple<Outputs.
     const auto* const found = schema::find_operation(*Input::descriptor());
     INFO(Input::descriptor()->name());
     REQUIRE(found != nullptr);
-    CHECK(found->service == service);
+    CHECK(found->front == service);
     seen.insert(Input::descriptor());
     using first = std::tuple_element_t<0, std::tuple<Outputs...>>;
     if constexpr (std::is_void_v<first>)
@@ -47,10 +47,10 @@ TEST_CASE("the schema and the interfaces of the front actors say the same") {
   check_signatures("PlanSupervisor", seen, plan_supervisor_actor::signatures{});
   check_signatures("EventBus", seen, event_bus_actor::signatures{});
   check_signatures("ClusterManager", seen, cluster_manager_actor::signatures{});
+  check_signatures("ClusterManager", seen, file_service_actor::signatures{});
   for (const auto& one : schema::operations()) {
     INFO(one.name);
-    // The first word of another node is handled beside the interface of clients.
-    CHECK((seen.contains(one.request) || one.name == "PeerHello"));
+    CHECK(seen.contains(one.request));
   }
 }
 
