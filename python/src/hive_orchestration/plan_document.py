@@ -11,7 +11,7 @@ from typing import Any, Dict, List, Mapping, Sequence, Tuple, Union
 
 from . import planner_document as planner
 from .errors import InvalidArgumentError
-from .specs import TASK_OPTIONS, task_spec
+from .task_calls import TASK_OPTIONS, task_spec
 
 PlanLike = Union[Mapping[str, Any], Sequence[Any]]
 """A document, or a list of steps."""

@@ -12,7 +12,7 @@ from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, onc
 from .list_filters import Time, life_query
 from .plan_document import PlanLike, plan_document
 from .records import Id, Items
-from .specs import task_spec
+from .task_calls import task_spec
 
 if TYPE_CHECKING:
     from .plan_builder import PlanBuilder

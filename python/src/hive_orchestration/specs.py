@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import inspect
 import itertools
 import secrets
 from datetime import datetime
@@ -26,111 +25,56 @@ Limits = Sequence[Union[str, Mapping[str, Any]]]
 """What a task asks for: ``"name"``, ``"name:key"``, ``"name:key=units"``, or a dict of these three."""
 
 
-def task_spec(
-    task_type: str,
-    payload: Any = None,
-    *,
-    title: str = "",
-    priority: int = 0,
-    required_capabilities: Sequence[str] = (),
-    worker_selector: Optional[Mapping[str, str]] = None,
-    resources: Optional[Mapping[str, Any]] = None,
-    prefer: Optional[Mapping[str, str]] = None,
-    labels: Optional[Mapping[str, str]] = None,
-    max_attempts: int = 0,
-    delay: float = 0.0,
-    run_timeout: float = 0.0,
-    total_timeout: float = 0.0,
-    idempotency_key: str = "",
-    queue: str = "",
-    limits: Limits = (),
-    fair_key: str = "",
-    fair_weight: int = 1,
-    unique: Union[str, Mapping[str, Any]] = "",
-    items: ArrayItems = None,
-    max_parallel: int = 0,
-    max_failures: Union[int, str, None] = None,
-    backoff: float = 0.0,
-    backoff_multiplier: float = 0.0,
-    backoff_max: float = 0.0,
-    backoff_jitter: float = 0.0,
-    start_at: Union[datetime, str, None] = None,
-    queue_timeout: float = 0.0,
-    content_type: str = "",
-    trace_parent: str = "",
-    trace_state: str = "",
-    exclude: Any = None,
-    include: Any = None,
-    description: str = "",
-    stage: str = "",
-    annotations: Optional[Mapping[str, Any]] = None,
-    tags: Optional[Sequence[str]] = None,
-    workflow: Any = None,
-    current_phase: str = "",
-    max_retries: Optional[int] = None,
-    files: Optional[Mapping[str, Any]] = None,
-    outputs: Optional[Mapping[str, Any]] = None,
-    cache: Union[bool, Mapping[str, Any]] = False,
-) -> Spec:
-    """A TaskSpec. Times are seconds; what is 0 or empty takes the node's default."""
+def converted_spec(task_type: str, payload: Any, options: Dict[str, Any]) -> Spec:
+    """A TaskSpec with the options that have another name or form in the API. Removes those from ``options``.
+
+    Times are seconds. An option that is 0 or empty takes the node's default.
+    """
     if not isinstance(task_type, str) or not task_type:
         raise InvalidArgumentError(
             "must be a string that names a handler",
             field="task_type",
             next_step="pass the name of a task function that a worker has registered",
         )
-    spec: Spec = {"type": task_type, "idempotency_key": idempotency_key or unique_key()}
+    take = options.pop
+    spec: Spec = {"type": task_type, "idempotency_key": take("idempotency_key", "") or unique_key()}
     if payload is not None:
         _put_payload(spec, payload)
-    if content_type:
-        spec["content_type"] = content_type
-    if title:
-        spec["title"] = title
-    if description:
-        spec["description"] = description
-    if stage:
-        spec["stage"] = stage
-    if annotations or tags or workflow is not None or current_phase not in ("", None, FIRST_PHASE):
-        spec["annotations"] = _annotations(annotations, tags, workflow, current_phase)
-    if max_retries is not None:
+    annotations, tags = take("annotations", None), take("tags", None)
+    workflow, phase = take("workflow", None), take("current_phase", "")
+    if annotations or tags or workflow is not None or phase not in ("", None, FIRST_PHASE):
+        spec["annotations"] = _annotations(annotations, tags, workflow, phase)
+    max_attempts = take("max_attempts", 0)
+    if (max_retries := take("max_retries", None)) is not None:
         max_attempts = _attempts_of(max_retries, max_attempts)
-    if priority:
-        spec["priority"] = priority
-    if required_capabilities:
-        spec["required_capabilities"] = _names(required_capabilities, "required_capabilities")
-    if worker_selector:
-        spec["worker_selector"] = dict(worker_selector)
-    if resources:
+    backoff = take("backoff", 0), take("backoff_multiplier", 0), take("backoff_max", 0), take("backoff_jitter", 0)
+    if max_attempts or any(backoff):
+        spec["retry"] = _retry(max_attempts, *backoff)
+    if capabilities := take("required_capabilities", ()):
+        spec["required_capabilities"] = _names(capabilities, "required_capabilities")
+    if resources := take("resources", None):
         spec.update(request_fields(resources))
-    if prefer:
-        spec["prefer"] = dict(prefer)
-    if labels:
-        spec["labels"] = dict(labels)
-    if max_attempts or backoff or backoff_multiplier or backoff_max or backoff_jitter:
-        spec["retry"] = _retry(max_attempts, backoff, backoff_multiplier, backoff_max, backoff_jitter)
-    if start_at:
+    if start_at := take("start_at", None):
         spec["not_before_at"] = _time_text(start_at, "start_at")
-    if trace_parent:
-        spec["trace_parent"] = trace_parent
-    if trace_state:
-        spec["trace_state"] = trace_state
-    if delay:
+    if delay := take("delay", 0):
         spec["delay_ms"] = milliseconds(delay, "delay")
+    run_timeout, total_timeout = take("run_timeout", 0), take("total_timeout", 0)
     if run_timeout or total_timeout:
         spec["timeouts"] = {
             "run_ms": milliseconds(run_timeout, "run_timeout"),
             "total_ms": milliseconds(total_timeout, "total_timeout"),
         }
-    if queue_timeout:
+    if queue_timeout := take("queue_timeout", 0):
         spec.setdefault("timeouts", {})["queue_ms"] = milliseconds(queue_timeout, "queue_timeout")
-    if queue:
-        spec["queue"] = queue
-    if limits:
+    if limits := take("limits", ()):
         spec["limits"] = limit_uses(limits)
+    fair_key, fair_weight = take("fair_key", ""), take("fair_weight", 1)
     if fair_key:
         spec["fairness"] = {"key": fair_key, "weight": fair_weight}
-    if unique:
+    if unique := take("unique", ""):
         spec["unique"] = {"key": unique} if isinstance(unique, str) else dict(unique)
+    items, max_parallel, max_failures = take("items", None), take("max_parallel", 0), take("max_failures", None)
+    exclude, include = take("exclude", None), take("include", None)
     if items is not None:
         spec["fan_out"] = _fan_out(items, max_parallel, max_failures)
         for name, listed in (("exclude", exclude), ("include", include)):
@@ -139,13 +83,10 @@ def task_spec(
     elif max_parallel or max_failures is not None or exclude is not None or include is not None:
         name = "exclude" if exclude is not None else "include" if include is not None else "max_parallel"
         raise InvalidArgumentError("only applies to arrays", field=name, next_step="also pass items")
+    files, outputs, cache = take("files", None), take("outputs", None), take("cache", False)
     if Referable.is_in_use or files or outputs or cache:
         _put_files(spec, files, outputs, cache)
     return spec
-
-
-TASK_OPTIONS = frozenset(list(inspect.signature(task_spec).parameters)[2:])
-"""The keywords of :func:`task_spec`."""
 
 
 def _put_files(spec: Spec, files: Any, outputs: Any, cache: Any) -> None:

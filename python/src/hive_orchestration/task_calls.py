@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import re
 from datetime import datetime
 from typing import Any, Dict, Iterable, Mapping, Optional, Sequence, Union
@@ -15,7 +16,7 @@ from .exchange import QueryValue, Steps, change, get, in_path, milliseconds, onc
 from .list_filters import Time, life_query
 from .platform_fields import annotations_of, with_title_first
 from .records import Id, Items
-from .specs import ArrayItems, Limits, Spec, task_spec
+from .specs import ArrayItems, Limits, Spec, converted_spec
 from .states import state_to_set, states_of
 from .tracing import traced
 
@@ -104,8 +105,8 @@ class TaskCalls(Calls):
         less than ``max_attempts``. Two strings before a third position or ``payload=`` are the title and the type.
         """
         options = dict(locals())
-        del options["self"]
-        return self._create(traced(task_spec(**options)), _id_of)
+        del options["self"], options["task_type"], options["payload"]
+        return self._create(traced(_spec_of(task_type, payload, options)), _id_of)
 
     def create_tasks(self, tasks: Iterable[Mapping[str, Any]]) -> Items[Id]:
         """Creates many tasks, each given as the arguments of :meth:`create_task`, and returns their ids in order.
@@ -319,6 +320,28 @@ class TaskCalls(Calls):
     def explain_task(self, task_id: str) -> Explanation:
         """Why the task is in its state: ``summary``, and in ``details`` what would have to change."""
         return self.ask(get(f"/tasks/{in_path(task_id, 'task_id')}/explain"), Explanation.of)
+
+
+TASK_OPTIONS = frozenset((*list(inspect.signature(TaskCalls.create_task).parameters)[3:], "files", "outputs", "cache"))
+"""The keywords of :meth:`TaskCalls.create_task`, and those that only task functions and steps use."""
+
+_MAP_OPTIONS = frozenset(("labels", "worker_selector", "prefer"))
+
+
+def task_spec(task_type: str, payload: Any = None, **options: Any) -> Spec:
+    """A TaskSpec. Raises TypeError for a keyword that is not in ``TASK_OPTIONS``."""
+    if not options.keys() <= TASK_OPTIONS:
+        raise TypeError(f"task_spec() got an unexpected keyword argument {min(options.keys() - TASK_OPTIONS)!r}")
+    return _spec_of(task_type, payload, options)
+
+
+def _spec_of(task_type: str, payload: Any, options: Dict[str, Any]) -> Spec:
+    """An option that needs no conversion sets the field of the same name."""
+    spec = converted_spec(task_type, payload, options)
+    for name, value in options.items():
+        if value:
+            spec[name] = dict(value) if name in _MAP_OPTIONS else value
+    return spec
 
 
 def _id_of(created: TaskChange) -> Id:

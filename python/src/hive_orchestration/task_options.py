@@ -8,7 +8,7 @@ from typing import Any
 
 from .errors import InvalidArgumentError
 from .plan_document import RULE_KEYS
-from .specs import TASK_OPTIONS
+from .task_calls import TASK_OPTIONS
 
 _EXCEPTION_OPTIONS = ("retry_on", "no_retry_on")
 _WORKER_OPTIONS = frozenset(("strict", "on_change", *_EXCEPTION_OPTIONS))

@@ -29,7 +29,8 @@ from .client import Client, client_at, get_client
 from .context import Context, context_for_call
 from .handles import Handle, handles_of
 from .signatures import ITEM_MARKER, Signature
-from .specs import Spec, task_spec
+from .specs import Spec
+from .task_calls import task_spec
 from .task_options import UnknownOptionError, split_options
 from .tracing import traced
 

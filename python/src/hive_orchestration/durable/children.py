@@ -9,7 +9,7 @@ from ..codec import Codec
 from ..definition_calls import definition_call
 from ..errors import InvalidArgumentError
 from ..plan_builder import PlanBuilder
-from ..specs import task_spec
+from ..task_calls import task_spec
 from ..tasks import TaskFunction
 
 
