@@ -154,7 +154,15 @@ function outputSpecs(outputs: NonNullable<TaskOptions["outputs"]>): Api.OutputSp
   );
 }
 
-function optionFields(options: TaskOptions): Api.TaskSpec {
+type SetByTheNode = "plan_id" | "step_index" | "made_for" | "required_worker_id" | "preferred_worker_id";
+type SetByCallers = "type" | "payload" | "files" | "fan_out" | "cache";
+type WithoutOption = "stage" | "annotations" | "trace_state";
+/** Every other field is required, so the compiler reports a new field of the schema that has no option. */
+type OptionFields = {
+  [Field in Exclude<keyof Api.TaskSpec, SetByTheNode | SetByCallers | WithoutOption>]: Api.TaskSpec[Field];
+};
+
+function optionFields(options: TaskOptions): OptionFields {
   const [retry, others] = splitRetry(options);
   const { title, description, priority, queue, labels, delay, startAt, idempotencyKey, unique, ...more } = others;
   const { queueTimeout, runTimeout, totalTimeout, limits, fairKey, fairWeight, traceParent, ...placing } = more;
@@ -194,7 +202,7 @@ function optionFields(options: TaskOptions): Api.TaskSpec {
 /** A task as the API takes it, with a snapshot of its payload. */
 export function taskSpec(type: string, payload: unknown, options: TaskOptions): Api.TaskSpec {
   const content = encode(payload, "payload");
-  const spec = Object.keys(options).length > 0 ? optionFields(options) : {};
+  const spec: Api.TaskSpec = Object.keys(options).length > 0 ? optionFields(options) : {};
   spec.type = type;
   spec.payload = content.value;
   spec.content_type ??= content.contentType;
