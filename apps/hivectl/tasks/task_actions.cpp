@@ -3,63 +3,19 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cmath>
 #include <iostream>
-
-#include <nlohmann/json.hpp>
 
 #include "apps/executor/process_outcome.hpp"
 #include "apps/hivectl/arguments/earlier_form.hpp"
 #include "apps/hivectl/arguments/id_arguments.hpp"
-#include "apps/hivectl/arguments/own_trace.hpp"
-#include "apps/hivectl/arguments/payload_argument.hpp"
 #include "apps/hivectl/journal/journal_summary.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/normal_word.hpp"
-#include "base/time_text.hpp"
-#include "base/utf8.hpp"
 
 namespace hive::hivectl {
 namespace {
-
-result<void> set_durations(const create_task_options& options, v1::TaskSpec& spec) {
-  const auto delay = parse_duration_option(options.delay, "--delay");
-  const auto backoff = parse_duration_option(options.backoff, "--backoff");
-  const auto queue = parse_duration_option(options.queue_timeout, "--queue-timeout");
-  const auto run = parse_duration_option(options.run_timeout, "--run-timeout");
-  const auto total = parse_duration_option(options.total_timeout, "--total-timeout");
-  const auto backoff_max = parse_duration_option(options.backoff_max, "--backoff-max");
-  for (const auto* duration : {&delay, &backoff, &backoff_max, &queue, &run, &total}) {
-    if (!*duration) return duration->failure();
-  }
-  spec.set_delay_ms(*delay);
-  spec.mutable_retry()->set_max_attempts(options.attempts_max);
-  spec.mutable_retry()->set_backoff_initial_ms(*backoff);
-  spec.mutable_retry()->set_backoff_max_ms(*backoff_max);
-  const auto permille = [](double fraction) { return static_cast<std::uint32_t>(std::lround(fraction * 1000)); };
-  spec.mutable_retry()->set_backoff_multiplier_permille(permille(options.backoff_multiplier));
-  spec.mutable_retry()->set_jitter_permille(permille(options.backoff_jitter));
-  spec.mutable_timeouts()->set_queue_ms(*queue);
-  spec.mutable_timeouts()->set_run_ms(*run);
-  spec.mutable_timeouts()->set_total_ms(*total);
-  if (options.start_at.empty()) return {};
-  const auto start = parse_time(options.start_at);
-  if (!start) return error{errc::invalid_argument, start.failure().message, "--start-at"};
-  spec.set_not_before_unix_ms(*start);
-  return {};
-}
-
-/// Words of a command line as a title, so that lists say more than "process".
-std::string title_of(const std::vector<std::string>& command) {
-  constexpr std::size_t title_bytes_max = 60;
-  std::string title;
-  for (const std::string& word : command) title += (title.empty() ? "" : " ") + word;
-  title = one_line(title);
-  if (title.size() <= title_bytes_max) return title;
-  return std::string{cut_utf8(title, title_bytes_max)} + "...";
-}
 
 /// Exit status of a task that was waited for.
 int status_of(const v1::Task& task) {
@@ -260,63 +216,6 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
   request.set_with_result(options.with_result);
   request.set_newest_first(options.is_newest_first);
   return request;
-}
-
-result<v1::TaskSpec> make_spec(const create_task_options& options) {
-  v1::TaskSpec spec;
-  if (options.command.empty() == options.type.empty()) {
-    return error{errc::invalid_argument, "give either --type TYPE, or a command after -- (type process)", "--type"};
-  }
-  spec.set_type(options.type.empty() ? "process" : options.type);
-  spec.set_title(options.title.empty() ? title_of(options.command) : options.title);
-  spec.set_priority(options.priority);
-  spec.set_content_type(options.content_type);
-  spec.set_idempotency_key(options.key);
-  spec.set_trace_parent(own_trace());
-  spec.set_trace_state(own_trace_state());
-  if (!options.command.empty()) {
-    if (!options.payload.empty())
-      return error{errc::invalid_argument, "cannot be combined with a command after --, which sets the payload",
-                   "--payload"};
-    spec.set_payload(
-        nlohmann::json{{"argv", options.command}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-  } else {
-    auto payload = read_payload(options.payload);
-    if (!payload) return payload.failure();
-    payload = decode_json_payload(*std::move(payload), options.content_type);
-    if (const auto checked = check_payload(*payload, options.content_type); !checked)
-      std::cerr << "warning: --payload " << one_line(checked.failure().message) << "\n";
-    spec.set_payload(std::move(*payload));
-  }
-  for (const std::string& name : options.capabilities) spec.add_required_capabilities(name);
-  if (const auto added = add_pairs(options.labels, "--label", *spec.mutable_labels()); !added) return added.failure();
-  if (const auto added = add_pairs(options.worker_labels, "--worker-label", *spec.mutable_worker_selector()); !added)
-    return added.failure();
-  if (const auto added = add_pairs(options.annotations, "--annotation", *spec.mutable_annotations()); !added)
-    return added.failure();
-  if (const auto added = add_pairs(options.resources, "--resource", *spec.mutable_resources()); !added)
-    return added.failure();
-  for (const std::string& text : options.variants) {
-    v1::ResourceVariant& variant = *spec.add_resource_variants();
-    if (const auto added = add_pairs(CLI::detail::split(text, ','), "--variant", *variant.mutable_resources()); !added)
-      return added.failure();
-  }
-  if (const auto added = add_pairs(options.preferred, "--prefer", *spec.mutable_prefer()); !added)
-    return added.failure();
-  spec.set_description(options.description);
-  spec.set_stage(options.stage);
-  spec.set_queue(options.queue);
-  for (const std::string& text : options.limits) {
-    const auto use = parse_limit_option(text);
-    if (!use) return use.failure();
-    *spec.add_limits() = *use;
-  }
-  if (const auto set = set_fairness(options.fair_key, spec); !set) return set.failure();
-  if (const auto set = set_unique(options.unique, spec); !set) return set.failure();
-  if (const auto durations = set_durations(options, spec); !durations) return durations.failure();
-  const auto items = options.axes.empty() ? set_items(options.items, spec) : set_matrix(options, spec);
-  if (!items) return items.failure();
-  return spec;
 }
 
 int create_task(session& context, const create_task_options& options) {

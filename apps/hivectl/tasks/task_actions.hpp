@@ -1,43 +1,20 @@
 #pragma once
 
+#include <functional>
+
 #include "apps/hivectl/arguments/item_arguments.hpp"
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 #include "apps/hivectl/arguments/list_options.hpp"
 
 namespace hive::hivectl {
 
-/// Options of `task create`, as they were typed.
+/// Options of `task create`, as they were typed. Only options that depend on each other need a member.
 struct create_task_options {
-  std::string type;
-  std::string title;
+  /// One for each other option: parses its value and stores it in the spec.
+  std::vector<std::function<result<void>(v1::TaskSpec&)>> setters;
   std::string payload;
-  std::string description;
-  std::string stage;
-  std::vector<std::string> annotations;
-  std::string content_type;
-  int priority = 0;
-  std::vector<std::string> capabilities;
-  std::vector<std::string> labels;
-  std::vector<std::string> worker_labels;
-  std::vector<std::string> resources;
-  std::vector<std::string> variants;
-  std::vector<std::string> preferred;
-  std::string queue;
-  std::vector<std::string> limits;
-  std::string fair_key;
-  unique_options unique;
-  std::string delay;
-  std::uint32_t attempts_max = 0;
-  std::string backoff;
-  std::string backoff_max;
-  double backoff_multiplier = 0;
-  double backoff_jitter = 0;
-  std::string start_at;
-  std::string queue_timeout;
-  std::string run_timeout;
-  std::string total_timeout;
-  std::string key;
   std::vector<std::string> command;
+  unique_options unique;
   item_options items;
   std::vector<std::string> axes;
   std::string excluded;
@@ -152,6 +129,8 @@ void print_explanation(const session& context, task_id id, const v1::ExplainTask
 /// What says which task is to be made, also of `schedule create`: everything of `task create` but its delay, its key,
 /// and whether to wait. The positional `command` comes last.
 void add_spec_options(CLI::App& to, create_task_options& options);
+/// --delay, --start-at and --key, which a schedule's task does not have.
+void add_creation_options(CLI::App& to, create_task_options& options);
 
 /// --axis, --exclude and --include. The other options of arrays must have been added before.
 void add_matrix_options(CLI::App& to, create_task_options& options);

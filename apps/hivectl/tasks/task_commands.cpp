@@ -4,99 +4,13 @@
 namespace hive::hivectl {
 namespace {
 
-/// What holds it up besides workers: docs/use/concurrency-and-rate-limits.md.
-void add_limit_options(CLI::App& to, create_task_options& options) {
-  to.add_option("--queue", options.queue, "Queue name (default: default)");
-  to.add_option("--limit", options.limits, "Concurrency or rate limit to use, as NAME[:KEY][=UNITS]; repeatable")
-      ->allow_extra_args(false);
-  to.add_option("--fair-key", options.fair_key,
-                "Fairness key, such as a customer, as KEY[=WEIGHT]; keys in a queue take turns");
-  auto* unique = to.add_option("--unique", options.unique.key, "Uniqueness key: only one task can hold it at a time");
-  to.add_option("--unique-while", options.unique.lasting,
-                "How long the task holds the key: while waiting, while active (default), or always")
-      ->check(CLI::IsMember({"waiting", "active", "always"}))
-      ->needs(unique);
-  to.add_option("--unique-for", options.unique.duration, "Release the key this long after creation at the latest")
-      ->needs(unique);
-  to.add_option("--on-conflict", options.unique.on_conflict,
-                "If another task has the --unique key: return it (default), reject this one, replace it if it is\n"
-                "still waiting, or restart (cancel it, then start this one)")
-      ->check(CLI::IsMember({"return", "reject", "replace", "restart"}))
-      ->needs(unique);
-}
-
-}  // namespace
-
-void add_spec_options(CLI::App& to, create_task_options& options) {
-  to.add_option("--type", options.type, "Task type, which selects the handler; not needed with a command");
-  to.add_option("--title", options.title, "Display title, at most 256 bytes (default: the command)");
-  to.add_option("--description", options.description, "Longer text about the task, at most 64 KiB");
-  to.add_option("--stage", options.stage, "Initial stage: a word that you can change and filter by");
-  to.add_option("--annotation", options.annotations, "Initial annotation, as KEY=VALUE; repeatable")
-      ->allow_extra_args(false);
-  to.add_option("--payload", options.payload, "Payload: text, @FILE, or - for standard input");
-  to.add_option("--content-type", options.content_type, "Content type of the payload (default application/json)");
-  to.add_option("--priority", options.priority,
-                "Higher priorities start first; equal ones start oldest first (default 0)");
-  to.add_option("--require", options.capabilities, "Capability that the worker must have; repeatable")
-      ->allow_extra_args(false);
-  to.add_option("--label", options.labels, "Label for filtering, as KEY=VALUE; repeatable")->allow_extra_args(false);
-  to.add_option("--worker-label", options.worker_labels, "Label that the worker must have, as KEY=VALUE; repeatable")
-      ->allow_extra_args(false);
-  to.add_option("--resource", options.resources, "Resource that the task needs, such as memory=4GiB; repeatable")
-      ->allow_extra_args(false);
-  to.add_option("--variant", options.variants,
-                "Alternative resources, such as cpus=2,gpus=1; the first with room is used; repeatable")
-      ->allow_extra_args(false);
-  to.add_option("--prefer", options.preferred, "Label of the workers to prefer, as KEY=VALUE; repeatable")
-      ->allow_extra_args(false);
-  add_limit_options(to, options);
-  to.add_option("--max-attempts", options.attempts_max, "Maximum attempts, including the first (default 3)")
-      ->check(CLI::Range(0, 1'000));
-  to.add_option("--backoff", options.backoff, "Delay before the first retry, such as 1s; doubles with each retry");
-  to.add_option("--backoff-max", options.backoff_max, "Longest delay before a retry");
-  to.add_option("--backoff-multiplier", options.backoff_multiplier, "Factor by which the delay grows (default 2)")
-      ->check(CLI::Range(1.0, 100.0));
-  to.add_option("--backoff-jitter", options.backoff_jitter, "Fraction by which each delay may be shortened at random")
-      ->check(CLI::Range(0.0, 1.0));
-  to.add_option("--queue-timeout", options.queue_timeout, "Fail the task if it waits longer than this for a worker");
-  to.add_option("--run-timeout", options.run_timeout, "Fail an attempt that runs longer than this");
-  to.add_option("--total-timeout", options.total_timeout,
-                "Fail the task if it has not finished this long after its creation");
-  auto* range = to.add_option("--array", options.items.range,
-                              "Create an array with one item per number in a range, such as 1-1000");
-  auto* lines = to.add_option("--each-line", options.items.lines,
-                              "Create an array with one item per line of this file, or - for standard input");
-  to.add_option("--from-json", options.items.json_list,
-                "Create an array with one item per element of the JSON list in this file")
-      ->excludes(range)
-      ->excludes(lines);
-  lines->excludes(range);
-  add_matrix_options(to, options);
-  to.add_option("--max-parallel", options.items.max_parallel, "Maximum number of array items that run at once")
-      ->check(CLI::Range(1U, 1'000'000U));
-  to.add_option("--max-failures", options.items.max_failures,
-                "Stop starting array items after more than this many fail; a number or a percentage such as 5%");
-  // CLI11 takes a word like [1,2] for a list of several and cuts it up, unless an option takes no extra arguments.
-  constexpr int every_word = CLI::detail::expected_max_vector_size;
-  to.add_option("command", options.command, "Program and arguments to run, after --")
-      ->expected(every_word, every_word)
-      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
-      ->allow_extra_args(false);
-}
-
-namespace {
-
 constexpr const char* raw_help = "Do not filter escape sequences when writing to a terminal";
 
 void add_create(CLI::App& tasks, session& context) {
   auto* command = tasks.add_subcommand("create", "Create a task and print its id.");
   auto options = std::make_shared<create_task_options>();
   add_spec_options(*command, *options);
-  command->add_option("--delay", options->delay, "Delay the start by this long, such as 30s");
-  command->add_option("--start-at", options->start_at, "Do not start before this time, such as 2027-03-01T08:00:00Z");
-  command->add_option("--key", options->key,
-                      "Idempotency key: a repeat returns the original task; a different task is rejected");
+  add_creation_options(*command, *options);
   command->add_flag("--wait", options->is_waiting, "Wait for the task to finish; exit with 3 if it did not complete");
   command->add_flag("--watch", options->is_watching, "Like --wait, with live progress");
   command->callback(
