@@ -29,46 +29,7 @@ v1::FailurePolicy read_failure_policy(const field& where) {
   refuse(where, "must be fail_fast or continue, not " + kind_of(where.node));
 }
 
-using key_names = std::vector<std::pair<std::string, std::vector<const char*>>>;
-
-/// What a step of a file calls the fields that the rules refuse, most likely first.
-const key_names step_field_names = {{".sub_plan", {"plan"}},
-                                    {".arguments", {"params", "plan"}},
-                                    {".input_files", {"files"}},
-                                    {".outputs", {"outputs"}},
-                                    {".cache", {"cache"}},
-                                    {".timeouts", {"timeouts"}},
-                                    {".condition", {"if"}},
-                                    {".repeat.until", {"repeat"}},
-                                    {".retry_", {"retry"}},
-                                    {".failure_condition", {"allow_failure"}},
-                                    {".priority", {"priority"}},
-                                    {".title", {"title", "wait", "message"}},
-                                    {".payload", {"run", "argv", "script", "payload", "env", "stdin", "cwd", "params"}},
-                                    {".required_capabilities", {"requires"}},
-                                    {".worker_selector", {"worker_labels"}},
-                                    {".resource", {"resources"}},
-                                    {".prefer", {"prefer"}},
-                                    {".same_worker_as", {"same_worker_as"}},
-                                    {".limits", {"limits"}},
-                                    {".queue", {"queue"}},
-                                    {".fairness", {"fairness"}},
-                                    {".type", {"type"}},
-                                    {".wait", {"wait"}},
-                                    {".fan_out.exclude", {"exclude"}},
-                                    {".fan_out.include", {"include"}},
-                                    {".fan_out", {"foreach", "array"}},
-                                    {".fails_plan", {"fails_plan"}},
-                                    {".repeat", {"repeat"}},
-                                    {".on_exit", {"on_exit"}},
-                                    {".ends_plan", {"end_plan"}},
-                                    {".description", {"description"}},
-                                    {".stage", {"stage"}},
-                                    {".annotations", {"annotations"}},
-                                    {".delay_ms", {"delay", "start_at"}},
-                                    {".needs", {"needs"}}};
-
-/// The same of parameters.
+/// The keys of a parameter whose fields have other names.
 const key_names parameter_field_names = {{".default_value", {"default"}}, {".allowed_values", {"enum"}},
                                          {".minimum", {"min"}},           {".maximum", {"max"}},
                                          {".pattern", {"pattern"}},       {".is_secret", {"secret"}}};
@@ -250,7 +211,7 @@ class plan_reader {
     std::size_t index = 0;
     if (std::sscanf(why.field.c_str(), "steps[%zu]", &index) == 1) {
       const map_reader map{{file_name_, path_at(index), find_step(index)}, step_keys()};
-      refuse(find_named(map, step_field_names, why.field).value_or(map.where()), why.message);
+      refuse(find_step_key(map, why.field).value_or(map.where()), why.message);
     }
     const yaml_node root = walk([](std::size_t, const yaml_node&) {});
     const map_reader map{root_of(root), keys(), extension};
@@ -261,17 +222,6 @@ class plan_reader {
              why.message);
     }
     refuse(map.find(why.field).value_or(map.where()), why.message);
-  }
-
-  /// The key of a step or parameter that says what the rules call `name`.
-  static std::optional<field> find_named(const map_reader& map, const key_names& names, const std::string& name) {
-    for (const auto& [part, keys] : names) {
-      if (name.find(part) == std::string::npos) continue;
-      for (const char* key : keys) {
-        if (auto found = map.find(key)) return found;
-      }
-    }
-    return std::nullopt;
   }
 
   yaml_node find_step(std::size_t index) {

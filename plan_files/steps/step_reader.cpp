@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <sstream>
 
 #include "base/resources.hpp"
 #include "base/time_text.hpp"
@@ -113,6 +114,26 @@ const std::vector<std::string> shared_keys = {"type",   "priority", "requires", 
 const std::vector<std::string> own_keys = {"title",    "description", "stage",        "annotations",   "delay",
                                            "start_at", "payload",     "content_type", "files",         "outputs",
                                            "cache",    "plan",        "params",       "same_worker_as"};
+
+/// Only the fields whose keys have other names.
+const key_names renamed_step_fields = {
+    {".sub_plan", {"plan"}},
+    {".arguments", {"params", "plan"}},
+    {".input_files", {"files"}},
+    {".condition", {"if"}},
+    {".retry_", {"retry"}},
+    {".failure_condition", {"allow_failure"}},
+    {".title", {"title", "wait", "message"}},
+    {".payload", {"run", "argv", "script", "payload", "env", "stdin", "cwd", "params"}},
+    {".required_capabilities", {"requires"}},
+    {".worker_selector", {"worker_labels"}},
+    {".resource_variants", {"resources"}},
+    {".fairness_", {"fairness"}},
+    {".fan_out.exclude", {"exclude"}},
+    {".fan_out.include", {"include"}},
+    {".fan_out", {"foreach", "array"}},
+    {".ends_plan", {"end_plan"}},
+    {".delay_ms", {"delay", "start_at"}}};
 
 /// The keys of a step's task that defaults cannot set. The rules check their sizes.
 void read_own_fields(const map_reader& map, v1::TaskSpec& task) {
@@ -244,6 +265,31 @@ const std::vector<std::string>& step_keys() {
       concatenated(concatenated(concatenated(concatenated({"name", "needs"}, rule_keys), item_keys), own_keys),
                    concatenated(shared_keys, process_keys));
   return keys;
+}
+
+std::vector<std::string> single_task_keys() {
+  return concatenated({"run", "argv", "script", "interpreter", "env", "cwd", "stdin", "payload", "content_type",
+                       "title", "description"},
+                      shared_keys);
+}
+
+std::optional<field> find_named(const map_reader& map, const key_names& names, const std::string& path) {
+  for (const auto& [part, keys] : names) {
+    if (path.find(part) == std::string::npos) continue;
+    for (const char* key : keys) {
+      if (auto found = map.find(key)) return found;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<field> find_step_key(const map_reader& step, const std::string& path) {
+  if (auto renamed = find_named(step, renamed_step_fields, path)) return renamed;
+  std::istringstream parts{path};
+  for (std::string part; std::getline(parts, part, '.');) {
+    if (auto found = step.find(part.substr(0, part.find('[')))) return found;
+  }
+  return std::nullopt;
 }
 
 void read_limits(const field& where, google::protobuf::RepeatedPtrField<v1::LimitUse>& uses) {

@@ -14,6 +14,16 @@ struct step_defaults {
 /// What a step may say.
 const std::vector<std::string>& step_keys();
 
+/// The keys of a task that is written like a step but belongs to no plan, such as a schedule's.
+std::vector<std::string> single_task_keys();
+
+/// Pairs of a part of a field's path and the keys that can set that field, the most likely first.
+using key_names = std::vector<std::pair<std::string, std::vector<const char*>>>;
+/// The first key in `map` that `names` lists for the field at `path`.
+std::optional<field> find_named(const map_reader& map, const key_names& names, const std::string& path);
+/// The key of `step` that sets the field at `path`, such as `if` for "steps[3].condition".
+std::optional<field> find_step_key(const map_reader& step, const std::string& path);
+
 /// Reads the mapping `defaults:`.
 step_defaults read_defaults(const field& where);
 

@@ -86,10 +86,7 @@ yaml_node text_node(const std::string& text) {
 
 /// A task is written like a step of a plan that has no name and no rules.
 v1::TaskSpec read_scheduled_task(const field& where) {
-  const map_reader map{
-      where, {"run",           "argv",         "script",   "interpreter", "env",      "cwd",       "stdin",    "type",
-              "payload",       "content_type", "title",    "description", "priority", "queue",     "requires", "labels",
-              "worker_labels", "limits",       "fairness", "retry",       "timeouts", "resources", "prefer"}};
+  const map_reader map{where, plan_files::single_task_keys()};
   auto named = std::make_shared<yaml_node::content>();
   named->type = yaml_node::kind::mapping;
   named->line = where.node.line();
