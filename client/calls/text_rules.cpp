@@ -1,5 +1,6 @@
 #include "client/calls/text_rules.hpp"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "base/utf8.hpp"
+#include "client/calls/task_texts.hpp"
 
 namespace hive {
 namespace {
@@ -92,29 +94,11 @@ result<void> check_texts(const Message& message) {
 }
 
 result<void> check_texts(const v1::TaskSpec& spec) {
-  if (auto checked = check(spec.title(), "title"); !checked) return checked;
-  if (auto checked = check(spec.description(), "description"); !checked) return checked;
-  if (auto checked = check(spec.stage(), "stage"); !checked) return checked;
-  if (auto checked = check_labels(spec.annotations(), "annotations"); !checked) return checked;
-  if (auto checked = check(spec.type(), "type"); !checked) return checked;
-  if (auto checked = check(spec.content_type(), "content_type"); !checked) return checked;
-  if (auto checked = check(spec.idempotency_key(), "idempotency_key"); !checked) return checked;
-  if (auto checked = check_all(spec.required_capabilities(), "required_capabilities"); !checked) return checked;
-  if (auto checked = check_labels(spec.labels(), "labels"); !checked) return checked;
-  if (auto checked = check_labels(spec.worker_selector(), "worker_selector"); !checked) return checked;
-  if (auto checked = check_labels(spec.resources(), "resources"); !checked) return checked;
-  for (const v1::ResourceVariant& variant : spec.resource_variants()) {
-    if (auto checked = check_labels(variant.resources(), "resource_variants"); !checked) return checked;
-  }
-  if (auto checked = check_labels(spec.prefer(), "prefer"); !checked) return checked;
-  if (auto checked = check(spec.queue(), "queue"); !checked) return checked;
-  for (int i = 0; i < spec.limits_size(); ++i) {
-    const std::string path = "limits[" + std::to_string(i) + "].";
-    if (auto checked = check(spec.limits(i).name(), path + "name"); !checked) return checked;
-    if (auto checked = check(spec.limits(i).key(), path + "key"); !checked) return checked;
-  }
-  if (auto checked = check(spec.fairness().key(), "fairness.key"); !checked) return checked;
-  return check(spec.unique().key(), "unique.key");
+  if (has_only_utf8(spec)) return {};
+  std::string path = find_bad_text(spec);
+  // Released programs expect "labels", not "labels[0].key". Only limits have had an index.
+  if (!path.starts_with("limits")) path.resize(std::min(path.find('['), path.size()));
+  return error{errc::invalid_argument, "must be UTF-8 text", std::move(path)};
 }
 
 result<void> check_texts(const v1::WorkerSpec& spec) {
