@@ -156,8 +156,9 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
     const v1::TaskSpec& made_from = is_filled ? step->made_from() : array_spec ? *array_spec : *spec;
     to.add_text("title", made_from.title());
     for (const std::string& name : made_from.required_capabilities()) to.add_text("requires", name);
-    for (const v1::Label& label : made_from.worker_selector()) to.add_text("worker_labels", label.value());
-    for (const v1::Label& asked : made_from.resources()) to.add_text("resources", asked.value());
+    for (const requirement_map& map : requirement_maps) {
+      for (const v1::Label& label : (made_from.*map.read)()) to.add_text(map.key, label.value());
+    }
     to.add_json("payload", made_from.payload(), spec->type() == "process");
   }
   if (status.attempt() == 0) return;

@@ -160,18 +160,17 @@ class expression_checker {
       if (auto checked = check_text(name, check, path + "required_capabilities" + index_path(i)); !checked)
         return checked;
     }
-    for (int i = 0; i < task.worker_selector_size(); ++i) {
-      const std::string& value = task.worker_selector(i).value();
-      if (auto checked = check_text(value, check, path + "worker_selector" + index_path(i)); !checked) return checked;
-    }
-    const auto check_values = [&](const auto& pairs, const std::string& field) -> result<void> {
-      for (const v1::Label& one : pairs) {
-        if (auto checked = check_text(one.value(), check, path + field + "." + one.key()); !checked) return checked;
+    const auto check_values = [&](const auto& pairs, const std::string& field,
+                                  bool is_indexed = false) -> result<void> {
+      for (int i = 0; i < pairs.size(); ++i) {
+        const std::string entry = is_indexed ? index_path(i) : "." + pairs[i].key();
+        if (auto checked = check_text(pairs[i].value(), check, path + field + entry); !checked) return checked;
       }
       return {};
     };
-    if (auto checked = check_values(task.resources(), "resources"); !checked) return checked;
-    if (auto checked = check_values(task.prefer(), "prefer"); !checked) return checked;
+    for (const requirement_map& map : requirement_maps) {
+      if (auto checked = check_values((task.*map.read)(), map.field, map.is_indexed); !checked) return checked;
+    }
     for (int i = 0; i < task.resource_variants_size(); ++i) {
       auto checked = check_values(task.resource_variants(i).resources(), "resource_variants" + index_path(i));
       if (!checked) return checked;

@@ -113,7 +113,8 @@ bool has_requirement_templates(const v1::TaskSpec& task) {
     return std::any_of(pairs.begin(), pairs.end(), [&](const v1::Label& one) { return is_template(one.value()); });
   };
   return std::any_of(task.required_capabilities().begin(), task.required_capabilities().end(), is_template) ||
-         has_template(task.worker_selector()) || has_template(task.resources()) || has_template(task.prefer()) ||
+         std::any_of(requirement_maps.begin(), requirement_maps.end(),
+                     [&](const requirement_map& map) { return has_template((task.*map.read)()); }) ||
          std::any_of(task.resource_variants().begin(), task.resource_variants().end(),
                      [&](const v1::ResourceVariant& one) { return has_template(one.resources()); }) ||
          std::any_of(task.limits().begin(), task.limits().end(),
@@ -122,11 +123,9 @@ bool has_requirement_templates(const v1::TaskSpec& task) {
 
 void copy_requirements(const v1::TaskSpec& from, v1::TaskSpec& to) {
   *to.mutable_required_capabilities() = from.required_capabilities();
-  *to.mutable_worker_selector() = from.worker_selector();
-  *to.mutable_limits() = from.limits();
-  *to.mutable_resources() = from.resources();
+  for (const requirement_map& map : requirement_maps) *(to.*map.change)() = (from.*map.read)();
   *to.mutable_resource_variants() = from.resource_variants();
-  *to.mutable_prefer() = from.prefer();
+  *to.mutable_limits() = from.limits();
 }
 
 void copy_placement(const v1::StepPlacement& placement, const v1::TaskSpec& from, v1::TaskSpec& to) {

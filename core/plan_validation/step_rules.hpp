@@ -20,6 +20,23 @@ bool has_rules(const v1::PlanStepSpec& step);
 /// What that is, in the stored form.
 v1::PlanStep rules_of(const v1::PlanStepSpec& step);
 
+/// A map in a task that selects workers, and whose values can be templates.
+struct requirement_map {
+  using labels = google::protobuf::RepeatedPtrField<v1::Label>;
+  const char* field;  // in the schema
+  const char* key;    // in plan files
+  const labels& (v1::TaskSpec::*read)() const;
+  labels* (v1::TaskSpec::*change)();
+  bool is_indexed = false;  // errors name an entry by its index instead of its key
+};
+
+/// Templates are filled in in this order, and the first error is stored, so add new maps at the end.
+inline constexpr std::array<requirement_map, 3> requirement_maps{{
+    {"worker_selector", "worker_labels", &v1::TaskSpec::worker_selector, &v1::TaskSpec::mutable_worker_selector, true},
+    {"prefer", "prefer", &v1::TaskSpec::prefer, &v1::TaskSpec::mutable_prefer},
+    {"resources", "resources", &v1::TaskSpec::resources, &v1::TaskSpec::mutable_resources},
+}};
+
 /// Whether what it asks of a worker, or of limits, has templates: known only when the step, or an item of it, is about
 /// to start.
 bool has_requirement_templates(const v1::TaskSpec& task);

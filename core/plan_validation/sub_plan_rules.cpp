@@ -7,6 +7,7 @@
 #include "core/expr/json.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/secret_rules.hpp"
+#include "core/plan_validation/step_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -71,13 +72,14 @@ std::optional<error> check_sub_plan_step(v1::PlanStepSpec& step) {
     return invalid("task.type", "a step that runs a sub-plan cannot also run a task");
   if (step.has_wait() || step.ends_plan() != v1::PLAN_END_UNSPECIFIED)
     return invalid("sub_plan", "a step that waits or ends the plan cannot also run a sub-plan");
-  const auto for_workers = [](const char* field) {
+  const auto for_workers = [](const std::string& field) {
     return invalid(field, "does not apply to a step that runs a sub-plan; set it on the steps inside");
   };
   if (!task.required_capabilities().empty()) return for_workers("task.required_capabilities");
-  if (!task.worker_selector().empty()) return for_workers("task.worker_selector");
-  if (!task.resources().empty() || !task.resource_variants().empty()) return for_workers("task.resources");
-  if (!task.prefer().empty()) return for_workers("task.prefer");
+  for (const requirement_map& map : requirement_maps) {
+    if (!(task.*map.read)().empty()) return for_workers(std::string{"task."} + map.field);
+  }
+  if (!task.resource_variants().empty()) return for_workers("task.resources");
   if (!step.placement().same_worker_as().empty()) return for_workers("placement.same_worker_as");
   if (task.timeouts().queue_ms() != 0) return for_workers("task.timeouts.queue_ms");
   if (!task.input_files().empty()) return invalid("task.input_files", "a sub-plan gets files as parameters");

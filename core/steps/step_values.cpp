@@ -251,9 +251,9 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
     pairs = std::move(kept);
     return {};
   };
-  if (auto filled = fill_values(*spec.mutable_worker_selector(), "worker_labels"); !filled) return filled;
-  if (auto filled = fill_values(*spec.mutable_prefer(), "prefer"); !filled) return filled;
-  if (auto filled = fill_values(*spec.mutable_resources(), "resources"); !filled) return filled;
+  for (const requirement_map& map : requirement_maps) {
+    if (auto filled = fill_values(*(spec.*map.change)(), map.key); !filled) return filled;
+  }
   for (v1::ResourceVariant& variant : *spec.mutable_resource_variants()) {
     if (auto filled = fill_values(*variant.mutable_resources(), "resources"); !filled) return filled;
   }
