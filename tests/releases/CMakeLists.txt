@@ -12,3 +12,4 @@ set(workload_environment HIVED=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hived PYTHONPAT
 # In a fresh checkout, this test also installs the Python and npm packages and compiles the TypeScript package.
 set_tests_properties(release_workload PROPERTIES ENVIRONMENT "${workload_environment}" LABELS integration TIMEOUT 900)
 set_tests_properties(release_surface release_surface_can_fail PROPERTIES TIMEOUT 300)
+hive_test(stable_hash_tests PRECOMPILED actor_tests SOURCES stable_hashes_test.cpp LINKS hive::gateway hive::actors)
