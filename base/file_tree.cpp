@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 
 #include "base/hex_text.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 
 namespace hive {
@@ -16,16 +17,6 @@ namespace {
 
 constexpr std::size_t sha256_digits = 64;
 constexpr std::size_t file_name_bytes_max = 255;
-
-std::vector<std::string_view> split_path(std::string_view path) {
-  std::vector<std::string_view> names;
-  for (std::size_t begin = 0; begin <= path.size();) {
-    const std::size_t end = std::min(path.find('/', begin), path.size());
-    names.push_back(path.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return names;
-}
 
 std::string path_text_fault(std::string_view text) {
   if (text.empty()) return "is empty";
@@ -39,9 +30,9 @@ std::string path_text_fault(std::string_view text) {
 std::string link_fault(const v1::TreeEntry& link) {
   if (const std::string fault = path_text_fault(link.target()); !fault.empty())
     return "is a link whose target " + fault;
-  std::size_t depth = split_path(link.path()).size() - 1;
+  std::size_t depth = split(link.path(), '/').size() - 1;
   bool has_gone_down = false;
-  for (const std::string_view name : split_path(link.target())) {
+  for (const std::string_view name : split(link.target(), '/')) {
     if (name != "..") {
       has_gone_down = has_gone_down || (!name.empty() && name != ".");
       continue;
@@ -109,13 +100,11 @@ std::string sha256_hex(std::string_view bytes) {
   return to_hex({digest.data(), digest.size()});
 }
 
-bool is_sha256_hex(std::string_view text) {
-  return text.size() == sha256_digits && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-}
+bool is_sha256_hex(std::string_view text) { return text.size() == sha256_digits && is_lower_hex(text); }
 
 std::string path_fault(std::string_view path) {
   if (std::string fault = path_text_fault(path); !fault.empty()) return fault;
-  for (const std::string_view name : split_path(path)) {
+  for (const std::string_view name : split(path, '/')) {
     if (name == "..") return "contains '..'";
     if (name.empty() || name == ".") return "contains '.' or an empty name";
     if (name.size() > file_name_bytes_max) return "contains a name of more than 255 bytes";

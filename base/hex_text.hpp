@@ -21,4 +21,16 @@ inline std::string to_hex(std::string_view bytes) {
   return text;
 }
 
+/// The value of a hexadecimal digit in either case, or -1.
+constexpr int hex_value(char letter) {
+  if (letter >= '0' && letter <= '9') return letter - '0';
+  if (letter >= 'a' && letter <= 'f') return letter - 'a' + 10;
+  return letter >= 'A' && letter <= 'F' ? letter - 'A' + 10 : -1;
+}
+
+/// Whether the text has only digits that to_hex() writes.
+constexpr bool is_lower_hex(std::string_view text) {
+  return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
 }  // namespace hive

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <optional>
 
+#include "base/hex_text.hpp"
 #include "base/utf8.hpp"
 
 namespace hive {
@@ -53,10 +54,7 @@ void append_escaped(std::string& to, char32_t code) {
     to += escape_letters[index];
     return;
   }
-  constexpr std::string_view digits = "0123456789abcdef";
-  to += "u00";
-  to += digits[code >> 4U];
-  to += digits[code & 0xFU];
+  to += "u" + to_hex(code, 4);
 }
 
 /// Appends part of a valid string token, with each escape replaced by what `append` writes for its character.

@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/text.hpp"
+
 namespace hive {
-namespace {
-
-char folded(char letter) { return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter; }
-
-}  // namespace
 
 std::size_t edit_distance(std::string_view left, std::string_view right) {
   std::vector<std::size_t> before_previous(right.size() + 1);
@@ -16,7 +13,7 @@ std::size_t edit_distance(std::string_view left, std::string_view right) {
   std::vector<std::size_t> current(right.size() + 1);
   std::iota(previous.begin(), previous.end(), std::size_t{0});
   const auto is_same = [&](std::size_t row, std::size_t column) {
-    return folded(left[row - 1]) == folded(right[column - 1]);
+    return to_lower(left[row - 1]) == to_lower(right[column - 1]);
   };
   for (std::size_t row = 1; row <= left.size(); ++row) {
     current[0] = row;

@@ -3,13 +3,13 @@
 #include <string>
 #include <string_view>
 
+#include "base/text.hpp"
+
 namespace hive {
 
 /// A state or another keyword that a person typed, as hive spells it: in lower case, and "canceled" with one l.
 inline std::string normal_word(std::string word) {
-  for (char& letter : word) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
+  word = to_lower(word);
   if (word == "cancelled" || word == "cancelling") word.erase(std::string_view{"cancel"}.size(), 1);
   return word;
 }

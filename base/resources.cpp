@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 #include <utility>
+
+#include "base/text.hpp"
 
 namespace hive {
 namespace {
@@ -37,17 +38,7 @@ error bad_resource(std::string message, std::string field = {}) {
   return {errc::invalid_argument, std::move(message), std::move(field)};
 }
 
-std::string_view without_blanks(std::string_view text) {
-  while (text.starts_with(' ')) text.remove_prefix(1);
-  while (text.ends_with(' ')) text.remove_suffix(1);
-  return text;
-}
-
-std::optional<std::uint64_t> read_resource_digits(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return code == std::errc{} && end == text.data() + text.size() ? std::optional{value} : std::nullopt;
-}
+std::string_view without_blanks(std::string_view text) { return trim(text, " "); }
 
 bool is_resource_word(std::string_view text, std::string_view signs) {
   return !text.empty() && text.size() <= resource_name_bytes_max && std::ranges::all_of(text, [signs](char one) {
@@ -89,7 +80,7 @@ result<std::uint64_t> parse_product(std::string_view text, std::uint32_t attempt
   for (std::optional rest{text}; rest;) {
     std::optional<std::string_view> exponent = take_part(rest, '*');
     const std::string_view base = take_part(exponent, '^');
-    const auto whole = read_resource_digits(base);
+    const auto whole = parse_number<std::uint64_t>(base);
     if (exponent) {
       if (whole.value_or(0) == 0 || without_blanks(*exponent) != "attempt")
         return bad_resource("a power must look like 2 ^ attempt");
@@ -174,8 +165,8 @@ result<void> check_asked(const label_pairs& pairs, bool allows_templates, const 
 
 result<void> add_pool_items(std::string_view part, std::vector<std::string>& items) {
   const auto dash = part.find('-');
-  const auto first = read_resource_digits(part.substr(0, dash));
-  const auto last = dash == std::string_view::npos ? std::nullopt : read_resource_digits(part.substr(dash + 1));
+  const auto first = parse_number<std::uint64_t>(part.substr(0, dash));
+  const auto last = dash == std::string_view::npos ? std::nullopt : parse_number<std::uint64_t>(part.substr(dash + 1));
   if (first && last) {
     if (*last < *first || *last - *first >= pool_items_max) return bad_resource("has a reversed or too long range");
     for (std::uint64_t i = 0; i <= *last - *first; ++i) items.push_back(std::to_string(*first + i));
@@ -220,8 +211,8 @@ result<std::uint64_t> parse_amount(std::string_view text) {
   std::string decimals{number.substr(std::min(point + 1, number.size()))};
   if (decimals.size() > amount_decimals) return bad_resource("has more than 4 decimals");
   decimals.resize(amount_decimals, '0');
-  const auto whole = read_resource_digits(number.substr(0, point));
-  const auto fraction = read_resource_digits(decimals);
+  const auto whole = parse_number<std::uint64_t>(number.substr(0, point));
+  const auto fraction = parse_number<std::uint64_t>(decimals);
   if (!whole || !fraction || unit == amount_units.end())
     return bad_resource("must be an amount such as 2, 0.5, 512MiB or 4GB");
   if (*whole > resource_amount_max / whole_resource ||

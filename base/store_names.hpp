@@ -1,11 +1,11 @@
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "base/hex_text.hpp"
+#include "base/text.hpp"
 
 /// The names in a file store. Nodes and `hivectl restore` both write them.
 namespace hive {
@@ -24,10 +24,7 @@ inline std::string store_object_name(const std::string& hash, std::uint64_t gene
 /// The number after which a cluster with this mark counts its generations. Marks are random, which keeps the objects of
 /// two clusters apart if they share a store, as a restored backup does with its original.
 inline std::uint64_t first_store_generation(std::string_view mark) {
-  const std::string_view digits = mark.substr(0, 15);
-  std::uint64_t first = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), first, 16);
-  return first;
+  return parse_leading_number(mark.substr(0, 15), 16);
 }
 
 }  // namespace hive

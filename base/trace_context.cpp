@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "base/hex_text.hpp"
+#include "base/text.hpp"
 
 namespace hive {
 namespace {
@@ -11,10 +12,6 @@ namespace {
 constexpr std::size_t trace_digits = 32;
 constexpr std::size_t span_digits = 16;
 constexpr std::size_t text_bytes = 55;  // 00-trace-span-01
-
-bool is_lower_hex(std::string_view text) {
-  return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-}
 
 bool is_id(std::string_view text) {
   return is_lower_hex(text) && text.find_first_not_of('0') != std::string_view::npos;
@@ -60,8 +57,7 @@ std::string accept_trace_state(std::string_view header) {
   for (std::size_t entries = 0; !header.empty() && entries < entries_max;) {
     std::string_view entry = header.substr(0, header.find(','));
     header.remove_prefix(std::min(header.size(), entry.size() + 1));
-    entry.remove_prefix(std::min(entry.size(), entry.find_first_not_of(" \t")));
-    entry = entry.substr(0, entry.find_last_not_of(" \t") + 1);
+    entry = trim(entry, " \t");
     if (entry.empty()) continue;
     const std::size_t equals = entry.find('=');
     const bool is_printable =

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 
+#include "base/text.hpp"
 #include "config/config.hpp"
 
 namespace hive::config {
@@ -60,10 +60,9 @@ result<endpoint> parse_endpoint(const std::string& text, const std::string& fiel
       return refuse_endpoint(text, field, "the host is not an IPv4 address");
   }
 
-  const char* const end = port_text.data() + port_text.size();
-  const auto [stop, failure] = std::from_chars(port_text.data(), end, parsed.port);
-  if (failure != std::errc{} || stop != end)
-    return refuse_endpoint(text, field, "the port must be a number from 0 to 65535");
+  const auto port = parse_number<std::uint16_t>(port_text);
+  if (!port) return refuse_endpoint(text, field, "the port must be a number from 0 to 65535");
+  parsed.port = *port;
   return parsed;
 }
 
@@ -77,9 +76,8 @@ result<endpoint> parse_reachable_endpoint(const std::string& text, const std::st
 result<peer> parse_peer(const std::string& text, const std::string& field) {
   const std::size_t equals = text.find('=');
   peer parsed;
-  const char* const end = text.data() + (equals == std::string::npos ? 0 : equals);
-  const auto [stop, problem] = std::from_chars(text.data(), end, parsed.node_id);
-  if (problem != std::errc{} || stop != end || parsed.node_id == 0) {
+  parsed.node_id = parse_number<std::uint64_t>(text.substr(0, equals)).value_or(0);
+  if (equals == std::string::npos || parsed.node_id == 0) {
     return error{errc::invalid_argument,
                  field + " must be NODE_ID=HOST:PORT with a NODE_ID of 1 or more, found \"" + text + "\"", field};
   }
@@ -97,14 +95,8 @@ std::string to_string(const endpoint& address) {
 
 result<std::vector<endpoint>> parse_endpoints(const std::string& text, const std::string& field) {
   std::vector<endpoint> all;
-  for (std::size_t start = 0; start <= text.size();) {
-    const std::size_t comma = std::min(text.find(',', start), text.size());
-    std::string one = text.substr(start, comma - start);
-    start = comma + 1;
-    const auto is_space = [](unsigned char letter) { return std::isspace(letter) != 0; };
-    one.erase(one.begin(), std::find_if_not(one.begin(), one.end(), is_space));
-    one.erase(std::find_if_not(one.rbegin(), one.rend(), is_space).base(), one.end());
-    auto address = parse_reachable_endpoint(one, field);
+  for (const std::string_view one : split(text, ',')) {
+    auto address = parse_reachable_endpoint(std::string{trim(one, " \t\n\v\f\r")}, field);
     if (!address) return address.failure();
     const auto is_same = [&](const endpoint& known) { return to_string(known) == to_string(*address); };
     if (std::none_of(all.begin(), all.end(), is_same)) all.push_back(std::move(*address));
@@ -113,9 +105,7 @@ result<std::vector<endpoint>> parse_endpoints(const std::string& text, const std
 }
 
 std::string to_string(const std::vector<endpoint>& addresses) {
-  std::string text;
-  for (const auto& one : addresses) text += (text.empty() ? "" : ",") + to_string(one);
-  return text;
+  return join(addresses, ",", [](const endpoint& one) { return to_string(one); });
 }
 
 bool is_loopback(const std::string& host) {

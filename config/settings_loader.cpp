@@ -5,7 +5,6 @@
 #include <toml++/toml.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -14,6 +13,7 @@
 #include <string_view>
 
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "base/text_file.hpp"
 
 namespace hive::config {
@@ -138,11 +138,8 @@ result<void> assign_text(const setting& entry, const std::string& text) {
     return {};
   }
   if (std::holds_alternative<std::vector<std::string>*>(entry.field)) return assign_list(entry, split_list(text));
-  std::int64_t value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, failure] = std::from_chars(text.data(), end, value);
-  if (failure != std::errc{} || stop != end) return wrong_kind(entry, "\"" + text + "\"");
-  return assign_integer(entry, value);
+  const auto value = parse_number<std::int64_t>(text);
+  return value ? assign_integer(entry, *value) : wrong_kind(entry, "\"" + text + "\"");
 }
 
 /// Notes where the value came from, or puts the place in front of the error.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "config/logging.hpp"
 
 namespace hive::config {
@@ -422,20 +423,11 @@ std::uint64_t value_of(const setting& entry) {
   return static_cast<std::uint64_t>(**std::get_if<std::int64_t*>(&entry.field));  // no setting has a minimum below 0
 }
 
-std::string quoted_list(const std::vector<std::string>& names) {
-  std::string list;
-  for (const std::string& name : names) list += (list.empty() ? "" : ", ") + name;
-  return list;
-}
+std::string quoted_list(const std::vector<std::string>& names) { return join(names); }
 
 std::string full_name(const setting& entry) { return entry.section + "." + entry.name; }
 
-std::string variable_name(const setting& entry) {
-  std::string name = "HIVE_" + entry.section + "_" + entry.name;
-  std::transform(name.begin(), name.end(), name.begin(),
-                 [](char letter) { return static_cast<char>(std::toupper(static_cast<unsigned char>(letter))); });
-  return name;
-}
+std::string variable_name(const setting& entry) { return to_upper("HIVE_" + entry.section + "_" + entry.name); }
 
 std::string kind_name(const setting& entry) {
   if (std::holds_alternative<bool*>(entry.field)) return "true or false";
@@ -472,11 +464,8 @@ std::string toml_quoted(std::string_view text) {
 std::string toml_value(const setting& entry) {
   if (const auto* flag = std::get_if<bool*>(&entry.field)) return **flag ? "true" : "false";
   if (const auto* text = std::get_if<std::string*>(&entry.field)) return toml_quoted(**text);
-  if (const auto* list = std::get_if<std::vector<std::string>*>(&entry.field)) {
-    std::string items;
-    for (const std::string& item : **list) items += (items.empty() ? "" : ", ") + toml_quoted(item);
-    return "[" + items + "]";
-  }
+  if (const auto* list = std::get_if<std::vector<std::string>*>(&entry.field))
+    return "[" + join(**list, ", ", toml_quoted) + "]";
   return std::to_string(value_of(entry));
 }
 

@@ -1,23 +1,17 @@
 #include "http_api/site.hpp"
 
 #include <algorithm>
-#include <cctype>
 
+#include "base/text.hpp"
 #include "config/config.hpp"
 
 namespace hive::gateway {
 namespace {
 
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  std::transform(lower.begin(), lower.end(), lower.begin(), [](unsigned char letter) { return std::tolower(letter); });
-  return lower;
-}
-
 /// Without the port, and without the brackets of an IPv6 address.
 std::string host_of(std::string_view address) {
   const bool is_ipv6 = address.starts_with('[');
-  return in_lower_case(is_ipv6 ? address.substr(1, address.find(']') - 1) : address.substr(0, address.find(':')));
+  return to_lower(is_ipv6 ? address.substr(1, address.find(']') - 1) : address.substr(0, address.find(':')));
 }
 
 bool is_at_or_below(std::string_view path, std::string_view folder) {
@@ -30,7 +24,7 @@ site::site(std::string_view public_url, bool has_tls) : has_tls_(has_tls) {
   if (public_url.empty()) return;
   const std::size_t host_at = public_url.find("://") + 3;
   const std::size_t path_at = std::min(public_url.find('/', host_at), public_url.size());
-  origin_ = in_lower_case(public_url.substr(0, path_at));
+  origin_ = to_lower(public_url.substr(0, path_at));
   const std::string_view default_port = origin_.starts_with("https:") ? ":443" : ":80";
   if (origin_.ends_with(default_port)) origin_.resize(origin_.size() - default_port.size());
   host_ = host_of(public_url.substr(host_at, path_at - host_at));

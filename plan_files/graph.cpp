@@ -2,6 +2,7 @@
 #include <cctype>
 #include <unordered_map>
 
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "core/expr/notation/characters.hpp"
 #include "plan_files/plan_files.hpp"
@@ -123,9 +124,7 @@ std::string describe_rules(const std::string& condition, v1::StepTrigger trigger
   std::string text = items;
   const auto add = [&text](const std::string& more) { text += (text.empty() ? "" : ", ") + more; };
   if (trigger != v1::STEP_TRIGGER_UNSPECIFIED && trigger != v1::STEP_TRIGGER_COMPLETED) {
-    std::string name = v1::StepTrigger_Name(trigger).substr(std::string_view{"STEP_TRIGGER_"}.size());
-    for (char& letter : name) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    add("when " + name);
+    add("when " + to_lower(v1::StepTrigger_Name(trigger).substr(std::string_view{"STEP_TRIGGER_"}.size())));
   }
   if (!condition.empty()) {
     const bool is_long = condition.size() > condition_letters_max;

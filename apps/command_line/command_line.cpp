@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <iostream>
@@ -11,6 +10,7 @@
 #include <system_error>
 
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 
 namespace hive::command_line {
@@ -55,13 +55,6 @@ CLI::Validator warn_if_empty(const std::string& option) {
   return {warn, ""};
 }
 
-template <class Number>
-bool is_number(const std::string& text) {
-  Number value{};
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return failure == std::errc{} && end == text.data() + text.size();
-}
-
 /// "07" is not: the parser would read it as octal.
 bool is_begun_as_octal(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
@@ -69,19 +62,17 @@ bool is_begun_as_octal(std::string_view text) {
 }
 
 std::string explain_unsigned(const std::string& text) {
-  if (is_number<std::uint64_t>(text) && !is_begun_as_octal(text)) return {};
+  if (parse_number<std::uint64_t>(text) && !is_begun_as_octal(text)) return {};
   return "must be a non-negative whole number, not '" + text + "'";
 }
 
 std::string explain_signed(const std::string& text) {
-  if (is_number<std::int64_t>(text) && !is_begun_as_octal(text)) return {};
+  if (parse_number<std::int64_t>(text) && !is_begun_as_octal(text)) return {};
   return "must be a whole number, not '" + text + "'";
 }
 
 std::string explain_decimal(const std::string& text) {
-  double value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (failure == std::errc{} && end == text.data() + text.size() && std::isfinite(value)) return {};
+  if (const auto value = parse_number<double>(text); value && std::isfinite(*value)) return {};
   return "must be a number, not '" + text + "'";
 }
 
@@ -105,9 +96,7 @@ std::string describe_unknown_option(const CLI::App* command, const std::string& 
 
 std::string describe_unknown_command(const std::string& word, const std::vector<std::string>& known) {
   const std::string near = did_you_mean(word, known);
-  std::string list;
-  for (const std::string& name : known) list += (list.empty() ? "" : ", ") + name;
-  return "there is no command '" + word + "'" + (near.empty() ? "; the commands are " + list : near);
+  return "there is no command '" + word + "'" + (near.empty() ? "; the commands are " + join(known) : near);
 }
 
 /// "--name" of "--name=value", "-o" of "-ojson".

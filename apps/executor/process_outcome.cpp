@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <csignal>
-#include <cstring>
 #include <utility>
 
 #include <nlohmann/json.hpp>
 
+#include "base/base64.hpp"
 #include "base/utf8.hpp"
 
 namespace hive::executor {
@@ -15,36 +15,6 @@ namespace {
 using ordered_json = nlohmann::ordered_json;
 
 constexpr std::size_t last_line_bytes_max = 500;
-constexpr const char* base64_letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-std::string to_base64(const std::string& bytes) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    unsigned group = 0;
-    for (std::size_t k = 0; k < 3; ++k)
-      group = (group << 8) | (k < count ? static_cast<unsigned char>(bytes[i + k]) : 0U);
-    for (std::size_t k = 0; k < 4; ++k) text += k <= count ? base64_letters[(group >> (18 - 6 * k)) & 63] : '=';
-  }
-  return text;
-}
-
-std::string from_base64(const std::string& text) {
-  std::string bytes;
-  unsigned group = 0;
-  int bits = 0;
-  for (const char letter : text) {
-    const char* const found = letter == '\0' ? nullptr : std::strchr(base64_letters, letter);
-    if (found == nullptr) break;
-    group = (group << 6) | static_cast<unsigned>(found - base64_letters);
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes += static_cast<char>((group >> bits) & 0xFF);
-  }
-  return bytes;
-}
 
 /// As text if that is valid and not longer than base64 would be, which keeps a result within its cap.
 void put_output(ordered_json& root, const std::string& key, const std::string& text) {
@@ -138,7 +108,7 @@ step_input make_input(const std::string& step_name, const std::string& bytes, co
   if (text != root.end() && text->is_string()) return {step_name, text->get<std::string>(), is_truncated};
   const auto encoded = root.find("stdout_base64");
   if (encoded == root.end() || !encoded->is_string()) return {step_name, bytes, false};
-  return {step_name, from_base64(encoded->get<std::string>()), is_truncated};
+  return {step_name, from_base64(encoded->get<std::string>()).value_or(""), is_truncated};
 }
 
 }  // namespace hive::executor

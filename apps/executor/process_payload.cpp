@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/json_scanner.hpp"
+#include "base/text.hpp"
 
 namespace hive::executor {
 namespace {
@@ -93,9 +94,7 @@ void check_keys(const json& root) {
   if (!root.is_object()) refuse("payload", std::string{"must be a JSON object, not "} + root.type_name());
   for (const auto& [key, value] : root.items()) {
     if (std::find(known_keys.begin(), known_keys.end(), key) != known_keys.end()) continue;
-    std::string names;
-    for (const std::string_view known : known_keys) names += (names.empty() ? "" : ", ") + std::string{known};
-    refuse("payload." + key, "is not a known field; the fields are " + names);
+    refuse("payload." + key, "is not a known field; the fields are " + join(known_keys));
   }
   if (root.contains("argv") == root.contains("script")) {
     refuse("payload", root.contains("argv") ? "has both argv and script; use only one" : "needs argv or script");

@@ -17,6 +17,7 @@
 #include "apps/executor/guardian/guardian_messages.hpp"
 #include "apps/executor/process_start.hpp"
 #include "apps/executor/run_folder.hpp"
+#include "base/wall_clock.hpp"
 
 namespace hive::executor {
 namespace {
@@ -46,8 +47,7 @@ void erase_variable(environment& variables, const std::string& name) {
 /// When the run is stopped at the latest, by the wall clock of this machine; 0: never.
 std::int64_t deadline_of(const process_payload& payload, const run_identity& identity) {
   if (payload.time_limit_ms == 0) return identity.deadline_unix_ms;
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const std::int64_t limit = std::chrono::duration_cast<std::chrono::milliseconds>(now).count() + payload.time_limit_ms;
+  const std::int64_t limit = wall_clock_ms() + payload.time_limit_ms;
   return identity.deadline_unix_ms == 0 ? limit : std::min(limit, identity.deadline_unix_ms);
 }
 

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "apps/executor/guardian/guardian_messages.hpp"
+#include "base/text.hpp"
 
 namespace hive::executor {
 namespace {
@@ -60,13 +61,11 @@ result<std::string> find_program(const start_request& request) {
   const auto path =
       std::find_if(request.env.begin(), request.env.end(), [](const auto& entry) { return entry.first == "PATH"; });
   const std::string folders = path == request.env.end() ? "/usr/local/bin:/usr/bin:/bin" : path->second;
-  for (std::size_t begin = 0; begin <= folders.size();) {
-    const std::size_t end = std::min(folders.find(':', begin), folders.size());
-    const std::string folder = end > begin ? folders.substr(begin, end - begin) : ".";
+  for (const std::string_view entry : split(folders, ':')) {
+    const std::string folder{entry.empty() ? "." : entry};
     const std::string candidate = folder + "/" + name;
     const bool is_relative = folder.front() != '/' && !request.cwd.empty();
     if (is_executable_file(is_relative ? request.cwd + "/" + candidate : candidate)) return candidate;
-    begin = end + 1;
   }
   return error{errc::not_found, "the program '" + name + "' is not in PATH (" + folders + ")", "payload.argv[0]"};
 }
@@ -155,17 +154,11 @@ std::vector<std::string> interpreter_of(const std::string& script) {
   constexpr const char* blanks = " \t\r";
   const std::string standard = "/bin/sh";
   if (script.rfind("#!", 0) != 0) return {standard};
-  std::string_view line = script;
-  line = line.substr(2, line.find('\n') - 2);
-  line.remove_prefix(std::min(line.find_first_not_of(blanks), line.size()));
+  const std::string_view line = trim(std::string_view{script}.substr(2, script.find('\n') - 2), blanks);
   if (line.empty()) return {standard};
-  line = line.substr(0, line.find_last_not_of(blanks) + 1);
-  const std::size_t program_end = std::min(line.find_first_of(blanks), line.size());
-  std::vector<std::string> words{std::string{line.substr(0, program_end)}};
-  line.remove_prefix(program_end);
-  line.remove_prefix(std::min(line.find_first_not_of(blanks), line.size()));
-  if (!line.empty()) words.emplace_back(line);
-  return words;
+  const std::string program{line.substr(0, line.find_first_of(blanks))};
+  if (program == line) return {program};
+  return {program, std::string{trim(line.substr(program.size()), blanks)}};
 }
 
 }  // namespace hive::executor

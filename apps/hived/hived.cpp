@@ -37,6 +37,7 @@
 #include "apps/hived/senders.hpp"
 #include "apps/hived/web.hpp"
 #include "base/random.hpp"
+#include "base/wall_clock.hpp"
 #include "config/config.hpp"
 #include "config/logging.hpp"
 #include "core/queries/resource_figures.hpp"
@@ -115,11 +116,6 @@ result<void> split_settings(const std::vector<std::string>& settings, std::vecto
     into.push_back({text.substr(0, equals), text.substr(equals + 1)});
   }
   return {};
-}
-
-std::int64_t wall_clock_ms() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
 }
 
 core::core_limits limits_of(const config::node_config& settings) {

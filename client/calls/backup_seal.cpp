@@ -4,6 +4,7 @@
 
 #include "base/file_tree.hpp"
 #include "base/hex_text.hpp"
+#include "base/text.hpp"
 
 namespace hive {
 namespace {
@@ -14,13 +15,6 @@ constexpr std::string_view state_title = "\nstate bytes: ";
 constexpr std::size_t digest_digits = 64;
 constexpr std::size_t generation_digits = 16;
 constexpr std::size_t size_digits = 8;
-
-/// The number at the start of `text`; 0 if there is none.
-std::uint64_t leading_number(std::string_view text, int base) {
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number, base);
-  return number;
-}
 
 }  // namespace
 
@@ -44,7 +38,7 @@ std::optional<backup_seal> parse_backup_seal(std::string_view last_bytes) {
   if (failure == std::errc{} && behind.starts_with(digest_title))
     seal.sha256 = behind.substr(digest_title.size(), digest_digits);
   if (const std::size_t at = behind.find(state_title); at != std::string_view::npos)
-    seal.state_bytes = leading_number(behind.substr(at + state_title.size()), 10);
+    seal.state_bytes = parse_leading_number(behind.substr(at + state_title.size()), 10);
   if (to_text(seal) != last_bytes || seal.state_bytes > seal.bytes) seal.sha256.clear();
   return seal;
 }
@@ -57,8 +51,9 @@ std::optional<v1::BackupPiece> parse_piece_header(std::string_view header) {
   if (header.size() != piece_header_bytes) return std::nullopt;
   v1::BackupPiece piece;
   piece.set_hash(std::string{header.substr(0, digest_digits)});
-  piece.set_generation(leading_number(header.substr(digest_digits, generation_digits), 16));
-  piece.set_bytes(static_cast<std::uint32_t>(leading_number(header.substr(digest_digits + generation_digits), 16)));
+  piece.set_generation(parse_leading_number(header.substr(digest_digits, generation_digits), 16));
+  piece.set_bytes(
+      static_cast<std::uint32_t>(parse_leading_number(header.substr(digest_digits + generation_digits), 16)));
   const bool is_valid = is_sha256_hex(piece.hash()) && piece.bytes() <= piece_bytes_max;
   return is_valid && piece_header(piece) == header ? std::optional{piece} : std::nullopt;
 }

@@ -13,6 +13,7 @@
 
 #include <spdlog/logger.h>
 
+#include "base/hex_text.hpp"
 #include "config/logging.hpp"
 
 namespace hive {
@@ -97,20 +98,9 @@ std::uint64_t random_number() {
 }
 
 std::string unique_key() {
-  static constexpr std::string_view digits = "0123456789abcdef";
-  constexpr std::size_t random_digits = 20;
-  constexpr std::size_t counter_digits = 12;
-  static const std::string start = [] {
-    std::string text;
-    for (std::size_t i = 0; i < random_digits; ++i) text += digits[random_number() % digits.size()];
-    return text;
-  }();
+  static const std::string start = to_hex(random_number(), 16) + to_hex(random_number(), 4);
   static std::atomic<std::uint64_t> count{0};
-  std::string text = start;
-  text.resize(random_digits + counter_digits);
-  std::uint64_t left = count.fetch_add(1, std::memory_order_relaxed);
-  for (std::size_t i = text.size(); i > random_digits; left /= digits.size()) text[--i] = digits[left % digits.size()];
-  return text;
+  return start + to_hex(count.fetch_add(1, std::memory_order_relaxed), 12);
 }
 
 }  // namespace hive

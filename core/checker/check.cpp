@@ -1,5 +1,6 @@
 #include "core/checker/check.hpp"
 
+#include "base/hex_text.hpp"
 #include "core/checker/check_run.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/event_numbering.hpp"
@@ -13,13 +14,8 @@ namespace views {
 
 std::string check_run::row_name(table where, std::string_view at) {
   constexpr std::size_t shown_max = 32;
-  std::string text = "table " + std::string{table_names[static_cast<std::size_t>(where)]} + ", key ";
-  for (const char character : at.substr(0, shown_max)) {
-    const auto byte = static_cast<unsigned char>(character);
-    text += "0123456789abcdef"[byte >> 4U];
-    text += "0123456789abcdef"[byte & 15U];
-  }
-  return text;
+  return "table " + std::string{table_names[static_cast<std::size_t>(where)]} + ", key " +
+         to_hex(at.substr(0, shown_max));
 }
 
 void collect_backlog(check_run& run) {

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 #include <chrono>
 #include <string>
 #include <vector>
 
 #include "base/edition.hpp"
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 
 namespace hive::cron {
 namespace {
@@ -65,41 +65,8 @@ error wrong_value(const field_kind& kind, std::string_view text) {
   return wrong(message + ": use " + kind.allowed);
 }
 
-std::string to_upper(std::string_view text) {
-  std::string upper{text};
-  for (char& letter : upper) {
-    if (letter >= 'a' && letter <= 'z') letter = static_cast<char>(letter - 'a' + 'A');
-  }
-  return upper;
-}
-
-std::vector<std::string_view> split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  for (std::size_t from = 0; from <= text.size();) {
-    const std::size_t end = std::min(text.find(separator, from), text.size());
-    parts.push_back(text.substr(from, end - from));
-    from = end + 1;
-  }
-  return parts;
-}
-
-std::vector<std::string_view> split_fields(std::string_view text) {
-  std::vector<std::string_view> fields;
-  constexpr std::string_view blanks = " \t";
-  for (std::size_t from = text.find_first_not_of(blanks); from != std::string_view::npos;) {
-    const std::size_t end = std::min(text.find_first_of(blanks, from), text.size());
-    fields.push_back(text.substr(from, end - from));
-    from = text.find_first_not_of(blanks, end);
-  }
-  return fields;
-}
-
 std::optional<int> read_number(std::string_view text) {
-  int value = 0;
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, value);
-  const bool is_number = !text.empty() && text.front() != '-' && read.ec == std::errc{} && read.ptr == end;
-  return is_number ? std::optional{value} : std::nullopt;
+  return text.starts_with('-') ? std::nullopt : parse_number<int>(text);
 }
 
 result<int> read_value(const field_kind& kind, std::string_view text) {
@@ -164,7 +131,7 @@ bool has_bit(std::uint64_t bits, unsigned number) { return ((bits >> number) & 1
 result<cron_line> cron_line::parse(std::string_view text) {
   if (text.size() > line_bytes_max)
     return wrong("a cron line has at most " + std::to_string(line_bytes_max) + " characters");
-  std::vector<std::string_view> fields = split_fields(text);
+  std::vector<std::string_view> fields = split_words(text, " \t");
   cron_line line;
   if (!fields.empty() && (fields[0].starts_with("CRON_TZ=") || fields[0].starts_with("TZ="))) {
     if (!has_second_edition()) return needs_upgrade(fields[0]);
@@ -180,7 +147,7 @@ result<cron_line> cron_line::parse(std::string_view text) {
       return wrong("there is no '" + std::string{fields[0]} + "': use @hourly, @daily, @weekly, @monthly or @yearly" +
                    did_you_mean(std::string{fields[0]}, names));
     }
-    fields = split_fields(named->line);
+    fields = split_words(named->line, " \t");
   }
   if (fields.size() != kinds.size()) {
     const std::string hint = fields.size() == kinds.size() + 1 ? "; seconds and years are not supported" : "";

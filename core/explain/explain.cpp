@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "base/time_text.hpp"
 #include "core/explain/explain_expressions.hpp"
 #include "core/explain/explain_failed_rules.hpp"
@@ -36,10 +37,6 @@ struct subject {
   void sum_up(std::string text) const { answer.set_summary(std::move(text)); }
   void add(std::string text) const { *answer.add_details() = std::move(text); }
 };
-
-std::string plural(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-}
 
 // ": boom", or nothing.
 std::string colon_text(const std::string& text) { return text.empty() ? "" : ": " + text; }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/edition.hpp"
+#include "base/json_scanner.hpp"
 #include "base/utf8.hpp"
 #include "base/wording.hpp"
 #include "core/expr/notation/json_scanner.hpp"
@@ -119,26 +120,6 @@ class json_reader {
   std::uint64_t bytes_ = 0;
 };
 
-void write_string(std::string& out, std::string_view text) {
-  static constexpr std::string_view digits = "0123456789abcdef";
-  static constexpr std::string_view controls = "\b\t\n\f\r";
-  static constexpr std::string_view names = "btnfr";
-  out += '"';
-  for (const char letter : text) {
-    const auto byte = static_cast<unsigned char>(letter);
-    if (letter == '"' || letter == '\\') {
-      (out += '\\') += letter;
-    } else if (byte >= 0x20) {
-      out += letter;
-    } else if (const std::size_t index = controls.find(letter); index != std::string_view::npos) {
-      (out += '\\') += names[index];
-    } else {
-      ((out += "\\u00") += digits[byte >> 4U]) += digits[byte & 15U];
-    }
-  }
-  out += '"';
-}
-
 void write_number(std::string& out, const value& what, whole_double form) {
   const std::string_view spelling = what.spelling();
   const bool is_stored = form == whole_double::stored;
@@ -153,7 +134,7 @@ void write_number(std::string& out, const value& what, whole_double form) {
   if (needs_point) out += ".0";
   // In the second edition, the added point would be read as part of the spelling.
   if (!is_stored || (spelling.empty() && !(needs_point && has_second_edition()))) return;
-  write_string(out += '~', spelling.empty() ? std::string_view{text} : spelling);
+  append_json_string(spelling.empty() ? std::string_view{text} : spelling, out += '~');
 }
 
 void write(std::string& out, const value& what, whole_double form) {
@@ -164,11 +145,11 @@ void write(std::string& out, const value& what, whole_double form) {
   } else if (what.is_int() || what.is_double()) {
     write_number(out, what, form);
   } else if (!what.spelling().empty() && form == whole_double::stored) {
-    write_string(out += "null~", what.spelling());
+    append_json_string(what.spelling(), out += "null~");
   } else if (!what.spelling().empty()) {
     out += what.spelling();
   } else if (what.is_string()) {
-    write_string(out, what.as_string());
+    append_json_string(what.as_string(), out);
   } else if (what.is_list()) {
     char before = '[';
     for (const value& element : what.as_list()) {
@@ -180,7 +161,7 @@ void write(std::string& out, const value& what, whole_double form) {
     char before = '{';
     for (const auto& [key, member] : what.as_map()) {
       out += std::exchange(before, ',');
-      write_string(out, key);
+      append_json_string(key, out);
       out += ':';
       write(out, member, form);
     }

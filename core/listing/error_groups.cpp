@@ -114,8 +114,6 @@ std::string error_grouping::group_of(const v1::TaskStatus& status) {
   return to_hex(hash.value(), id_digits);
 }
 
-bool is_error_group(std::string_view id) {
-  return id.size() == id_digits && id.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-}
+bool is_error_group(std::string_view id) { return id.size() == id_digits && is_lower_hex(id); }
 
 }  // namespace hive::core::views

@@ -2,17 +2,17 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
+
 namespace hive::core::views {
 namespace {
 
 constexpr std::size_t wanted_text_bytes_max = 256;
 
-char lower(char letter) { return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter; }
-
 }  // namespace
 
 bool contains_text(std::string_view text, std::string_view part) {
-  const auto is_same = [](char left, char right) { return lower(left) == lower(right); };
+  const auto is_same = [](char left, char right) { return to_lower(left) == to_lower(right); };
   return std::search(text.begin(), text.end(), part.begin(), part.end(), is_same) != text.end() || part.empty();
 }
 

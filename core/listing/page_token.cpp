@@ -1,8 +1,7 @@
 #include "core/listing/page_token.hpp"
 
-#include <charconv>
-
 #include "base/hex_text.hpp"
+#include "base/text.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -29,12 +28,7 @@ std::uint32_t hash_filter(v1::ListTasksRequest request) {
 }
 
 std::optional<std::uint64_t> read_hex(std::string_view text) {
-  for (const char character : text) {
-    if (!((character >= '0' && character <= '9') || (character >= 'a' && character <= 'f'))) return std::nullopt;
-  }
-  std::uint64_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value, 16);
-  return value;
+  return is_lower_hex(text) ? std::optional{parse_leading_number(text, 16)} : std::nullopt;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/text.hpp"
 #include "core/expr/process_template.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
@@ -35,8 +36,7 @@ std::optional<std::string> find_code_warning(const v1::PlanStepSpec& step, const
   for (const expr::code_risk& risk : *risks) {
     for (const auto& path : risk.references) {
       if (!is_foreign_text(path, step, head, types)) continue;
-      std::string name;
-      for (const std::string& part : path) name += (name.empty() ? "" : ".") + part;
+      const std::string name = join(path, ".");
       const std::string problem = risk.program.empty()
                                       ? name + " chooses the program that runs; limit it with enum"
                                       : risk.program + " would run any code in " + name + "; pass it through env";

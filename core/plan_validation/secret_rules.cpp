@@ -2,25 +2,17 @@
 
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/expr/json.hpp"
 
 namespace hive::core {
-namespace {
-
-std::string_view trim(std::string_view text) {
-  const auto first = text.find_first_not_of(' ');
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(' ') - first + 1);
-}
-
-}  // namespace
 
 std::string_view parameter_of(std::string_view text) {
   constexpr std::string_view open = "${{";
   constexpr std::string_view close = "}}";
   constexpr std::string_view root = "params.";
   if (!text.starts_with(open) || !text.ends_with(close) || text.size() < open.size() + close.size()) return {};
-  const std::string_view name = trim(text.substr(open.size(), text.size() - open.size() - close.size()));
+  const std::string_view name = trim(text.substr(open.size(), text.size() - open.size() - close.size()), " ");
   return name.starts_with(root) ? name.substr(root.size()) : std::string_view{};
 }
 

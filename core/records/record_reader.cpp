@@ -1,22 +1,17 @@
 #include "core/records/record_reader.hpp"
 
-#include <algorithm>
-
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "base/text.hpp"
 #include "core/records/spec_rows.hpp"
 #include "hive/v1/array.pb.h"
 
 namespace hive::core::views {
 namespace {
 
-std::string lower_without(std::string name, std::string_view prefix) {
-  if (name.compare(0, prefix.size(), prefix) == 0) name.erase(0, prefix.size());
-  std::transform(name.begin(), name.end(), name.begin(), [](char character) {
-    return character >= 'A' && character <= 'Z' ? static_cast<char>(character - 'A' + 'a') : character;
-  });
-  return name;
+std::string lower_without(std::string_view name, std::string_view prefix) {
+  return to_lower(name.substr(name.starts_with(prefix) ? prefix.size() : 0));
 }
 
 using google::protobuf::io::CodedInputStream;

@@ -1,10 +1,10 @@
 #include "core/validation/fan_out_rules.hpp"
 
-#include <charconv>
 #include <set>
 #include <utility>
 
 #include "base/edition.hpp"
+#include "base/text.hpp"
 #include "base/wording.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -46,21 +46,14 @@ std::optional<error> check_axes(const v1::FanOut& fan_out, const std::string& pa
                  reworded("can be used only with a matrix of several lists", "is for combinations of several lists"));
 }
 
-std::optional<std::int64_t> to_number(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || problem != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 error wrong(std::string message) { return {errc::invalid_argument, std::move(message), {}}; }
 
 }  // namespace
 
 result<void> set_range(std::string_view text, v1::FanOut& fan_out) {
   const auto dash = text.find('-', 1);
-  const auto first = to_number(text.substr(0, dash));
-  const auto last = dash == std::string_view::npos ? std::nullopt : to_number(text.substr(dash + 1));
+  const auto first = parse_number<std::int64_t>(text.substr(0, dash));
+  const auto last = dash == std::string_view::npos ? std::nullopt : parse_number<std::int64_t>(text.substr(dash + 1));
   if (!first || !last) return wrong("must be a range of numbers such as 1-1000, got " + in_quotes(text));
   if (*last < *first) return wrong("the range ends before it begins");
   if (static_cast<std::uint64_t>(*last) - static_cast<std::uint64_t>(*first) >= items_max) {
@@ -77,7 +70,7 @@ result<void> set_range(std::string_view text, v1::FanOut& fan_out) {
 
 result<void> set_max_failures(std::string_view text, v1::FanOut& fan_out) {
   const bool is_percentage = text.ends_with('%');
-  const auto number = to_number(text.substr(0, text.size() - (is_percentage ? 1 : 0)));
+  const auto number = parse_number<std::int64_t>(text.substr(0, text.size() - (is_percentage ? 1 : 0)));
   const std::int64_t most = is_percentage ? percent_max : items_max;
   if (!number || *number < 0 || *number > most) {
     return wrong("must be a number of items from 0 to 1000000, or 0% to 100%, got " + in_quotes(text));

@@ -1,9 +1,9 @@
 #include "core/validation/limit_checks.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
 
+#include "base/text.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -170,9 +170,8 @@ result<v1::LimitUse> parse_limit_use(const std::string& text) {
   use.set_units(1);
   std::string names = text;
   if (const std::size_t equals = text.rfind('='); equals != std::string::npos) {
-    std::uint32_t units = 0;
-    const auto [end, failure] = std::from_chars(text.data() + equals + 1, text.data() + text.size(), units);
-    if (failure != std::errc{} || end != text.data() + text.size() || units == 0)
+    const std::uint32_t units = parse_number<std::uint32_t>(text.substr(equals + 1)).value_or(0);
+    if (units == 0)
       return error{errc::invalid_argument, "'" + text + "' must end with a number of units after the =", {}};
     use.set_units(units);
     names.resize(equals);

@@ -75,7 +75,7 @@ result<void> read_list(const http::request& from, Message& request, const FieldD
 }
 
 bool begins_list(std::string_view body) {
-  return json_scanner(schema::without_byte_order_mark(body)).next() == json_token::begin_list;
+  return json_scanner(without_byte_order_mark(body)).next() == json_token::begin_list;
 }
 
 /// Steps are packed as they are read, because a message takes ten times the memory. A step without a name is refused

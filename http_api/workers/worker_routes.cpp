@@ -1,7 +1,6 @@
 #include "http_api/workers/worker_routes.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -10,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/random.hpp"
+#include "base/text.hpp"
 #include "client/calls/text_rules.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
@@ -51,10 +51,8 @@ result<void> read_members(const api_call& call, decltype(schema::read_options::e
 result<std::optional<std::uint64_t>> read_integer(std::string_view text, const char* field, std::uint64_t least,
                                                   std::uint64_t most) {
   if (text.empty()) return std::optional<std::uint64_t>{};
-  std::uint64_t number = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (code == std::errc{} && end == text.data() + text.size() && number >= least && number <= most)
-    return std::optional(number);
+  const auto number = parse_number<std::uint64_t>(text);
+  if (number && *number >= least && *number <= most) return number;
   return error{errc::invalid_argument,
                "must be an integer from " + std::to_string(least) + " to " + std::to_string(most), field};
 }

@@ -1,9 +1,10 @@
 #include "plan_files/argo/loop.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdio>
 #include <optional>
+
+#include "base/text.hpp"
 
 namespace hive::plan_files {
 namespace {
@@ -12,13 +13,6 @@ using loop_kind = argo_loop::kind;
 
 constexpr std::int64_t sequence_items_max = 10'000;
 constexpr const char* only_running = "is not known until the plan runs";
-
-std::optional<std::int64_t> to_integer(const std::string& text) {
-  std::int64_t number = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || problem != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 /// Fills the tags in the texts of an item.
 void fill(json& item, const argo_scope& scope) {
@@ -61,7 +55,7 @@ std::optional<bound> read_bound(const argo_map& map, const char* key, const argo
   if (!where) return std::nullopt;
   const argo_text text = substitute(read_text(*where), scope);
   if (!is_constant(text)) return bound{std::nullopt, "int(" + as_expression(text) + ")"};
-  const auto number = to_integer(constant_of(text));
+  const auto number = parse_number<std::int64_t>(constant_of(text));
   if (!number) refuse(*where, "must be a whole number, not '" + constant_of(text) + "'");
   return bound{number, std::to_string(*number)};
 }

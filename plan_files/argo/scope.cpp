@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "core/expr/expression.hpp"
 
 namespace hive::plan_files {
@@ -159,15 +160,9 @@ argo_text look_up_workflow(const std::vector<std::string>& path, const argo_scop
   refuse_tag(path, "this variable is not supported");
 }
 
-std::string trimmed(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return std::string{text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1)};
-}
-
 argo_text look_up_tag(std::string_view tag, const argo_scope& scope) {
   if (tag.starts_with('=')) return value_expression(translate_expression(tag.substr(1), scope));
-  const std::string name = trimmed(tag);
+  const std::string name{trim(tag)};
   std::vector<std::string> path{{}};
   for (const char letter : name) {
     if (letter == '.') {

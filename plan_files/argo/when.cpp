@@ -1,7 +1,7 @@
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 
+#include "base/text.hpp"
 #include "plan_files/argo/scope.hpp"
 
 // Source: `when` is replaced tag by tag as text and then read by govaluate (github.com/Knetic/govaluate), where Argo
@@ -91,11 +91,7 @@ class when_lexer {
 };
 
 bool is_number(const argo_text& word) {
-  if (!is_constant(word) || word.empty()) return false;
-  const std::string text = constant_of(word);
-  double value = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return problem == std::errc{} && end == text.data() + text.size();
+  return is_constant(word) && !word.empty() && parse_number<double>(constant_of(word));
 }
 
 std::string to_number(const argo_text& word) {
@@ -246,9 +242,8 @@ class when_parser {
 }  // namespace
 
 std::string translate_when(std::string_view text, const argo_scope& scope) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  const std::string_view whole = text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1);
+  const std::string_view whole = trim(text);
+  if (whole.empty()) return {};
   const bool is_expression = whole.starts_with("{{=") && whole.find("}}") == whole.size() - 2;
   if (is_expression) return translate_expression(whole.substr(3, whole.size() - 5), scope);
   std::string condition = when_parser{when_lexer{}.read(substitute(whole, scope))}.read();

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cmath>
 
+#include "base/text.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/default_limits.hpp"
 #include "plan_files/steps/step_reader.hpp"
@@ -86,10 +86,8 @@ std::optional<std::int64_t> read_duration(const field& where, const argo_scope& 
 std::optional<double> read_factor(const field& where, const argo_scope& scope, argo_findings& findings) {
   const auto text = read_constant(where, scope, findings);
   if (!text) return std::nullopt;
-  double number = 0;
-  const auto [end, problem] = std::from_chars(text->data(), text->data() + text->size(), number);
-  const bool is_number = !text->empty() && problem == std::errc{} && end == text->data() + text->size();
-  if (!is_number || !(number >= 0 && number <= 1e9)) refuse(where, "must be a number, not '" + *text + "'");
+  const double number = parse_number<double>(*text).value_or(-1);
+  if (!(number >= 0 && number <= 1e9)) refuse(where, "must be a number, not '" + *text + "'");
   return number;
 }
 

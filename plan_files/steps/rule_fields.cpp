@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/normal_word.hpp"
+#include "base/text.hpp"
 #include "base/time_text.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/limits.hpp"
@@ -177,11 +178,8 @@ bool is_template(const field& where) {
 }
 
 std::string read_expression(const field& where) {
-  std::string text = read_bounded(where, expression_bytes_max);
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  const std::size_t last = text.find_last_not_of(" \t\r\n");
-  if (first == std::string::npos) refuse(where, "must not be empty");
-  text = text.substr(first, last - first + 1);
+  std::string text{trim(read_bounded(where, expression_bytes_max))};
+  if (text.empty()) refuse(where, "must not be empty");
   if (!text.starts_with(opening)) return text;
   if (!text.ends_with(closing)) refuse(where, "must be one expression: '${{' has no closing '}}' at the end");
   return text.substr(opening.size(), text.size() - opening.size() - closing.size());

@@ -4,12 +4,11 @@
 #include <cstddef>
 #include <functional>
 
+#include "base/hex_text.hpp"
 #include "plan_files/yaml/tab_repair.hpp"
 
 namespace hive::plan_files {
 namespace {
-
-constexpr std::string_view hex_digits = "0123456789abcdef";
 
 bool is_libyaml_name_byte(unsigned char byte) {
   const bool is_letter = (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z');
@@ -32,7 +31,7 @@ anchor_escapes::anchor_escapes(std::string_view original)
   for (const char letter : with_repaired_tabs(original, marker_ + "09")) {
     const auto byte = static_cast<unsigned char>(letter);
     if (is_in_name && needs_anchor_escape(byte)) {
-      text_.append(marker_).append({hex_digits[byte >> 4U], hex_digits[byte & 0xFU]});
+      text_.append(marker_).append(to_hex(byte, 2));
       continue;
     }
     is_in_name = letter == '&' || letter == '*' || (is_in_name && is_libyaml_name_byte(byte));

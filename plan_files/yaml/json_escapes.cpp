@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdio>
 
+#include "base/text.hpp"
 #include "base/text_file.hpp"
 
 namespace hive::plan_files {
@@ -15,9 +15,7 @@ constexpr std::size_t escape_bytes = 6;
 /// The value of the \uXXXX that `text` begins with, or 0.
 unsigned escaped_unit(std::string_view text) {
   if (text.size() < escape_bytes || !text.starts_with("\\u")) return 0;
-  unsigned unit = 0;
-  const char* const end = text.data() + escape_bytes;
-  return std::from_chars(text.data() + 2, end, unit, 16).ptr == end ? unit : 0;
+  return parse_number<unsigned>(text.substr(2, escape_bytes - 2), 16).value_or(0);
 }
 
 }  // namespace

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <sstream>
 
 #include "base/duration.hpp"
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "plan_files/plan_files.hpp"
 
@@ -19,12 +19,6 @@ std::string path_below(const std::string& path, std::string_view key) {
   if (!path.empty()) below += '.';
   below += key;
   return below;
-}
-
-std::string joined(const std::vector<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) text += (text.empty() ? "" : ", ") + name;
-  return text;
 }
 
 void check_tag(const field& where) {
@@ -135,7 +129,7 @@ map_reader::map_reader(field where, const std::vector<std::string>& known, std::
     const std::string near = suggestion(name, known);
     field key = value;
     key.node = {};
-    refuse(key, "unknown key" + (near.empty() ? "; valid keys: " + joined(known) : near));
+    refuse(key, "unknown key" + (near.empty() ? "; valid keys: " + join(known) : near));
   }
 }
 
@@ -203,28 +197,23 @@ std::string read_name(const field& where, std::size_t bytes_max) {
 
 std::int64_t read_integer(const field& where, std::int64_t lowest, std::int64_t highest) {
   check_scalar(where);
-  const std::string text = where.node.text();
-  std::int64_t value = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (text.empty() || code != std::errc{} || end != text.data() + text.size() || value < lowest || value > highest) {
+  const auto value = parse_number<std::int64_t>(where.node.text());
+  if (!value || *value < lowest || *value > highest) {
     refuse(where, "must be a whole number from " + std::to_string(lowest) + " to " + std::to_string(highest) +
                       ", not " + kind_of(where.node));
   }
-  return value;
+  return *value;
 }
 
 double read_number(const field& where, double lowest, double highest) {
   check_scalar(where);
-  const std::string text = where.node.text();
-  double value = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-  const bool is_whole = !text.empty() && code == std::errc{} && end == text.data() + text.size();
-  if (!is_whole || !std::isfinite(value) || value < lowest || value > highest) {
+  const auto value = parse_number<double>(where.node.text());
+  if (!value || !std::isfinite(*value) || *value < lowest || *value > highest) {
     std::ostringstream range;
     range << lowest << " to " << highest;
     refuse(where, "must be a number from " + range.str() + ", not " + kind_of(where.node));
   }
-  return value;
+  return *value;
 }
 
 std::int64_t read_duration_ms(const field& where) {

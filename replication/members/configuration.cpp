@@ -5,6 +5,8 @@
 #include <charconv>
 #include <optional>
 
+#include "base/text.hpp"
+
 namespace hive::replication {
 
 namespace {
@@ -92,11 +94,9 @@ std::string address_text(const member& one) {
 member member_from_text(node_id id, std::string_view text, member_role role) {
   member one{id, std::string{text}, role};
   if (text.size() <= folder_digits || text[folder_digits] != '@') return one;
-  std::uint64_t folder = 0;
-  const char* const end = text.data() + folder_digits;
-  const auto [read, failure] = std::from_chars(text.data(), end, folder, folder_base);
-  if (failure != std::errc{} || read != end) return one;
-  one.folder = folder;
+  const auto folder = parse_number<std::uint64_t>(text.substr(0, folder_digits), folder_base);
+  if (!folder) return one;
+  one.folder = *folder;
   one.address.erase(0, folder_digits + 1);
   return one;
 }

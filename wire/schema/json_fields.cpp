@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
+#include "base/text.hpp"
 #include "hive/v1/command.pb.h"
 #include "hive/v1/plan.pb.h"
 #include "hive/v1/task.pb.h"
@@ -89,12 +89,11 @@ std::string enum_word(const google::protobuf::EnumValueDescriptor& value) {
   std::string prefix;
   for (const char letter : value.type()->name()) {
     if (letter >= 'A' && letter <= 'Z' && !prefix.empty()) prefix += '_';
-    prefix += static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+    prefix += to_upper(letter);
   }
   std::string word = value.name();
   if (word.starts_with(prefix + "_")) word.erase(0, prefix.size() + 1);
-  std::transform(word.begin(), word.end(), word.begin(), [](unsigned char letter) { return std::tolower(letter); });
-  return word;
+  return to_lower(word);
 }
 
 std::optional<std::string> content_type_of(const google::protobuf::Message& message) {

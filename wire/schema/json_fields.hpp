@@ -8,6 +8,8 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 
+#include "base/text_file.hpp"
+
 namespace hive::schema {
 
 // How the fields of messages are named and read in JSON: what writer and reader must agree on.
@@ -44,10 +46,5 @@ std::string enum_word(const google::protobuf::EnumValueDescriptor& value);
 std::optional<std::string> content_type_of(const google::protobuf::Message& message);
 
 bool is_json(std::string_view content_type);
-
-/// RFC 8259 lets a parser ignore the mark.
-inline std::string_view without_byte_order_mark(std::string_view text) {
-  return text.starts_with("\xEF\xBB\xBF") ? text.substr(3) : text;
-}
 
 }  // namespace hive::schema

@@ -1,15 +1,16 @@
 #include "wire/schema/json_values.hpp"
 
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <utility>
 #include <vector>
 
+#include "base/base64.hpp"
 #include "base/ids.hpp"
 #include "base/json_scanner.hpp"
 #include "base/nearest_name.hpp"
 #include "base/normal_word.hpp"
+#include "base/text.hpp"
 #include "base/time_text.hpp"
 #include "base/utf8.hpp"
 #include "wire/schema/json_fields.hpp"
@@ -33,34 +34,6 @@ std::string found(const json& value) {
   if (value.is_string())
     return "got the string '" + std::string(cut_utf8(value.get_ref<const std::string&>(), shown_bytes_max)) + "'";
   return "got " + value.dump();
-}
-
-/// -1 for what is no digit.
-int base64_digit(char letter) {
-  if (letter >= 'A' && letter <= 'Z') return letter - 'A';
-  if (letter >= 'a' && letter <= 'z') return letter - 'a' + 26;
-  if (letter >= '0' && letter <= '9') return letter - '0' + 52;
-  if (letter == '+' || letter == '-') return 62;
-  return letter == '/' || letter == '_' ? 63 : -1;
-}
-
-/// Padding may be missing; both alphabets of RFC 4648 are read.
-result<std::string> from_base64(std::string_view text) {
-  while (text.ends_with('=')) text.remove_suffix(1);
-  std::string bytes;
-  unsigned group = 0;
-  unsigned bits = 0;
-  for (const char letter : text) {
-    const int digit = base64_digit(letter);
-    if (digit < 0) return refusal("is not base64");
-    group = (group << 6U) | static_cast<unsigned>(digit);
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes += static_cast<char>((group >> bits) & 0xFFU);
-  }
-  if (bits >= 6) return refusal("is not base64");
-  return bytes;
 }
 
 result<std::string> read_text(const json& value) {
@@ -88,10 +61,8 @@ result<int> read_word(const json& value, const EnumDescriptor& words) {
     if (given == word) return one.number();
     names.push_back(std::move(word));
   }
-  std::string list;
-  for (const auto& name : names) list += (list.empty() ? "" : ", ") + name;
   const std::string hint = value.is_string() ? did_you_mean(given, names) : std::string{};
-  return refusal("must be one of " + list + ", " + found(value) + hint);
+  return refusal("must be one of " + join(names) + ", " + found(value) + hint);
 }
 
 /// JSON Schema counts 1.0 and 1e3 as integers. From 2^53 on, a double may already have lost digits.
@@ -109,11 +80,8 @@ result<Number> read_number(const json& value) {
   };
   // JavaScript cannot hold every 64-bit integer in a number, and protobuf's own JSON writes them as strings.
   if (sizeof(Number) == sizeof(std::uint64_t) && value.is_string()) {
-    const auto& digits = value.get_ref<const std::string&>();
-    Number number = 0;
-    const auto [end, code] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    if (code != std::errc{} || end != digits.data() + digits.size()) return refused();
-    return number;
+    if (const auto number = parse_number<Number>(value.get_ref<const std::string&>())) return *number;
+    return refused();
   }
   if (value.is_number_unsigned()) {
     const auto number = value.get<std::uint64_t>();
@@ -239,7 +207,10 @@ result<std::string> read_bytes(std::string_view value, const std::optional<std::
   if (value.starts_with('"')) return json_string_value(value);
   if (const auto token = find_base64(value)) {
     const bool has_escapes = token->find('\\') != std::string_view::npos;
-    return has_escapes ? from_base64(json_string_value(*token)) : from_base64(token->substr(1, token->size() - 2));
+    auto bytes =
+        has_escapes ? from_base64(json_string_value(*token)) : from_base64(token->substr(1, token->size() - 2));
+    if (!bytes) return refusal("is not base64");
+    return *std::move(bytes);
   }
   if (!content_type) return normalize(value);
   const std::string got = value.starts_with('{') ? "an object" : value.starts_with('[') ? "a list" : shown_key(value);

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <array>
 #include <charconv>
 #include <optional>
@@ -8,6 +7,7 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/reflection.h>
 
+#include "base/base64.hpp"
 #include "base/errc.hpp"
 #include "base/ids.hpp"
 #include "base/json_scanner.hpp"
@@ -24,19 +24,6 @@ using json = nlohmann::ordered_json;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
-std::string base64(const std::string& bytes) {
-  constexpr const char* letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    unsigned group = 0;
-    for (std::size_t k = 0; k < 3; ++k)
-      group = (group << 8) | (k < count ? static_cast<unsigned char>(bytes[i + k]) : 0U);
-    for (std::size_t k = 0; k < 4; ++k) text += k <= count ? letters[(group >> (18 - 6 * k)) & 63] : '=';
-  }
-  return text;
-}
-
 /// Without a content type the look of the bytes decides: what people publish with events is mostly an object.
 bool is_nested(const std::string& bytes, const std::optional<std::string>& content_type) {
   return content_type ? is_json(*content_type) : bytes.starts_with('{') || bytes.starts_with('[');
@@ -46,7 +33,7 @@ json bytes_value(const std::string& bytes, const std::optional<std::string>& con
   const std::string_view text = without_byte_order_mark(bytes);
   if (is_nested(bytes, content_type) && check_json(text)) return raw_json(text);
   if (is_utf8(bytes)) return bytes;
-  return {{"base64", base64(bytes)}};
+  return {{"base64", to_base64(bytes)}};
 }
 
 json number_value(const FieldDescriptor& field, std::uint64_t value) {

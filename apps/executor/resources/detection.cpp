@@ -19,6 +19,7 @@
 #include "apps/executor/guardian/unique_fd.hpp"
 #include "apps/executor/resources/system_files.hpp"
 #include "base/resources.hpp"
+#include "base/text.hpp"
 
 namespace hive::executor {
 namespace {
@@ -33,11 +34,7 @@ constexpr std::size_t tool_output_bytes_max = 1U << 20U;
 /// The name of a GPU that has an index, but cannot be used.
 constexpr std::string_view lost_gpu = "lost";
 
-std::string list_text(const item_list& items) {
-  std::string text;
-  for (const std::string& item : items) text += (text.empty() ? "" : ",") + item;
-  return "[" + text + "]";
-}
+std::string list_text(const item_list& items) { return "[" + join(items, ",") + "]"; }
 
 /// A container or a batch job sees all GPUs in /proc and /sys, but may open only its own.
 bool may_use(const fs::path& device) { return ::access(device.c_str(), R_OK | W_OK) == 0; }

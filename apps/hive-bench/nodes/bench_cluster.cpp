@@ -9,6 +9,7 @@
 
 #include "apps/hive-bench/nodes/free_ports.hpp"
 #include "apps/hive-bench/nodes/load_processes.hpp"
+#include "base/text.hpp"
 
 namespace hive::bench {
 namespace {
@@ -82,9 +83,7 @@ bool bench_cluster::try_members(unsigned count) {
 
 std::string bench_cluster::endpoints() const {
   if (!endpoint_.empty()) return endpoint_;
-  std::string all;
-  for (const auto& one : nodes_) all += (all.empty() ? "" : ",") + one.endpoint();
-  return all;
+  return join(nodes_, ",", [](const auto& one) { return one.endpoint(); });
 }
 
 std::shared_ptr<client> bench_cluster::connect(bool is_coalescing) const {

@@ -1,7 +1,6 @@
 #include "apps/hivectl/apply/wanted_state.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "apps/hivectl/apply/settings_reader.hpp"
 #include "apps/hivectl/arguments/plan_source.hpp"
 #include "apps/hivectl/definitions/definition_arguments.hpp"
+#include "base/text.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "plan_files/file_text.hpp"
 #include "plan_files/yaml/json_escapes.hpp"
@@ -32,9 +32,7 @@ result<std::vector<std::string>> find_applied_files(const std::string& path) {
       entry.disable_recursion_pending();
       continue;
     }
-    std::string extension = entry->path().extension().string();
-    std::transform(extension.begin(), extension.end(), extension.begin(),
-                   [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+    const std::string extension = to_lower(entry->path().extension().string());
     if (extension != ".yaml" && extension != ".yml" && extension != ".json") continue;
     std::error_code unknown;
     if (entry->is_directory(unknown)) continue;

@@ -1,20 +1,15 @@
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 
-#include <charconv>
-
 #include "apps/hivectl/arguments/word_argument.hpp"
 #include "base/duration.hpp"
+#include "base/text.hpp"
 #include "core/validation/limit_checks.hpp"
 
 namespace hive::hivectl {
 namespace {
 
-/// All of the text is a number of 1 and more.
-std::uint32_t parse_count(std::string_view text) {
-  std::uint32_t count = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), count);
-  return failure == std::errc{} && end == text.data() + text.size() ? count : 0;
-}
+/// 0 if the text is not a count.
+std::uint32_t parse_count(std::string_view text) { return parse_number<std::uint32_t>(text).value_or(0); }
 
 /// "s", "min" and "hour" are one of that unit.
 std::string period_of(const std::string& text) {

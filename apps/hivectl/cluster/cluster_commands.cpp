@@ -1,9 +1,9 @@
-#include <charconv>
 #include <limits>
 #include <memory>
 
 #include "apps/hivectl/cluster/cluster_actions.hpp"
 #include "apps/hivectl/cluster/cluster_status.hpp"
+#include "base/text.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -18,9 +18,8 @@ CLI::Option* add_node_id(CLI::App& command, const arguments_ptr& told, const std
                          const std::string& about) {
   const auto read = [told](const CLI::results_t& texts) {
     const std::string& text = texts.front();
-    std::uint64_t value = 0;
-    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (failure != std::errc{} || end != text.data() + text.size() || value < 1 || value > node_id_max)
+    const std::uint64_t value = parse_number<std::uint64_t>(text).value_or(0);
+    if (value < 1 || value > node_id_max)
       throw CLI::ValidationError("NODE_ID", "must be 1 to " + std::to_string(node_id_max) + ", not " + text);
     told->node_id = value;
     return true;

@@ -7,6 +7,7 @@
 #include "apps/hivectl/commands/restore.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/session.hpp"
+#include "base/text.hpp"
 #include "base/time_text.hpp"
 #include "core/expr/shell/shell_context.hpp"
 
@@ -48,8 +49,6 @@ class transfer_line {
   bool is_shown_ = ::isatty(STDERR_FILENO) == 1;
   std::chrono::steady_clock::time_point drawn_at_;
 };
-
-std::string pieces_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " piece" : " pieces"); }
 
 result<backup_summary> download(client& connection, const backup_arguments& told) {
   transfer_line line;
@@ -110,10 +109,11 @@ int back_up(session& context, const backup_arguments& told) {
     if (status.files().pieces() != 0) context.out.print_line(files_left_out(status));
   }
   if (made->pieces_missing == 0) return 0;
-  return fail({errc::data_loss,
-               "the backup was written, but the file store lacks " + pieces_text(made->pieces_missing) + " of files",
-               {}},
-              "hivectl file check lists the files that are affected");
+  return fail(
+      {errc::data_loss,
+       "the backup was written, but the file store lacks " + plural(made->pieces_missing, "piece") + " of files",
+       {}},
+      "hivectl file check lists the files that are affected");
 }
 
 /// "2026-12-25T18:00:00Z, entry 812 of term 3".
@@ -142,7 +142,7 @@ std::string store_advice(const restored_store& restored, const backup_arguments&
     advice +=
         "\nThat store was in use before. If no other cluster uses it, run hivectl file adopt once the node is up.";
   if (restored.pieces_restored < restored.pieces_named)
-    advice += "\nThe store lacked " + pieces_text(restored.pieces_named - restored.pieces_restored) +
+    advice += "\nThe store lacked " + plural(restored.pieces_named - restored.pieces_restored, "piece") +
               " when the backup was made. hivectl file check lists the files that are affected.";
   return advice;
 }
@@ -187,7 +187,7 @@ int restore(const session& context, const backup_arguments& told) {
        {"plans", std::to_string(restored->plans)},
        {"files", restored->files_folder.empty()
                      ? ""
-                     : pieces_text(restored->pieces_restored) + " in " + restored->files_folder.string()},
+                     : plural(restored->pieces_restored, "piece") + " in " + restored->files_folder.string()},
        {"check", restored->has_checksum ? "checksum matches, and the tables are consistent"
                                         : "the tables are consistent; the backup has no checksum"}});
   context.out.print_line("");

@@ -1,6 +1,7 @@
 #include "apps/hivectl/commands/debug_log.hpp"
 #include "apps/hivectl/session.hpp"
 #include "base/duration.hpp"
+#include "base/text.hpp"
 #include "core/queries/health.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -15,10 +16,6 @@ std::string counts_text(const v1::StatusResponse& status) {
             name_of(static_cast<v1::PlanState>(i));
   }
   return text.empty() ? "none" : text;
-}
-
-std::string plural(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 /// Queued tasks that need no further workers.

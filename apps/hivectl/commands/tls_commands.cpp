@@ -6,6 +6,7 @@
 
 #include "apps/hivectl/commands/pem_folder.hpp"
 #include "apps/hivectl/session.hpp"
+#include "base/text.hpp"
 #include "base/time_text.hpp"
 #include "wire/gate/access/identity.hpp"
 
@@ -30,12 +31,6 @@ struct tls_arguments {
 
 std::string date_of(std::int64_t unix_s) { return format_time(unix_s * 1'000).substr(0, 10); }
 
-std::string joined(const std::vector<std::string>& words) {
-  std::string text;
-  for (const auto& word : words) text += (text.empty() ? "" : ", ") + word;
-  return text;
-}
-
 /// Local names and addresses: a node that is tried out on one machine needs no --host.
 std::vector<std::string> default_hosts() {
   std::vector<std::string> hosts{"localhost", "127.0.0.1", "::1"};
@@ -46,16 +41,14 @@ std::vector<std::string> default_hosts() {
 
 result<gate::role_set> parse_roles(const std::string& text) {
   gate::role_set roles;
-  for (std::size_t at = 0; at <= text.size();) {
-    const std::size_t comma = std::min(text.find(',', at), text.size());
-    const auto one = gate::parse_role(text.substr(at, comma - at));
+  for (const std::string_view word : split(text, ',')) {
+    const auto one = gate::parse_role(word);
     if (one.is_empty())
-      return error{errc::invalid_argument,
-                   "\"" + text.substr(at, comma - at) +
-                       "\" is not a role; the roles are node, worker, client, operator, reader, admin",
-                   "ROLE"};
+      return error{
+          errc::invalid_argument,
+          "\"" + std::string{word} + "\" is not a role; the roles are node, worker, client, operator, reader, admin",
+          "ROLE"};
     roles = roles | one;
-    at = comma + 1;
   }
   return roles;
 }
@@ -107,7 +100,7 @@ int tell_certificate(const session& context, const pem_folder& folder, const std
   context.out.print_fields({{"certificate", folder.certificate_path(facts->name).string()},
                             {"key", folder.key_path(facts->name).string()},
                             {"for", gate::to_string(facts->roles) + " " + facts->name + " of " + facts->cluster},
-                            {"hosts", joined(facts->hosts)},
+                            {"hosts", join(facts->hosts)},
                             {"valid until", date_of(facts->when.until_unix_s)}});
   if (is_new) tell_use(context, folder, *facts);
   return 0;
@@ -296,7 +289,7 @@ int show(const session& context, const tls_arguments& told) {
     auto value = describe(folder, *facts);
     value["check"] = standing;
     list.push_back(std::move(value));
-    rows.rows.push_back({facts->name, gate::to_string(facts->roles), joined(facts->hosts),
+    rows.rows.push_back({facts->name, gate::to_string(facts->roles), join(facts->hosts),
                          date_of(facts->when.until_unix_s), std::to_string((facts->when.until_unix_s - now_s) / day_s),
                          standing});
   }

@@ -3,15 +3,10 @@
 #include "apps/hivectl/arguments/list_options.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
 #include "base/duration.hpp"
+#include "base/text.hpp"
 
 namespace hive::hivectl {
 namespace {
-
-std::string joined(const google::protobuf::RepeatedPtrField<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) text += (text.empty() ? "" : ",") + name;
-  return text;
-}
 
 std::vector<std::string> worker_row(const v1::Worker& worker) {
   return {to_string(worker_id{worker.id()}),
@@ -19,7 +14,7 @@ std::vector<std::string> worker_row(const v1::Worker& worker) {
           name_of(worker.state()),
           std::to_string(worker.slots_used()) + "/" + std::to_string(worker.spec().slots()),
           worker.spec().role(),
-          joined(worker.spec().capabilities()),
+          join(worker.spec().capabilities(), ","),
           elapsed(worker.last_heartbeat_unix_ms())};
 }
 
@@ -58,9 +53,6 @@ int get_worker(session& context, const std::string& text) {
     context.out.print(*worker);
     return 0;
   }
-  std::string labels;
-  for (const v1::Label& label : worker->spec().labels())
-    labels += (labels.empty() ? "" : ", ") + label.key() + "=" + label.value();
   const std::uint64_t reserved = std::max(worker->isolated_task_id(), worker->reserved_task_id());
   std::string hung;
   for (const v1::TaskAttempt& one : worker->hung())
@@ -73,9 +65,9 @@ int get_worker(session& context, const std::string& text) {
        {"slots", std::to_string(worker->slots_used()) + " of " + std::to_string(worker->spec().slots()) + " used" +
                      (worker->tasks_ahead() > 0 ? ", " + std::to_string(worker->tasks_ahead()) + " tasks prefetched"
                                                 : std::string{})},
-       {"capabilities", joined(worker->spec().capabilities())},
-       {"types", worker->spec().task_types().empty() ? "any" : joined(worker->spec().task_types())},
-       {"labels", labels},
+       {"capabilities", join(worker->spec().capabilities(), ",")},
+       {"types", worker->spec().task_types().empty() ? "any" : join(worker->spec().task_types(), ",")},
+       {"labels", labels_text(worker->spec().labels())},
        {"retires", worker->retires_unix_ms() > 0 ? short_time(worker->retires_unix_ms()) : ""},
        {"metadata", worker->spec().metadata()},
        {"grace", worker->spec().grace_ms() > 0 ? format_duration_ms(worker->spec().grace_ms()) : ""},

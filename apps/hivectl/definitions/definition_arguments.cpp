@@ -1,11 +1,11 @@
 #include "apps/hivectl/definitions/definition_arguments.hpp"
 
-#include <charconv>
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include "apps/hivectl/arguments/plan_arguments.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "plan_files/file_text.hpp"
@@ -18,10 +18,8 @@ result<v1::DefinitionCall> parse_definition_name(const std::string& text) {
   call.set_name(text.substr(0, at));
   if (auto named = core::check_definition_name(call.name(), {}); !named) return named.failure();
   if (at == std::string::npos) return call;
-  std::uint32_t version = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, problem] = std::from_chars(text.data() + at + 1, end, version);
-  if (problem != std::errc{} || stop != end || version == 0)
+  const std::uint32_t version = parse_number<std::uint32_t>(text.substr(at + 1)).value_or(0);
+  if (version == 0)
     return error{errc::invalid_argument, "the version in '" + text + "' must be a number from 1", "name"};
   call.set_version(version);
   return call;

@@ -17,6 +17,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
+#include "base/text.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -134,12 +135,10 @@ result<int> show_definition(const session& context, client& connection, const de
   std::string parameters;
   for (const v1::PlanParameter& one : stored->parameters())
     parameters += (parameters.empty() ? "" : ", ") + one.name() + (one.is_required() ? " (required)" : "");
-  std::string schedules;
-  for (const std::string& name : stored->schedules()) schedules += (schedules.empty() ? "" : ", ") + name;
   context.out.print_fields({{"name", versioned_name_of(stored->definition())},
                             {"description", stored->definition().description()},
                             {"parameters", parameters},
-                            {"schedules", schedules}});
+                            {"schedules", join(stored->schedules())}});
   table rows{{"VERSION", "STEPS", "DEFINED", "BY"}, {}};
   for (const v1::Definition& one : stored->versions()) {
     rows.rows.push_back({std::to_string(one.version()), std::to_string(one.step_count()),

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdlib>
 #include <ctime>
 #include <iostream>
@@ -12,6 +11,8 @@
 #include "apps/hivectl/output/text_width.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
 #include "base/duration.hpp"
+#include "base/text.hpp"
+#include "base/wall_clock.hpp"
 #include "core/time/log_clock.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -21,10 +22,8 @@ namespace {
 constexpr std::size_t cell_columns_max = 60;
 
 std::string word_of(const std::string& name, std::string_view prefix) {
-  std::string word = name.starts_with(prefix) ? name.substr(prefix.size()) : name;
-  if (word == "UNSPECIFIED") return {};
-  std::transform(word.begin(), word.end(), word.begin(), [](unsigned char letter) { return std::tolower(letter); });
-  return word;
+  const std::string word = name.substr(name.starts_with(prefix) ? prefix.size() : 0);
+  return word == "UNSPECIFIED" ? "" : to_lower(word);
 }
 
 /// One line of bounded width.
@@ -61,9 +60,10 @@ std::string skew_text(std::int64_t skew_ms, const std::string& other) {
   return format_duration_ms(size_ms) + (skew_ms > 0 ? " ahead of " : " behind ") + other;
 }
 
-std::int64_t now_unix_ms() {
-  using namespace std::chrono;
-  return duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
+std::int64_t now_unix_ms() { return wall_clock_ms(); }
+
+std::string labels_text(const google::protobuf::RepeatedPtrField<v1::Label>& labels) {
+  return join(labels, ", ", [](const v1::Label& label) { return label.key() + "=" + label.value(); });
 }
 
 std::string short_time(std::int64_t unix_ms) {

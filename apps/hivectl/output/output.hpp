@@ -33,6 +33,8 @@ std::string run_time(const Status& status) {
   return elapsed(started, status.finished_unix_ms());
 }
 std::int64_t now_unix_ms();
+/// "key=value, key=value".
+std::string labels_text(const google::protobuf::RepeatedPtrField<v1::Label>& labels);
 /// "12.3 s ahead of OTHER" or "behind"; empty if the difference is not worth a word.
 std::string skew_text(std::int64_t skew_ms, const std::string& other);
 /// "1.5 GiB".

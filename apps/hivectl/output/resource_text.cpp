@@ -15,19 +15,13 @@ std::uint64_t amount_or_zero(const std::string& text) {
   return amount ? *amount : 0;
 }
 
-std::string amounts_text(const label_pairs& amounts) {
-  std::string text;
-  for (const v1::Label& one : amounts) text += (text.empty() ? "" : ", ") + one.key() + "=" + one.value();
-  return text;
-}
-
 }  // namespace
 
 std::string request_text(const v1::TaskSpec& spec) {
   std::string variants;
   for (const v1::ResourceVariant& one : spec.resource_variants())
-    variants += (variants.empty() ? "" : " or ") + amounts_text(one.resources());
-  return amounts_text(spec.resources()) + (spec.resources().empty() || variants.empty() ? "" : "; ") + variants;
+    variants += (variants.empty() ? "" : " or ") + labels_text(one.resources());
+  return labels_text(spec.resources()) + (spec.resources().empty() || variants.empty() ? "" : "; ") + variants;
 }
 
 std::string grant_text(const v1::TaskStatus& status) {

@@ -8,11 +8,12 @@
 #include <algorithm>
 #include <csignal>
 #include <cstring>
-#include <random>
-#include <sstream>
 #include <utility>
 
 #include "base/duration.hpp"
+#include "base/hex_text.hpp"
+#include "base/random.hpp"
+#include "base/text.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -61,7 +62,7 @@ int spawn_command(std::vector<std::string> command, const std::string& worker_na
 }  // namespace
 
 std::string describe_unmatched(const v1::UnmatchedTasks& group) {
-  return std::to_string(group.count()) + (group.count() == 1 ? " task" : " tasks") + " of type " + group.type() +
+  return plural(group.count(), "task") + " of type " + group.type() +
          (group.resources().empty() ? "" : " (" + group.resources() + ")") + ", such as " +
          to_string(task_id{group.task_id()});
 }
@@ -137,15 +138,13 @@ void scaler::note_failure(const std::string& text) {
 }
 
 void scaler::start_worker() {
-  std::random_device random;
-  std::ostringstream name;
-  name << settings_.name << '.' << std::hex << random() << random();
+  const std::string name = settings_.name + "." + to_hex(system_random(), 16);
   launch one;
   one.since = clock::now();
-  if (const int code = spawn_command(settings_.command, name.str(), one.pid); code != 0)
+  if (const int code = spawn_command(settings_.command, name, one.pid); code != 0)
     return note_failure("cannot run '" + settings_.command.front() + "': " + std::strerror(code));
-  tell_("starting " + name.str());
-  launches_.emplace(name.str(), one);
+  tell_("starting " + name);
+  launches_.emplace(name, one);
 }
 
 /// Tasks may wait only because the description lacks a pool or a label that the workers have.

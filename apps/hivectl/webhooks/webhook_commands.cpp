@@ -1,4 +1,3 @@
-#include <charconv>
 #include <cstdint>
 #include <iostream>
 #include <string>
@@ -6,6 +5,7 @@
 #include <vector>
 
 #include "apps/hivectl/session.hpp"
+#include "base/text.hpp"
 #include "core/queries/webhook_views.hpp"
 
 namespace hive::hivectl {
@@ -35,13 +35,11 @@ void warn_of_filter(const v1::Webhook& webhook) {
   for (const std::string& warning : webhook.warnings()) std::cerr << "warning: " << warning << "\n";
 }
 
-std::string count_events(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " event" : " events"); }
-
 /// "200 in 12ms", "no answer: Connection refused".
 std::string describe(const v1::WebhookPost& post) {
   // Purged events are not counted, because nobody knows which of them would have passed the filter.
   const bool is_uncounted = post.events() == 0 && post.last_seq() != 0;
-  return (is_uncounted ? "events" : count_events(post.events())) + " from " + std::to_string(post.first_seq()) +
+  return (is_uncounted ? "events" : plural(post.events(), "event")) + " from " + std::to_string(post.first_seq()) +
          " to " + std::to_string(post.last_seq()) + ": " + outcome_of(post);
 }
 
@@ -118,7 +116,7 @@ int show(session& context, const std::string& name) {
        {"state", state_of(one)},
        {"why", one.pause_text()},
        {"delivered", std::to_string(one.events_delivered()) + " events, up to " + std::to_string(one.cursor())},
-       {"given up", one.events_given_up() == 0 ? "" : count_events(one.events_given_up())},
+       {"given up", one.events_given_up() == 0 ? "" : plural(one.events_given_up(), "event")},
        {"failing", one.failures() == 0 ? ""
                                        : "since " + short_time(one.failing_since_unix_ms()) + ", " +
                                              std::to_string(one.failures()) + " times"},
@@ -139,12 +137,9 @@ int show(session& context, const std::string& name) {
 int resume(session& context, const webhook_options& told) {
   std::optional<event_seq> after;
   if (!told.after.empty()) {
-    std::uint64_t seq = 0;
-    const char* const end = told.after.data() + told.after.size();
-    const auto [stop, code] = std::from_chars(told.after.data() + (told.after.starts_with('e') ? 1 : 0), end, seq);
-    if (code != std::errc{} || stop != end)
-      return fail_usage("--after must be an event number", "hivectl webhook show " + told.name);
-    after = event_seq{seq};
+    const auto seq = parse_number<std::uint64_t>(told.after.substr(told.after.starts_with('e') ? 1 : 0));
+    if (!seq) return fail_usage("--after must be an event number", "hivectl webhook show " + told.name);
+    after = event_seq{*seq};
   }
   const auto connection = context.connection();
   if (!connection) return context.failed_status;

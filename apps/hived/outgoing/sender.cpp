@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/random.hpp"
+#include "base/wall_clock.hpp"
 #include "wire/gate/access/access_token.hpp"
 #include "wire/gate/access/standard_signature.hpp"
 #include "wire/schema/message_json.hpp"
@@ -16,11 +17,6 @@ namespace {
 /// Less than a client waits for its request by default.
 constexpr std::chrono::milliseconds test_timeout{8'000};
 constexpr std::size_t message_id_digits = 32;
-
-std::int64_t now_unix_ms() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-}
 
 /// The event's JSON text is extended, not parsed again, so that users' data in it stays exact.
 std::string with_cursor(const v1::Event& event) {
@@ -52,7 +48,7 @@ sender::sender(const sender_options& options)
 }
 
 http_post sender::signed_post(const v1::Webhook& to, const std::string& events, const std::string& content_id) const {
-  const std::int64_t unix_s = now_unix_ms() / 1'000;
+  const std::int64_t unix_s = wall_clock_ms() / 1'000;
   // A retry has the same id, on whichever node leads. Another webhook's post of the same events has another.
   const std::string message_id =
       "msg_" + gate::sign(to.name(), std::to_string(to.created_unix_ms()) + content_id).substr(0, message_id_digits);
@@ -82,7 +78,7 @@ void sender::post_events(const v1::Webhook& to, const std::vector<v1::Event>& ev
 
 void sender::post_test(const v1::Webhook& to, std::function<void(answer)> done) {
   v1::Event event;
-  event.set_time_unix_ms(now_unix_ms());
+  event.set_time_unix_ms(wall_clock_ms());
   event.mutable_webhook()->set_name("webhook.test");
   event.mutable_webhook()->set_webhook_name(to.name());
   http_post post = signed_post(to, with_cursor(event), " test " + std::to_string(system_random()));

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/random.hpp"
+#include "base/text.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::outgoing {
@@ -71,15 +72,9 @@ std::pair<std::size_t, std::string> rejected_by(const http_answer& answer) {
   if (partial == body.end() || !partial->is_object()) return {};
   const json count = partial->value("rejectedSpans", json{});
   const std::string digits = count.is_string() ? count.get<std::string>() : count.is_number() ? count.dump() : "";
-  std::size_t rejected = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), rejected);
   const json message = partial->value("errorMessage", json{});
-  return {rejected, "the collector rejected them" + (message.is_string() ? ": " + message.dump() : "")};
-}
-
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
+  return {parse_leading_number(digits),
+          "the collector rejected them" + (message.is_string() ? ": " + message.dump() : "")};
 }
 
 std::optional<std::string> percent_decoded(std::string_view text) {
@@ -104,12 +99,12 @@ std::optional<text_pairs> parse_otel_pairs(std::string_view text) {
   while (!text.empty()) {
     const std::string_view entry = text.substr(0, text.find(','));
     text.remove_prefix(std::min(text.size(), entry.size() + 1));
-    if (without_blanks(entry).empty()) continue;
+    if (trim(entry, " \t").empty()) continue;
     const std::size_t equals = entry.find('=');
     if (equals == std::string_view::npos) return std::nullopt;
-    const std::string_view name = without_blanks(entry.substr(0, equals));
+    const std::string_view name = trim(entry.substr(0, equals), " \t");
     const auto is_plain = [](char letter) { return letter > ' ' && letter <= '~' && letter != ':'; };
-    auto value = percent_decoded(without_blanks(entry.substr(equals + 1)));
+    auto value = percent_decoded(trim(entry.substr(equals + 1), " \t"));
     if (name.empty() || !std::all_of(name.begin(), name.end(), is_plain) || !value) return std::nullopt;
     pairs.emplace_back(name, *std::move(value));
   }

@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/hex_text.hpp"
 #include "base/wording.hpp"
 #include "core/expr/language/string_literal.hpp"
 #include "core/expr/notation/characters.hpp"

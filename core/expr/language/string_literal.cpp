@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "base/hex_text.hpp"
 #include "base/utf8.hpp"
 #include "base/wording.hpp"
 #include "core/expr/notation/characters.hpp"
@@ -75,7 +76,6 @@ result<std::string> unescape(std::string_view text) {
 }
 
 std::string string_literal(std::string_view text) {
-  static constexpr std::string_view digits = "0123456789abcdef";
   std::string out = "'";
   for (const char letter : text) {
     const auto byte = static_cast<unsigned char>(letter);
@@ -84,7 +84,7 @@ std::string string_literal(std::string_view text) {
     if (has_name) {
       (out += '\\') += escape_names[index];
     } else if (byte < 0x20) {
-      ((out += "\\x") += digits[byte >> 4U]) += digits[byte & 15U];
+      out += "\\x" + to_hex(byte, 2);
     } else {
       out += letter;
     }

@@ -14,13 +14,6 @@ constexpr bool is_one_of(char letter, std::string_view letters) {
 }
 constexpr bool is_name_part(char letter) { return is_name_start(letter) || is_digit(letter); }
 
-/// The value of a hexadecimal digit, or -1.
-constexpr int hex_value(char letter) {
-  if (is_digit(letter)) return letter - '0';
-  if (letter >= 'a' && letter <= 'f') return letter - 'a' + 10;
-  return letter >= 'A' && letter <= 'F' ? letter - 'A' + 10 : -1;
-}
-
 constexpr char32_t code_point_max = 0x10FFFF;
 
 constexpr bool is_code_point(char32_t point) { return point <= code_point_max && (point < 0xD800 || point > 0xDFFF); }

@@ -1,5 +1,6 @@
 #include "core/expr/notation/json_scanner.hpp"
 
+#include "base/hex_text.hpp"
 #include "base/utf8.hpp"
 #include "base/wording.hpp"
 #include "core/expr/notation/characters.hpp"

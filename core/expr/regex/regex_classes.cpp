@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/hex_text.hpp"
 #include "core/expr/notation/characters.hpp"
 
 namespace hive::expr {

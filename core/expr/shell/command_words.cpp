@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "base/text.hpp"
 #include "core/expr/notation/characters.hpp"
 
 namespace hive::expr {
@@ -142,14 +143,9 @@ code_source find_code(std::span<const std::string> words) {
 }
 
 std::vector<std::string> interpreter_words(std::string_view script) {
-  constexpr std::string_view blanks = " \t\r";
   std::vector<std::string> words;
   const std::string_view line = script.starts_with("#!") ? script.substr(2, script.find('\n') - 2) : "";
-  for (std::size_t at = line.find_first_not_of(blanks); at != std::string_view::npos;) {
-    const std::size_t end = std::min(line.find_first_of(blanks, at), line.size());
-    words.emplace_back(line.substr(at, end - at));
-    at = line.find_first_not_of(blanks, end);
-  }
+  for (const std::string_view word : split_words(line, " \t\r")) words.emplace_back(word);
   if (words.empty()) words.emplace_back("/bin/sh");
   return words;
 }

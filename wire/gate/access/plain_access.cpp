@@ -2,7 +2,6 @@
 
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <filesystem>
 #include <limits>
@@ -13,7 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/hex_text.hpp"
 #include "base/random.hpp"
+#include "base/text.hpp"
 #include "wire/gate/access/greeting.hpp"
 
 namespace hive::gate {
@@ -24,10 +25,7 @@ constexpr std::size_t token_words = 4;
 constexpr std::size_t user_bytes_max = 16U << 10U;
 
 std::optional<uid_t> find_user(const std::string& text) {
-  uid_t number = 0;
-  const char* const end = text.data() + text.size();
-  if (const auto [stop, failure] = std::from_chars(text.data(), end, number); failure == std::errc{} && stop == end)
-    return number;
+  if (const auto number = parse_number<uid_t>(text)) return number;
   passwd entry{};
   passwd* found = nullptr;
   std::vector<char> text_of_entry(user_bytes_max);
@@ -44,12 +42,8 @@ std::string name_of(uid_t user) {
 }
 
 std::string random_token() {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string token;
-  for (std::size_t word = 0; word < token_words; ++word) {
-    std::uint64_t left = system_random();
-    for (int digit = 0; digit < 16; ++digit, left >>= 4U) token += digits[left & 0xFU];
-  }
+  for (std::size_t word = 0; word < token_words; ++word) token += to_hex(system_random(), 16);
   return token;
 }
 
@@ -122,8 +116,7 @@ result<identity> plain_access::admit(std::optional<uid_t> owner, const std::stri
   const auto known = owner ? users.find(*owner) : users.end();
   if (trusts_loopback || known != users.end() || (!shown_token.empty() && is_same_token(shown_token, token)))
     return with_all_roles(known != users.end() ? known->second : owner ? std::to_string(*owner) : "unknown");
-  std::string served;
-  for (const auto& [number, name] : users) served += (served.empty() ? "" : ", ") + name;
+  const std::string served = join(users, ", ", [](const auto& user) { return user.second; });
   const std::string number = owner ? std::to_string(*owner) : std::string{};
   return error{errc::permission_denied,
                "this node only allows the users " + served +

@@ -8,6 +8,8 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
+#include "base/base64.hpp"
+
 namespace hive::gate {
 namespace {
 
@@ -32,9 +34,7 @@ std::string sign_v1(std::string_view key, std::string_view content) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
   HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), unsigned_bytes(content), content.size(), digest.data(),
        nullptr);
-  std::array<unsigned char, 2 * digest.size()> encoded{};
-  const int size = EVP_EncodeBlock(encoded.data(), digest.data(), static_cast<int>(digest.size()));
-  return "v1," + std::string(encoded.begin(), encoded.begin() + size);
+  return "v1," + to_base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstring>
 #include <ctime>
 #include <memory>
@@ -16,6 +15,7 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include "base/wall_clock.hpp"
 #include "wire/gate/access/identity.hpp"
 #include "wire/gate/streams/ip_address.hpp"
 
@@ -179,9 +179,8 @@ result<std::string> alternative_names_of(const certificate_request& request, con
 }  // namespace
 
 validity valid_for_days(std::int64_t days) {
-  const auto now =
-      std::chrono::duration_cast<std::chrono::seconds>(std::chrono::system_clock::now().time_since_epoch());
-  return {now.count() - clock_difference_s, now.count() + days * day_s};
+  const std::int64_t now_s = wall_clock_ms() / 1'000;
+  return {now_s - clock_difference_s, now_s + days * day_s};
 }
 
 result<key_pair> make_authority(const std::string& cluster, const validity& when) {
