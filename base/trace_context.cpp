@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "base/fnv.hpp"
 #include "base/hex_text.hpp"
 #include "base/text.hpp"
 
@@ -72,9 +73,8 @@ std::string accept_trace_state(std::string_view header) {
 }
 
 std::string span_id_of(std::string_view trace_id, std::uint64_t task, std::uint32_t attempt_number, span_part part) {
-  std::uint64_t hash = 14695981039346656037ULL;
-  for (const char digit : trace_id) hash = (hash ^ static_cast<unsigned char>(digit)) * 1099511628211ULL;
-  hash = mix(mix(hash ^ task) + ((std::uint64_t{attempt_number} << 8U) | static_cast<std::uint64_t>(part)));
+  const std::uint64_t hash =
+      mix(mix(fnv1a(trace_id) ^ task) + ((std::uint64_t{attempt_number} << 8U) | static_cast<std::uint64_t>(part)));
   return to_hex(std::max<std::uint64_t>(hash, 1), span_digits);
 }
 

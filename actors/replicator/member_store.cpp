@@ -5,7 +5,9 @@
 
 #include <spdlog/spdlog.h>
 
+#include "base/fnv.hpp"
 #include "base/random.hpp"
+#include "base/text.hpp"
 #include "config/logging.hpp"
 #include "core/queries/queries.hpp"
 #include "core/tables/keys.hpp"
@@ -114,15 +116,11 @@ result<void> found_in(core::table_transaction& tables, const replication::config
 
 /// The same on every founder (FNV-1a).
 std::uint64_t lineage_of(const config::node_config& settings, const replication::configuration& founders) {
-  std::string text = settings.cluster.name;
   std::vector<std::string> members;
   for (const auto& one : founders.members)
     members.push_back("\n" + std::to_string(one.id.value) + "=" + replication::address_text(one));
   std::sort(members.begin(), members.end());
-  for (const auto& one : members) text += one;
-  std::uint64_t hash = 0xcbf29ce484222325ULL;
-  for (const char one : text) hash = (hash ^ static_cast<unsigned char>(one)) * 0x100000001b3ULL;
-  return hash | 1U;
+  return fnv1a(settings.cluster.name + join(members, "")) | 1U;
 }
 
 result<replication::configuration> founders_of(const config::node_config& settings) {

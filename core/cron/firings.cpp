@@ -4,6 +4,8 @@
 #include <optional>
 #include <string>
 
+#include "base/fnv.hpp"
+
 namespace hive::cron {
 namespace {
 
@@ -11,13 +13,6 @@ constexpr std::uint32_t catch_up_max_default = 100;
 constexpr std::int64_t window_ms_default = 3'600'000;
 /// Times that were missed are counted exactly up to so many; of every so long, and of every minute or hour, always.
 constexpr std::uint64_t counted_max = 10'000;
-
-/// FNV-1a: the same on every node.
-std::uint64_t hash_of(const std::string& name) {
-  std::uint64_t hash = 14695981039346656037ULL;
-  for (const char byte : name) hash = (hash ^ static_cast<unsigned char>(byte)) * 1099511628211ULL;
-  return hash;
-}
 
 /// The last time from `first`, which is one, up to and with `until`. Halves what lies in between.
 std::int64_t last_time(const calendar& times, std::int64_t first, std::int64_t until) {
@@ -75,7 +70,7 @@ std::string why_missed(const v1::ScheduleSpec& spec) {
 
 std::int64_t start_of(const v1::ScheduleSpec& spec, const calendar& times, std::int64_t fire_unix_ms) {
   if (spec.jitter_ms() <= 0) return fire_unix_ms;
-  auto later = static_cast<std::int64_t>(hash_of(spec.name()) % static_cast<std::uint64_t>(spec.jitter_ms() + 1));
+  auto later = static_cast<std::int64_t>(fnv1a(spec.name()) % static_cast<std::uint64_t>(spec.jitter_ms() + 1));
   if (const auto after = times.next(fire_unix_ms)) later = std::min(later, (*after - fire_unix_ms) / 2);
   return fire_unix_ms + later;
 }

@@ -1,5 +1,6 @@
 #include "core/listing/page_token.hpp"
 
+#include "base/fnv.hpp"
 #include "base/hex_text.hpp"
 #include "base/text.hpp"
 
@@ -20,11 +21,7 @@ std::uint32_t hash_filter(v1::ListTasksRequest request) {
   request.clear_with_error_groups();
   request.clear_with_payload();
   request.clear_with_result();
-  std::uint32_t hash = 2166136261U;
-  for (const char character : request.SerializeAsString()) {
-    hash = (hash ^ static_cast<unsigned char>(character)) * 16777619U;
-  }
-  return hash;
+  return fnv1a_32(request.SerializeAsString());
 }
 
 std::optional<std::uint64_t> read_hex(std::string_view text) {

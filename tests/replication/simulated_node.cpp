@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/fnv.hpp"
 #include "core/tables/keys.hpp"
 #include "replication/members/configuration.hpp"
 
@@ -22,7 +23,7 @@ void copy_log(const log_store& from, log_store& to) {
 }  // namespace
 
 void register_state::apply(std::string_view command) {
-  for (const char one : command) hash = (hash ^ static_cast<unsigned char>(one)) * 1099511628211ULL;
+  hash = fnv1a(command, hash);
   ++commands;
   registers[core::read_u64(command, 0) % register_count] = core::read_u64(command, 8);
 }

@@ -2,6 +2,7 @@
 #include <array>
 #include <utility>
 
+#include "base/fnv.hpp"
 #include "core/expr/notation/characters.hpp"
 #include "core/expr/shell/shell_scanner.hpp"
 
@@ -56,13 +57,6 @@ bool has_marker_line(std::string_view body, std::string_view marker) {
 
 bool could_end_document(const std::string& body, const std::string& marker) {
   return has_marker_line(body, marker) || has_marker_line(joined_lines(body), marker);
-}
-
-/// FNV-1a, which is the same on every machine.
-std::string marker_suffix(std::string_view body) {
-  std::uint64_t hash = 14695981039346656037ULL;
-  for (const char letter : body) hash = (hash ^ static_cast<unsigned char>(letter)) * 1099511628211ULL;
-  return "_" + std::to_string(hash);
 }
 
 }  // namespace
@@ -324,7 +318,7 @@ void shell_scanner::document_bodies(command_list& list) {
     if (body.find(shell_hole) != std::string::npos) body = fill_body(body, document);
     std::string suffix;
     if (fill_.next_value > first_value && could_end_document(body, document.marker)) {
-      suffix = marker_suffix(body);
+      suffix = "_" + std::to_string(fnv1a(body));
       if (could_end_document(body, document.marker + suffix))
         refuse_value(fill_.values[first_value], shell_context::restricted);
       out_.insert(document.marker_end + inserted, suffix);
