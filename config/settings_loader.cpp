@@ -12,6 +12,7 @@
 #include <sstream>
 #include <string_view>
 
+#include "base/file_io.hpp"
 #include "base/nearest_name.hpp"
 #include "base/text.hpp"
 #include "base/text_file.hpp"
@@ -294,10 +295,8 @@ result<void> read_file(const std::string& path, std::vector<setting>& settings,
     return error{errc::invalid_argument, path + ": is a folder, not a file", {}};
   }
   std::ifstream stream(path, std::ios::binary);
-  std::string text(file_bytes_max + 1, '\0');
-  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
+  const std::string text = read_up_to(stream, file_bytes_max + 1);
   if (!stream.eof() && stream.fail()) return error{errc::unavailable, path + ": cannot be read", {}};
-  text.resize(static_cast<std::size_t>(stream.gcount()));
   if (text.size() > file_bytes_max) {
     return error{errc::invalid_argument, path + ": larger than " + std::to_string(file_bytes_max) + " bytes", {}};
   }

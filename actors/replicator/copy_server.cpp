@@ -13,6 +13,7 @@
 
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "base/file_io.hpp"
 #include "core/queries/backup_pieces.hpp"
 
 namespace hive {
@@ -36,14 +37,14 @@ class copy_file {
   static result<std::shared_ptr<copy_file>> open(std::filesystem::path folder) {
     std::shared_ptr<copy_file> made(new copy_file(std::move(folder)));
     const auto path = made->folder_ / "data.mdb";
-    made->descriptor_ = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    const off_t size = made->descriptor_ < 0 ? -1 : ::lseek(made->descriptor_, 0, SEEK_END);
+    made->file_ = unique_fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+    const off_t size = made->file_.is_open() ? ::lseek(made->file_.get(), 0, SEEK_END) : -1;
     if (size < 0) return error{errc::internal, "cannot open " + path.string() + ": " + std::strerror(errno), {}};
     made->bytes_ = static_cast<std::uint64_t>(size);
     return made;
   }
   ~copy_file() {
-    if (descriptor_ >= 0) ::close(descriptor_);
+    file_.reset();
     std::error_code ignored;
     std::filesystem::remove_all(folder_, ignored);
   }
@@ -55,18 +56,10 @@ class copy_file {
   /// The whole range, which must lie within the file.
   [[nodiscard]] result<std::string> read(std::uint64_t offset, std::size_t size) const {
     std::string data(size, '\0');
-    std::size_t done = 0;
-    while (done < size) {
-      const auto got = ::pread(descriptor_, data.data() + done, size - done, static_cast<off_t>(offset + done));
-      if (got < 0 && errno == EINTR) continue;
-      if (got <= 0)
-        return error{errc::internal,
-                     "cannot read the copy in " + folder_.string() + ": " +
-                         (got < 0 ? std::strerror(errno) : "the file was truncated"),
-                     {}};
-      done += static_cast<std::size_t>(got);
-    }
-    return data;
+    const bool is_read = read_at(file_.get(), data, offset);
+    if (is_read && data.size() == size) return data;
+    const char* const why = is_read ? "the file was truncated" : std::strerror(errno);
+    return error{errc::internal, "cannot read the copy in " + folder_.string() + ": " + why, {}};
   }
 
   /// Of a copy with files; set before the copy is shared.
@@ -77,7 +70,7 @@ class copy_file {
   explicit copy_file(std::filesystem::path folder) : folder_(std::move(folder)) {}
 
   std::filesystem::path folder_;
-  int descriptor_ = -1;
+  unique_fd file_;
   std::uint64_t bytes_ = 0;
 };
 

@@ -25,34 +25,23 @@ result<std::uint64_t> snapshot_stage::write(const replication::snapshot_write& p
     std::error_code problem;
     std::filesystem::create_directories(folder_, problem);
     if (problem) return failed("cannot create", folder_, problem.value());
-    file_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (file_ < 0) return failed("cannot create", path, errno);
+    file_ = unique_fd{::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
+    if (!file_.is_open()) return failed("cannot create", path, errno);
   }
-  if (file_ < 0) return error{errc::internal, "received a snapshot chunk before the snapshot began", {}};
-  std::size_t done = 0;
-  while (done < piece.data.size()) {
-    const auto written =
-        ::pwrite(file_, piece.data.data() + done, piece.data.size() - done, static_cast<off_t>(piece.offset + done));
-    if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) return failed("cannot write", path, errno);
-    done += static_cast<std::size_t>(written);
-  }
+  if (!file_.is_open()) return error{errc::internal, "received a snapshot chunk before the snapshot began", {}};
+  if (!write_at(file_.get(), piece.data, piece.offset)) return failed("cannot write", path, errno);
   // Begins to write it out: the last piece would wait for all of them otherwise, and commits with it.
-  ::sync_file_range(file_, static_cast<off_t>(piece.offset), static_cast<off_t>(done), SYNC_FILE_RANGE_WRITE);
+  ::sync_file_range(file_.get(), static_cast<off_t>(piece.offset), static_cast<off_t>(piece.data.size()),
+                    SYNC_FILE_RANGE_WRITE);
   if (piece.is_last) {
-    if (::fsync(file_) != 0) return failed("cannot write", path, errno);
-    close();
+    if (::fsync(file_.get()) != 0) return failed("cannot write", path, errno);
+    file_.reset();
   }
-  return piece.offset + done;
-}
-
-void snapshot_stage::close() {
-  if (file_ >= 0) ::close(file_);
-  file_ = -1;
+  return piece.offset + piece.data.size();
 }
 
 void snapshot_stage::discard() {
-  close();
+  file_.reset();
   std::error_code ignored;
   std::filesystem::remove_all(folder_, ignored);
 }

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <filesystem>
 
+#include "base/file_io.hpp"
 #include "base/result.hpp"
 #include "replication/driver/effects.hpp"
 
@@ -23,10 +24,8 @@ class snapshot_stage {
   [[nodiscard]] const std::filesystem::path& folder() const { return folder_; }
 
  private:
-  void close();
-
   std::filesystem::path folder_;
-  int file_ = -1;
+  unique_fd file_;
 };
 
 }  // namespace hive

@@ -14,7 +14,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "apps/executor/guardian/unique_fd.hpp"
+#include "base/file_io.hpp"
 
 namespace hive::executor {
 namespace {
@@ -29,16 +29,6 @@ constexpr std::string_view truncated_suffix = ".truncated";
 constexpr std::string_view lines_suffix = ".jsonl";
 constexpr mode_t mode_bits = 07777;
 constexpr std::string_view empty_index = "{}";
-
-bool write_all(int file, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(file, bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return false;
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return true;
-}
 
 bool write_file(const std::string& path, std::string_view bytes) {
   const unique_fd file{::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file_mode)};

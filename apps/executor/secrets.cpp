@@ -9,6 +9,7 @@
 #include <fstream>
 #include <utility>
 
+#include "base/file_io.hpp"
 #include "base/text_file.hpp"
 
 namespace hive::executor {
@@ -39,9 +40,7 @@ result<std::string> read_secret_file(const std::string& reference, const std::st
     return fault(errc::permission_denied, reference, "is readable by other users on this worker: run chmod 600 on it");
   }
   std::ifstream file{path, std::ios::binary};
-  std::string value(secret_bytes_max + 1, '\0');
-  file.read(value.data(), static_cast<std::streamsize>(value.size()));
-  value.resize(static_cast<std::size_t>(file.gcount()));
+  std::string value = read_up_to(file, secret_bytes_max + 1);
   if (file.bad() || !file.eof()) return fault(errc::invalid_argument, reference, "must be a file of at most 64 KiB");
   auto text = decode_text_file(std::move(value));
   if (!text) return fault(errc::invalid_argument, reference, text.failure().message);

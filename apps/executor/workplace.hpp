@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "apps/executor/guardian/unique_fd.hpp"
 #include "apps/executor/run_folder.hpp"
+#include "base/file_io.hpp"
 #include "base/result.hpp"
 
 namespace hive::executor {

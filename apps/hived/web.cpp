@@ -1,12 +1,11 @@
 #include "apps/hived/web.hpp"
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
 #include <string>
 #include <utility>
 
 #include "actors/replicator/member_store.hpp"
+#include "base/file_io.hpp"
 #include "base/file_limit.hpp"
 #include "config/logging.hpp"
 #include "core/queries/queries.hpp"
@@ -21,9 +20,7 @@ constexpr std::uint32_t calls_max = 10'000;
 
 /// A name that the node's certificate is for.
 std::string name_in_certificate(const std::string& path) {
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  const auto facts = gate::read_certificate(text.str());
+  const auto facts = gate::read_certificate(read_whole_file(path));
   return facts && !facts->hosts.empty() ? facts->hosts.front() : std::string{};
 }
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "apps/executor/guardian/unique_fd.hpp"
+#include "base/file_io.hpp"
 
 namespace hive::executor {
 

@@ -7,13 +7,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
 
-#include "apps/executor/guardian/unique_fd.hpp"
+#include "base/file_io.hpp"
 
 namespace hive::executor {
 namespace {
@@ -23,20 +22,8 @@ namespace fs = std::filesystem;
 constexpr int pause_ms = 5;
 constexpr int passes_max = 100;  // each ends at least one process
 
-/// Of a file in /proc.
-std::string text_of(const char* path) {
-  const unique_fd file{::open(path, O_RDONLY | O_CLOEXEC)};
-  std::string text;
-  std::array<char, 4096> part{};
-  for (ssize_t count = 1; file.is_open() && count > 0;) {
-    count = ::read(file.get(), part.data(), part.size());
-    if (count > 0) text.append(part.data(), static_cast<std::size_t>(count));
-  }
-  return text;
-}
-
 void add_children_of(const char* list, std::vector<pid_t>& children) {
-  const std::string text = text_of(list);
+  const std::string text = read_whole_file(list);
   const char* at = text.data();
   const char* const end = at + text.size();
   while (at < end) {
@@ -86,7 +73,7 @@ std::vector<pid_t> own_children() {
   return children;
 }
 
-std::string environment_of(pid_t pid) { return '\0' + text_of(("/proc/" + std::to_string(pid) + "/environ").c_str()); }
+std::string environment_of(pid_t pid) { return '\0' + read_whole_file("/proc/" + std::to_string(pid) + "/environ"); }
 
 bool has_variable(const std::string& environment, const std::string& variable) {
   return environment.find('\0' + variable + '\0') != std::string::npos;

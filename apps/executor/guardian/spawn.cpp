@@ -12,7 +12,7 @@
 #include <csignal>
 #include <cstdlib>
 
-#include "apps/executor/guardian/unique_fd.hpp"
+#include "base/file_io.hpp"
 
 namespace hive::executor {
 namespace {

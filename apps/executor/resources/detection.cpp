@@ -16,8 +16,8 @@
 #include <sstream>
 #include <string_view>
 
-#include "apps/executor/guardian/unique_fd.hpp"
 #include "apps/executor/resources/system_files.hpp"
+#include "base/file_io.hpp"
 #include "base/resources.hpp"
 #include "base/text.hpp"
 
@@ -49,8 +49,8 @@ std::string detect_cpus(const fs::path& root) {
   }
   std::uint64_t allowed = cores.size() * whole_resource;
   for (const fs::path& group : own_cgroups(root, "cpu")) {
-    std::istringstream words{read_system_file(group / "cpu.max") + " " + read_system_file(group / "cpu.cfs_quota_us") +
-                             " " + read_system_file(group / "cpu.cfs_period_us")};
+    std::istringstream words{read_whole_file(group / "cpu.max") + " " + read_whole_file(group / "cpu.cfs_quota_us") +
+                             " " + read_whole_file(group / "cpu.cfs_period_us")};
     std::string quota;
     std::string period;
     words >> quota >> period;
@@ -62,10 +62,10 @@ std::string detect_cpus(const fs::path& root) {
 }
 
 std::uint64_t detect_memory(const fs::path& root) {
-  std::uint64_t bytes = leading_number(find_system_value(read_system_file(root / "proc/meminfo"), "MemTotal:")) << 10U;
+  std::uint64_t bytes = leading_number(find_system_value(read_whole_file(root / "proc/meminfo"), "MemTotal:")) << 10U;
   for (const fs::path& group : own_cgroups(root, "memory")) {
     for (const char* const name : {"memory.max", "memory.limit_in_bytes"}) {
-      if (const auto limit = leading_number(read_system_file(group / name)); limit != 0) bytes = std::min(bytes, limit);
+      if (const auto limit = leading_number(read_whole_file(group / name)); limit != 0) bytes = std::min(bytes, limit);
     }
   }
   return bytes;
@@ -127,7 +127,7 @@ std::optional<gpu_list> nvidia_by_tool() {
 gpu_list nvidia_by_driver(const fs::path& root) {
   gpu_list gpus;
   for (const fs::path& gpu : sorted_entries(root / "proc/driver/nvidia/gpus")) {
-    const std::string about = read_system_file(gpu / "information");
+    const std::string about = read_whole_file(gpu / "information");
     if (!may_use(root / ("dev/nvidia" + find_system_value(about, "Device Minor:")))) continue;
     if (find_system_value(about, "GPU Excluded:") == "Yes" || find_system_value(about, "Blacklisted:") == "Yes")
       continue;
@@ -141,7 +141,7 @@ gpu_list amd_by_driver(const fs::path& root) {
   gpu_list gpus;
   if (!may_use(root / "dev/kfd")) return gpus;
   for (const fs::path& node : sorted_entries(root / "sys/class/kfd/kfd/topology/nodes")) {
-    const std::string about = read_system_file(node / "properties");
+    const std::string about = read_whole_file(node / "properties");
     if (leading_number(find_system_value(about, "simd_count ")) != 0 &&
         may_use(root / ("dev/dri/renderD" + find_system_value(about, "drm_render_minor "))))
       gpus.push_back({std::to_string(gpus.size())});

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "apps/executor/guardian/unique_fd.hpp"
+#include "base/file_io.hpp"
 #include "hive/v1/resource.pb.h"
 
 namespace hive::executor {

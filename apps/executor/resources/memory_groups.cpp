@@ -11,8 +11,8 @@
 #include <sstream>
 #include <vector>
 
-#include "apps/executor/guardian/unique_fd.hpp"
 #include "apps/executor/resources/system_files.hpp"
+#include "base/file_io.hpp"
 #include "base/resources.hpp"
 
 namespace hive::executor {
@@ -41,13 +41,13 @@ bool is_version_1(const fs::path& group) { return ::access((group / "memory.limi
 
 bool can_limit_memory(const fs::path& group) {
   return ::access(group.c_str(), W_OK) == 0 &&
-         (is_version_1(group) || read_system_file(group / "cgroup.controllers").find("memory") != std::string::npos);
+         (is_version_1(group) || read_whole_file(group / "cgroup.controllers").find("memory") != std::string::npos);
 }
 
 /// A process of another PID namespace is listed as 0.
 std::vector<pid_t> members_of(const fs::path& group) {
   std::vector<pid_t> pids;
-  std::istringstream lines{read_system_file(group / "cgroup.procs")};
+  std::istringstream lines{read_whole_file(group / "cgroup.procs")};
   for (pid_t pid = 0; lines >> pid;) pids.push_back(pid);
   return pids;
 }
@@ -85,12 +85,11 @@ void remove_orphaned_groups(const fs::path& base) {
 memory_group::~memory_group() { remove_group(path_); }
 
 std::uint64_t memory_group::peak_bytes() const {
-  return leading_number(read_system_file(path_ / "memory.peak") +
-                        read_system_file(path_ / "memory.max_usage_in_bytes"));
+  return leading_number(read_whole_file(path_ / "memory.peak") + read_whole_file(path_ / "memory.max_usage_in_bytes"));
 }
 
 std::string memory_group::describe_kill() const {
-  const std::string events = read_system_file(path_ / "memory.events") + read_system_file(path_ / "memory.oom_control");
+  const std::string events = read_whole_file(path_ / "memory.events") + read_whole_file(path_ / "memory.oom_control");
   if (leading_number(find_system_value(events, "oom_kill ")) == 0) return {};
   return "out of memory: killed at its limit of " + describe_amount("memory", limit_bytes_ * whole_resource);
 }

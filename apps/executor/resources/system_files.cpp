@@ -2,17 +2,12 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
 #include <sstream>
 #include <utility>
 
-namespace hive::executor {
+#include "base/file_io.hpp"
 
-std::string read_system_file(const std::filesystem::path& path) {
-  std::ostringstream text;
-  text << std::ifstream{path}.rdbuf();
-  return text.str();
-}
+namespace hive::executor {
 
 std::string find_system_value(const std::string& text, const std::string& name) {
   std::istringstream lines{text};
@@ -40,7 +35,7 @@ std::vector<std::filesystem::path> sorted_entries(const std::filesystem::path& f
 std::vector<std::filesystem::path> own_cgroups(const std::filesystem::path& root, const std::string& controller) {
   std::filesystem::path mount = root / "sys/fs/cgroup";
   std::filesystem::path own;
-  std::istringstream lines{read_system_file(root / "proc/self/cgroup")};
+  std::istringstream lines{read_whole_file(root / "proc/self/cgroup")};
   for (std::string line; std::getline(lines, line);) {  // ID:CONTROLLERS:PATH
     const std::size_t first = line.find(':');
     const std::size_t second = line.find(':', first + 1);

@@ -8,8 +8,6 @@
 /// Reading /proc and /sys, where anything may be missing.
 namespace hive::executor {
 
-/// The text of a small file; empty if it cannot be read.
-std::string read_system_file(const std::filesystem::path& path);
 /// The word that follows `name` at the start of a line; empty if there is no such line.
 std::string find_system_value(const std::string& text, const std::string& name);
 /// 0 for "max", "-1" and all else that does not begin with a number.

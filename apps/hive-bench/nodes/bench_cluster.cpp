@@ -9,6 +9,7 @@
 
 #include "apps/hive-bench/nodes/free_ports.hpp"
 #include "apps/hive-bench/nodes/load_processes.hpp"
+#include "base/file_io.hpp"
 #include "base/text.hpp"
 
 namespace hive::bench {
@@ -147,7 +148,7 @@ void bench_cluster::start_process_worker(unsigned slots) {
             return found && found->state() == v1::WORKER_STATE_ACTIVE;
           },
           cluster_start_patience))
-    throw std::runtime_error("the worker did not start: " + text_of(log));
+    throw std::runtime_error("the worker did not start: " + read_whole_file(log));
 }
 
 void bench_cluster::start_workers(unsigned count, unsigned slots, unsigned processes, bool offers_resources) {
@@ -170,7 +171,7 @@ void bench_cluster::start_workers(unsigned count, unsigned slots, unsigned proce
         log.string()));
   }
   if (!poll_until([&] { return active_count() >= others + count; }, cluster_start_patience))
-    throw std::runtime_error("the workers did not start: " + text_of(log));
+    throw std::runtime_error("the workers did not start: " + read_whole_file(log));
 }
 
 void bench_cluster::stop_workers() {
@@ -208,7 +209,7 @@ void bench_cluster::start_subscribers(unsigned count, unsigned processes, const 
         log.string()));
   }
   if (!poll_until([&] { return subscriber_count() >= others + count; }, cluster_start_patience))
-    throw std::runtime_error("the subscribers did not start: " + text_of(log));
+    throw std::runtime_error("the subscribers did not start: " + read_whole_file(log));
 }
 
 std::uint64_t bench_cluster::delivered_count() const {

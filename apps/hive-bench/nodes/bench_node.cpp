@@ -6,6 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 
+#include "base/file_io.hpp"
+
 namespace hive::bench {
 namespace {
 
@@ -38,7 +40,7 @@ void bench_node::spawn() {
 bool bench_node::wait_up() {
   poll_until([&] { return std::filesystem::exists(ports()) || !hived_->is_running(); }, start_patience);
   if (!std::filesystem::exists(ports())) return false;
-  const auto taken = nlohmann::json::parse(text_of(ports()));
+  const auto taken = nlohmann::json::parse(read_whole_file(ports()));
   endpoint_ = "127.0.0.1:" + std::to_string(taken.at("clients").get<int>());
   http_port_ = taken.value("http", std::uint16_t{0});  // with TLS it speaks https, which no scenario does
   metrics_port_ = taken.value("metrics", std::uint16_t{0});

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "apps/hive-bench/nodes/child.hpp"
+#include "base/file_io.hpp"
 
 namespace hive::bench {
 
@@ -37,7 +38,7 @@ class bench_node {
   /// Of the HTTP API.
   [[nodiscard]] std::uint16_t http_port() const { return http_port_; }
   [[nodiscard]] std::uint16_t metrics_port() const { return metrics_port_; }
-  [[nodiscard]] std::string log() const { return text_of(folder_ / "hived.log"); }
+  [[nodiscard]] std::string log() const { return read_whole_file(folder_ / "hived.log"); }
 
   /// Memory of the process outside of the page cache, in bytes; 0 if it does not run.
   [[nodiscard]] std::uint64_t memory_bytes() const;

@@ -9,7 +9,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <ctime>
-#include <fstream>
 #include <mutex>
 #include <set>
 #include <stdexcept>
@@ -36,11 +35,6 @@ held_things& held() {
 }  // namespace
 
 std::filesystem::path program_folder() { return std::filesystem::read_symlink("/proc/self/exe").parent_path(); }
-
-std::string text_of(const std::filesystem::path& file) {
-  std::ifstream text{file};
-  return {std::istreambuf_iterator<char>{text}, {}};
-}
 
 bool poll_until(const std::function<bool()>& is_done, std::chrono::milliseconds patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;

@@ -54,9 +54,6 @@ class run_folder {
 /// Where this program and its neighbours are.
 std::filesystem::path program_folder();
 
-/// All of a file; nothing if it cannot be read.
-std::string text_of(const std::filesystem::path& file);
-
 /// Polls every 2 ms; false if `is_done` did not become true within `patience`.
 bool poll_until(const std::function<bool()>& is_done, std::chrono::milliseconds patience);
 

@@ -11,6 +11,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/file_io.hpp"
 #include "base/json_scanner.hpp"
 #include "base/text_file.hpp"
 
@@ -26,10 +27,8 @@ bool is_json_type(const std::string& content_type) {
 }
 
 result<std::string> read_all(std::istream& from, const std::string& name) {
-  std::string bytes(payload_bytes_max + 1, '\0');
-  from.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  std::string bytes = read_up_to(from, payload_bytes_max + 1);
   if (from.bad()) return error{errc::invalid_argument, name + " cannot be read", field};
-  bytes.resize(static_cast<std::size_t>(from.gcount()));
   if (bytes.size() > payload_bytes_max)
     return error{errc::invalid_argument, name + " is larger than 8 MiB, the largest payload that a node can accept",
                  field};

@@ -11,6 +11,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "base/file_io.hpp"
 #include "wire/gate/relay/tunnel.hpp"
 
 namespace hive::hivectl {
@@ -29,15 +30,12 @@ error cannot(const std::string& what, const std::filesystem::path& path, int rea
 
 /// Never opens what is there: not a file of somebody else, not a link.
 result<void> write_new(const std::filesystem::path& path, const std::string& text, mode_t mode) {
-  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-  if (file < 0) return cannot("write", path, errno);
-  const ssize_t written = ::write(file, text.data(), text.size());
-  const bool is_whole = written == static_cast<ssize_t>(text.size()) && ::fsync(file) == 0;
-  const int reason = is_whole ? 0 : errno;
-  ::close(file);
-  if (is_whole) return {};
+  const unique_fd file{::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)};
+  if (!file.is_open()) return cannot("write", path, errno);
+  if (write_all(file.get(), text) && ::fsync(file.get()) == 0) return {};
+  const int reason = errno;
   ::unlink(path.c_str());
-  return cannot("write", path, reason == 0 ? ENOSPC : reason);
+  return cannot("write", path, reason);
 }
 
 result<void> write_over(const std::filesystem::path& path, const std::string& text, mode_t mode) {
@@ -73,13 +71,11 @@ std::vector<std::string> pem_folder::names() const {
 
 std::string pem_folder::problem_of(const std::string& name, const std::string& authority) const {
   // The check takes files, and what is to be trusted may be a part of one.
-  const int file = ::memfd_create("authority", MFD_CLOEXEC);
-  if (file < 0) return std::string{"cannot be checked: "} + std::strerror(errno);
-  const bool is_written = ::write(file, authority.data(), authority.size()) == static_cast<ssize_t>(authority.size());
-  const std::string path = "/proc/self/fd/" + std::to_string(file);
+  const unique_fd file{::memfd_create("authority", MFD_CLOEXEC)};
+  if (!file.is_open() || !write_all(file.get(), authority))
+    return std::string{"cannot be checked: "} + std::strerror(errno);
+  const std::string path = "/proc/self/fd/" + std::to_string(file.get());
   const auto loaded = gate::tunnel::check({certificate_path(name).string(), key_path(name).string(), path});
-  ::close(file);
-  if (!is_written) return "cannot be checked";
   if (loaded) return {};
   const std::string& why = loaded.failure().message;
   const auto reason = why.rfind(": ");

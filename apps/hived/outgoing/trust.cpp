@@ -6,6 +6,8 @@
 #include <fstream>
 #include <optional>
 
+#include "base/file_io.hpp"
+
 namespace hive::outgoing {
 namespace {
 
@@ -21,11 +23,8 @@ constexpr std::array bundle_paths{
 
 std::optional<std::string> read_bundle(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
-  std::string text(bundle_bytes_max + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.eof()) return std::nullopt;
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return text;
+  std::string text = read_up_to(file, bundle_bytes_max + 1);
+  return file.eof() ? std::optional{std::move(text)} : std::nullopt;
 }
 
 }  // namespace

@@ -17,6 +17,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/file_io.hpp"
+
 namespace hive::gate {
 namespace {
 
@@ -29,16 +31,6 @@ struct connection {
   sa_family_t family = AF_UNSPEC;
   endpoint ours;
   endpoint theirs;
-};
-
-struct held_socket {
-  int number = -1;
-  explicit held_socket(int opened) : number(opened) {}
-  ~held_socket() {
-    if (number >= 0) ::close(number);
-  }
-  held_socket(const held_socket&) = delete;
-  held_socket& operator=(const held_socket&) = delete;
 };
 
 endpoint endpoint_of(const sockaddr_storage& from) {
@@ -70,8 +62,8 @@ enum class told : std::uint8_t { owner, nothing, not_possible };
 
 /// Asks for exactly the peer's end: from its side, its address is the source.
 told ask_sock_diag(const connection& of, uid_t& owner) {
-  const held_socket diag(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
-  if (diag.number < 0) return told::not_possible;
+  const unique_fd diag(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+  if (!diag.is_open()) return told::not_possible;
   struct {
     nlmsghdr head{};
     inet_diag_req_v2 body{};
@@ -90,11 +82,11 @@ told ask_sock_diag(const connection& of, uid_t& owner) {
   request.body.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
   sockaddr_nl kernel{};
   kernel.nl_family = AF_NETLINK;
-  if (::sendto(diag.number, &request, sizeof request, 0, reinterpret_cast<const sockaddr*>(&kernel), sizeof kernel) < 0)
+  if (::sendto(diag.get(), &request, sizeof request, 0, reinterpret_cast<const sockaddr*>(&kernel), sizeof kernel) < 0)
     return told::not_possible;
   // The kernel answers within the call.
   alignas(nlmsghdr) std::array<char, 4'096> answer{};
-  const ssize_t count = ::recv(diag.number, answer.data(), answer.size(), MSG_DONTWAIT);
+  const ssize_t count = ::recv(diag.get(), answer.data(), answer.size(), MSG_DONTWAIT);
   nlmsghdr head{};
   if (count < static_cast<ssize_t>(sizeof head)) return told::not_possible;
   std::memcpy(&head, answer.data(), sizeof head);

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file_io.hpp"
 #include "base/hex_text.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
@@ -57,18 +58,13 @@ result<void> make_token_file(const std::string& path) {
   ::unlink(draft.c_str());
   const int file = ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
   if (file < 0) return file_failure(draft);
-  const std::string line = random_token() + "\n";
   // Synced before the rename, or a power cut could leave an empty file under the final name.
-  const bool is_written =
-      ::write(file, line.data(), line.size()) == static_cast<ssize_t>(line.size()) && ::fsync(file) == 0;
+  const bool is_written = write_all(file, random_token() + "\n") && ::fsync(file) == 0;
   const bool is_closed = ::close(file) == 0;
   if (!is_written || !is_closed || ::rename(draft.c_str(), path.c_str()) != 0) return file_failure(path);
   // Users copy the token, so it must not change after a power cut.
-  const int folder = ::open(std::filesystem::path(path).parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool is_synced = folder >= 0 && ::fsync(folder) == 0;
-  result<void> made = is_synced ? result<void>{} : file_failure(path);
-  if (folder >= 0) ::close(folder);
-  return made;
+  if (!sync_directory(std::filesystem::path(path).parent_path())) return file_failure(path);
+  return {};
 }
 
 /// Kubernetes gives the pod's fsGroup access to every file of a volume whenever it mounts it. That access is taken
