@@ -10,6 +10,7 @@
 
 #include "base/level_20_fields.hpp"
 #include "base/released_words.hpp"
+#include "base/wall_clock.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "config/logging.hpp"
 
@@ -287,8 +288,7 @@ void worker_session::heartbeat(std::uint64_t generation) {
     request.set_answered_number(heartbeat_answered_);
     request.set_slots_free(count_free_slots(lock));
     request.set_has_slots_free(true);
-    request.set_wall_unix_ms(
-        std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count());
+    request.set_wall_unix_ms(wall_clock_ms());
     add_running(*request.mutable_running());
   }
   requester_->request(session->directory.worker_registry, caf::make_message(std::move(request)),

@@ -1,9 +1,9 @@
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <map>
 #include <optional>
 
+#include "base/text.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
@@ -223,12 +223,10 @@ std::uint64_t id_by_name(const table_reader& tables, plan_id plan, const v1::Pla
   if (const auto id = parse_task_id(name)) return id->value;
   const std::size_t open = name.rfind('[');
   if (open == std::string_view::npos || !name.ends_with(']')) return 0;
-  std::uint32_t index = 0;
-  const auto [end, failure] = std::from_chars(&name[open + 1], &name.back(), index);
+  const auto index = parse_number<std::uint32_t>(name.substr(open + 1, name.size() - open - 2));
   const auto array = read_status(tables, id_of(name.substr(0, open)));
   const auto items = array ? read_item_counts(tables, *array) : std::nullopt;
-  const bool is_item = failure == std::errc{} && end == &name.back() && items && index < items->total();
-  return is_item ? array->array_id() + index : 0;
+  return index && items && *index < items->total() ? array->array_id() + *index : 0;
 }
 
 /// The failed step that the plan's reason names, or 0. From rules level 20, the reason's code is "step=NAME", followed

@@ -6,7 +6,9 @@
 #include <google/protobuf/descriptor.h>
 #include <nlohmann/json.hpp>
 
+#include "base/hex_text.hpp"
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "wire/schema/json_fields.hpp"
 #include "wire/schema/json_reader.hpp"
@@ -20,12 +22,6 @@ using google::protobuf::Message;
 using json = nlohmann::ordered_json;
 
 constexpr std::size_t fields_max = 1'000;
-
-int hex_digit(char letter) {
-  if (letter >= '0' && letter <= '9') return letter - '0';
-  if (letter >= 'a' && letter <= 'f') return letter - 'a' + 10;
-  return letter >= 'A' && letter <= 'F' ? letter - 'A' + 10 : -1;
-}
 
 /// The field of that name, or the list whose one item the name says.
 const FieldDescriptor* find_field(const google::protobuf::Descriptor& descriptor, const std::string& name) {
@@ -52,15 +48,12 @@ json value_of(const FieldDescriptor& field, const std::string& text) {
 
 void add_to_list(json& list, const FieldDescriptor& field, const std::string& text) {
   if (list.is_null()) list = json::array();
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const auto end = std::min(text.find(',', begin), text.size());
-    const std::string item = text.substr(begin, end - begin);
-    begin = end + 1;
+  for (const std::string_view item : split(text, ',')) {
     // What people call pending is one of three states.
     if (item == "pending" && field.cpp_type() == FieldDescriptor::CPPTYPE_ENUM)
       list.insert(list.end(), {"scheduled", "blocked", "queued"});
     else
-      list.push_back(value_of(field, item));
+      list.push_back(value_of(field, std::string{item}));
   }
 }
 
@@ -114,9 +107,9 @@ result<std::string> decode_url(std::string_view text, bool is_query) {
     } else if (text[i] != '%') {
       decoded += text[i];
     } else {
-      if (i + 2 >= text.size() || hex_digit(text[i + 1]) < 0 || hex_digit(text[i + 2]) < 0)
+      if (i + 2 >= text.size() || hex_value(text[i + 1]) < 0 || hex_value(text[i + 2]) < 0)
         return error{errc::invalid_argument, "a percent sign must be followed by two hexadecimal digits", {}};
-      decoded += static_cast<char>(hex_digit(text[i + 1]) * 16 + hex_digit(text[i + 2]));
+      decoded += static_cast<char>(hex_value(text[i + 1]) * 16 + hex_value(text[i + 2]));
       i += 2;
     }
   }

@@ -20,6 +20,7 @@
 #include "base/duration.hpp"
 #include "base/normal_word.hpp"
 #include "base/released_words.hpp"
+#include "base/text.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/plan_files.hpp"
@@ -262,8 +263,7 @@ int list_plans(session& context, const list_plans_options& options) {
   request.set_oldest_first(options.is_oldest_first);
   if (const auto life = set_life(options.life, request); !life) return fail(context, life.failure());
   for (const std::string& given : options.states) {
-    std::string name = normal_word(given);
-    std::transform(name.begin(), name.end(), name.begin(), [](unsigned char letter) { return std::toupper(letter); });
+    const std::string name = to_upper(normal_word(given));
     v1::PlanState state = v1::PLAN_STATE_UNSPECIFIED;
     if (!v1::PlanState_Parse("PLAN_STATE_" + name, &state) || state == v1::PLAN_STATE_UNSPECIFIED) {
       return fail(context, {errc::invalid_argument,

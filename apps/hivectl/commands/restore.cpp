@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <chrono>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -18,6 +17,7 @@
 #include "apps/hivectl/commands/restore_commands.hpp"
 #include "apps/hivectl/commands/restore_files.hpp"
 #include "base/store_mark.hpp"
+#include "base/wall_clock.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
@@ -264,8 +264,7 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, cons
       change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
       done = change->commit();
     }
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const std::int64_t now_unix_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+    const std::int64_t now_unix_ms = wall_clock_ms();
     if (done) {
       const auto change = (*store)->write();
       core::skip_used_sequences(*change, now_unix_ms);
