@@ -33,17 +33,8 @@ std::string holder_of(int descriptor) {
 
 }  // namespace
 
-file_descriptor& file_descriptor::operator=(file_descriptor&& other) noexcept {
-  std::swap(descriptor_, other.descriptor_);
-  return *this;
-}
-
-file_descriptor::~file_descriptor() {
-  if (descriptor_ >= 0) ::close(descriptor_);
-}
-
 result<void> sync_folder(const std::filesystem::path& folder) {
-  const file_descriptor opened{::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  const unique_fd opened{::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (!opened.is_open()) return system_failure(errno, "cannot open the folder", folder);
   if (::fsync(opened.get()) != 0) return system_failure(errno, "cannot sync the folder", folder);
   return {};
@@ -66,9 +57,9 @@ result<void> create_folder(const std::filesystem::path& folder) {
   return sync_folder(parent);
 }
 
-result<file_descriptor> lock_folder(const std::filesystem::path& folder) {
+result<unique_fd> lock_folder(const std::filesystem::path& folder) {
   const auto path = folder / "LOCK";
-  file_descriptor opened{::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
+  unique_fd opened{::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
   if (!opened.is_open()) return system_failure(errno, "cannot open", path);
   if (::flock(opened.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return system_failure(errno, "cannot lock", path);

@@ -349,7 +349,7 @@ result<std::uint64_t> file_walker::end_of_pages() {
 
 template <class Value, class Walk>
 result<Value> walk_file(const std::filesystem::path& file, const Walk& walk) {
-  const file_descriptor opened{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
+  const unique_fd opened{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
   struct stat status {};
   if (!opened.is_open() || ::fstat(opened.get(), &status) != 0) {
     return error{errc::invalid_argument, "cannot open " + file.string() + ": " + std::strerror(errno), {}};

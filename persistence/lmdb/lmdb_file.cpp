@@ -370,12 +370,12 @@ result<void> lmdb_file::finish(const std::filesystem::path& part, bool& is_whole
 /// LMDB writes to a pipe, so that what comes out of it can go to the disk in pieces: a commit would wait for all that
 /// the page cache holds of a copy. Closing the pipe is also the only way to end it.
 result<void> lmdb_file::write_copy(const std::filesystem::path& part) {
-  const file_descriptor target{::open(part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
+  const unique_fd target{::open(part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
   if (!target.is_open()) return to_failure(errno, "cannot create the copy", part);
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return to_failure(errno, "cannot create the copy", part);
-  file_descriptor source{ends[0]};
-  file_descriptor pipe{ends[1]};
+  unique_fd source{ends[0]};
+  unique_fd pipe{ends[1]};
   const auto is_stopped = [this, stops_before = copy_stops_.load()] { return copy_stops_ != stops_before; };
   int copied = MDB_SUCCESS;
   std::thread copier([&] {

@@ -31,7 +31,7 @@ class commit_mark {
  private:
   std::filesystem::path path_;
   std::uint64_t log_id_;
-  file_descriptor file_;
+  unique_fd file_;
 };
 
 }  // namespace hive::persistence

@@ -145,7 +145,7 @@ class logged_store::transaction final : public write_transaction {
 
 // ---- opening and closing
 
-logged_store::logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file, const store_options& options)
+logged_store::logged_store(unique_fd lock, std::unique_ptr<lmdb_file> file, const store_options& options)
     : lock_(std::move(lock)),
       file_(std::move(file)),
       id_(file_->redo().id != 0 ? file_->redo().id : system_random() | 1U),

@@ -21,7 +21,7 @@ namespace hive::persistence {
 /// data file, until a thread of the store's own has written it there: a checkpoint.
 class logged_store final : public store {
  public:
-  logged_store(file_descriptor lock, std::unique_ptr<lmdb_file> file, const store_options& options);
+  logged_store(unique_fd lock, std::unique_ptr<lmdb_file> file, const store_options& options);
   ~logged_store() override;
 
   /// Takes in what the redo log has beyond the data file.
@@ -72,7 +72,7 @@ class logged_store final : public store {
   layer logged_rows();
   result<void> freeze();
 
-  file_descriptor lock_;  // released last
+  unique_fd lock_;  // released last
   std::unique_ptr<lmdb_file> file_;
   const std::uint64_t id_;  // of the redo log
   const bool writes_through_;

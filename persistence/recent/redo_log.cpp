@@ -92,15 +92,7 @@ result<std::string> read_file(int file, const std::filesystem::path& path) {
   struct stat status {};
   if (::fstat(file, &status) != 0) return to_failure(errno, "cannot read", path);
   std::string text(static_cast<std::size_t>(status.st_size), '\0');
-  std::size_t size = 0;
-  while (size < text.size()) {
-    const ssize_t count = ::pread(file, text.data() + size, text.size() - size, static_cast<off_t>(size));
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return to_failure(errno, "cannot read", path);
-    if (count == 0) break;
-    size += static_cast<std::size_t>(count);
-  }
-  text.resize(size);
+  if (!read_at(file, text, 0)) return to_failure(errno, "cannot read", path);
   return text;
 }
 
@@ -166,7 +158,7 @@ result<void> visit_batches(const std::filesystem::path& folder, const std::funct
   std::vector<read_log> logs;
   for (const char* name : {"redo.0", "redo.1"}) {
     const auto path = folder / name;
-    const file_descriptor opened{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+    const unique_fd opened{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
     if (!opened.is_open() && errno == ENOENT)
       return error{errc::not_found, path.string() + " does not exist: is this the data folder of a node?", {}};
     if (!opened.is_open()) return to_failure(errno, "cannot open", path);
@@ -209,7 +201,7 @@ std::string redo_log::head_of(std::uint64_t generation) const {
 result<void> redo_log::open(std::size_t place, int flags) {
   const auto path = path_of(place);
   file& target = files_[place];
-  target.opened = file_descriptor{::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0600)};
+  target.opened = unique_fd{::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0600)};
   if (target.opened.is_open()) return {};
   if (errno != ENOENT) return to_failure(errno, "cannot open", path);
   return error{errc::data_loss,

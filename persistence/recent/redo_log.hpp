@@ -92,7 +92,7 @@ class redo_log {
 
  private:
   struct file {
-    file_descriptor opened;
+    unique_fd opened;
     std::uint64_t end = 0;          // of the last batch
     std::uint64_t written_end = 0;  // blocks up to here have been written once
   };

@@ -91,7 +91,7 @@ class staging_area {
 
  private:
   fs::path folder_;
-  persistence::file_descriptor lock_;
+  unique_fd lock_;
   bool is_new_ = false;
   bool had_lock_ = false;
   bool is_ready_ = false;
@@ -146,7 +146,7 @@ struct copied_state {
 
 /// Copies the state in the file, and checks the whole file against its checksum if it has one (data_loss).
 result<copied_state> copy_state(const fs::path& from, const fs::path& to, const restore_options& options) {
-  const persistence::file_descriptor source{::open(from.c_str(), O_RDONLY | O_CLOEXEC)};
+  const unique_fd source{::open(from.c_str(), O_RDONLY | O_CLOEXEC)};
   struct stat facts {};
   if (!source.is_open() || ::fstat(source.get(), &facts) != 0) return restore_failure("open", from);
   if (!S_ISREG(facts.st_mode)) return error{errc::invalid_argument, from.string() + " is not a file", "FILE"};
@@ -156,7 +156,7 @@ result<copied_state> copy_state(const fs::path& from, const fs::path& to, const 
   if (!*seal) {
     if (auto good = check_unsealed(source.get(), file_bytes, from); !good) return good.failure();
   }
-  const persistence::file_descriptor target{::open(to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
+  const unique_fd target{::open(to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
   if (!target.is_open()) return restore_failure("create", to);
   const std::uint64_t wanted = *seal ? file_bytes - backup_seal_bytes : file_bytes;
   const std::uint64_t state_bytes = *seal ? (*seal)->state_bytes.value_or(wanted) : wanted;

@@ -17,17 +17,9 @@
 namespace hive::hivectl {
 namespace {
 
-/// The next `size` bytes; fewer if the stream ends or fails.
-std::string read_bytes(std::istream& from, std::size_t size) {
-  std::string bytes(size, '\0');
-  from.read(bytes.data(), static_cast<std::streamsize>(size));
-  bytes.resize(static_cast<std::size_t>(from.gcount()));
-  return bytes;
-}
-
 bool has_content(const std::filesystem::path& file, const std::string& bytes) {
   std::ifstream stream{file, std::ios::binary};
-  return stream && read_bytes(stream, bytes.size() + 1) == bytes;
+  return stream && read_up_to(stream, bytes.size() + 1) == bytes;
 }
 
 }  // namespace
@@ -66,8 +58,8 @@ result<std::uint64_t> store_restorer::restore(const std::filesystem::path& backu
   if (auto made = add_folder(store_); !made) return made.failure();
   std::uint64_t pieces = 0;
   for (std::uint64_t offset = begin; offset < end; ++pieces) {
-    const auto piece = parse_piece_header(read_bytes(source, piece_header_bytes));
-    std::string bytes = piece ? read_bytes(source, piece->bytes()) : std::string{};
+    const auto piece = parse_piece_header(read_up_to(source, piece_header_bytes));
+    std::string bytes = piece ? read_up_to(source, piece->bytes()) : std::string{};
     if (!piece || sha256_hex(bytes) != piece->hash()) {
       return error{errc::data_loss,
                    backup.string() + " is damaged at offset " + std::to_string(offset) + "; use another backup",
@@ -100,7 +92,7 @@ result<void> store_restorer::add_object(const std::string& name, std::string byt
   // A node may be reading this store, so the object gets its name only when it is whole.
   const std::filesystem::path part = path.string() + ".restoring";
   ::unlink(part.c_str());  // left by an interrupted restore
-  const persistence::file_descriptor file{::open(part.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)};
+  const unique_fd file{::open(part.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)};
   if (!file.is_open()) return restore_failure("create", part);
   added_.push_back(part);
   errno = persistence::write_all(file.get(), {{{bytes.data(), bytes.size()}, {}}}, 0);
@@ -113,7 +105,7 @@ result<void> store_restorer::add_object(const std::string& name, std::string byt
 
 /// One sync of the file system is much faster than one for each of many small objects.
 result<void> store_restorer::sync() const {
-  const persistence::file_descriptor folder{::open(store_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  const unique_fd folder{::open(store_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (!folder.is_open() || ::syncfs(folder.get()) != 0) return restore_failure("sync", store_);
   return {};
 }

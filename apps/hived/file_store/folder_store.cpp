@@ -33,7 +33,7 @@ error folder_failure(const char* action, const fs::path& path, int code) {
 }
 
 result<void> write_new_file(const fs::path& path, std::string_view bytes) {
-  const persistence::file_descriptor file{::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)};
+  const unique_fd file{::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)};
   if (!file.is_open()) return folder_failure("create", path, errno);
   const int code = persistence::write_all(file.get(), {{{const_cast<char*>(bytes.data()), bytes.size()}, {}}}, 0);
   if (code != 0) return folder_failure("write", path, code);
@@ -76,7 +76,7 @@ class folder_store final : public piece_store {
 
   result<std::string> get(const std::string& name) override {
     const fs::path path = root_ / name;
-    const persistence::file_descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+    const unique_fd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
     if (!file.is_open() && errno == ENOENT) return error{errc::not_found, "there is no " + path.string(), {}};
     struct stat facts {};
     if (!file.is_open() || ::fstat(file.get(), &facts) != 0) return folder_failure("open", path, errno);
