@@ -7,6 +7,7 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/lines.hpp"
 #include "core/admission/task_index.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -64,11 +65,7 @@ void on_sort_timer(context& on, std::string_view value) {
   std::string cursor{value.substr(0, cursor_bytes)};
   const std::string row = queue_row(value.substr(cursor_bytes));
   for (std::uint32_t left = std::max<std::uint32_t>(1, on.state.limits.sweep_steps_max); left > 0; --left) {
-    std::string next;
-    on.tables.scan(table::ready, cursor, [&next](std::string_view at, std::string_view) {
-      next = at;
-      return false;
-    });
+    const std::string next = first_key(on.tables, table::ready, cursor).value_or("");
     if (next.empty()) return;
     const std::uint32_t signature = read_u32(next, 0);
     if (on.state.signatures.at(signature).asks.front().key->row != row) {

@@ -4,6 +4,7 @@
 
 #include "core/admission/fair_lines.hpp"
 #include "core/admission/share_clock.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -144,9 +145,7 @@ void start_fair_clocks(context& on) {
 void load_fairness(machine_state& state, const table_reader& tables) {
   limit_table& limits = state.signatures.limits();
   tables.scan(table::fair_key, std::string_view{&fair_mark, 1}, [&](std::string_view row, std::string_view value) {
-    v1::FairKey record;
-    if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a fairness key cannot be read");
+    const auto record = parse_row<v1::FairKey>(table::fair_key, value);
     fair_queue& queue = limits.fair_queue_of(row);
     if (row.find('\0') == std::string_view::npos) {
       queue.clock = {record.use(), record.turn(), record.starts()};

@@ -8,6 +8,7 @@
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/queue_shares.hpp"
+#include "core/tables/scans.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -41,13 +42,7 @@ void apply_bounds(context& on, const std::string& prefix, const BoundsOfRow& bef
     asked->bounds = limits.bounds_of_row(asked->row);
     reconsider(on, *asked);
   }
-  std::vector<std::string> rows;
-  on.tables.scan(table::limit_key, prefix, [&](std::string_view row, std::string_view) {
-    if (!row.starts_with(prefix)) return false;
-    rows.emplace_back(row);
-    return true;
-  });
-  for (const std::string& row : rows) settle_key(on, row, before(row));
+  for (const std::string& row : keys_with_prefix(on.tables, table::limit_key, prefix)) settle_key(on, row, before(row));
 }
 
 /// `before`: its earlier settings; empty if it had none.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/admission/share_clock.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -76,13 +77,7 @@ bool catch_up_queue(context& on, limited_key& queue) {
 }
 
 void forget_shares(context& on) {
-  std::vector<std::string> rows;
-  on.tables.scan(table::fair_key, {}, [&](std::string_view row, std::string_view) {
-    if (row.front() != '\0') return false;
-    rows.emplace_back(row);
-    return true;
-  });
-  for (const std::string& row : rows) forget_share(on, row);
+  for (const std::string& row : keys_with_prefix(on.tables, table::fair_key, key{}.u8(0))) forget_share(on, row);
   on.state.signatures.limits().shares() = {};
 }
 
@@ -97,9 +92,7 @@ void load_shares(machine_state& state, const table_reader& tables) {
   limit_table& limits = state.signatures.limits();
   tables.scan(table::fair_key, {}, [&](std::string_view row, std::string_view value) {
     if (row.front() != '\0') return false;
-    v1::FairKey record;
-    if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a queue's usage record cannot be read");
+    const auto record = parse_row<v1::FairKey>(table::fair_key, value);
     const limited_key* const queue = limits.find(row);
     if (row == clock_row) {
       limits.shares().clock = {record.use(), record.turn(), record.starts()};

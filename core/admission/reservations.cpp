@@ -9,6 +9,7 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/worker_reservations.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -156,8 +157,7 @@ std::vector<task_id> find_kept_out(const context& on, const limited_key& asked) 
         found.push_back(task_id{head->place.task});
         continue;
       }
-      on.tables.scan(table::ready, key{}.u32(head->signature), [&](std::string_view at, std::string_view) {
-        if (read_u32(at, 0) != head->signature) return false;
+      scan_prefix(on.tables, table::ready, key{}.u32(head->signature), [&](std::string_view at, std::string_view) {
         found.push_back(task_id{read_u64(at, 8)});
         return found.size() < kept_out_max;
       });

@@ -13,6 +13,7 @@
 #include "core/admission/reservations.hpp"
 #include "core/admission/resource_classes.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -164,8 +165,7 @@ class overtaking {
                                                        const std::map<std::uint64_t, reserved_task>& reserved) const {
     const signature_table::entry& beside = worker_signature_of(on_.state, signature);
     std::optional<task_id> found;
-    on_.tables.scan(table::ready, key{}.u32(signature), [&](std::string_view at, std::string_view) {
-      if (read_u32(at, 0) != signature) return false;
+    scan_prefix(on_.tables, table::ready, key{}.u32(signature), [&](std::string_view at, std::string_view) {
       const ready_place place{read_u32(at, 4), read_u64(at, 8)};
       if (reserved.contains(place.task)) return true;
       if (passes(beside, present_place(on_, beside, place, /*is_plan=*/false))) found = task_id{place.task};

@@ -5,6 +5,7 @@
 #include "core/arrays/arrays.hpp"
 #include "core/journal/journal.hpp"
 #include "core/state/row_budget.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -56,12 +57,7 @@ bool stop_items(context& on, const array_record& array) {
 }
 
 void erase_rows(context& on, table where, std::string_view prefix, std::uint32_t& budget) {
-  std::vector<std::string> rows;
-  on.tables.scan(where, prefix, [&](std::string_view at, std::string_view) {
-    if (rows.size() == budget || !at.starts_with(prefix)) return false;
-    rows.emplace_back(at);
-    return true;
-  });
+  const auto rows = keys_with_prefix(on.tables, where, prefix, budget);
   for (const auto& row : rows) on.tables.erase(where, row);
   budget -= static_cast<std::uint32_t>(rows.size());
 }

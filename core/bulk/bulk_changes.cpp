@@ -219,11 +219,7 @@ void go_on(context& on, v1::BulkChange& change) {
 
 /// The last one is kept, so that no number is given twice.
 void forget(context& on, const v1::BulkChange& change) {
-  bool is_last = true;
-  on.tables.scan(table::bulk_change, key{}.u64(change.id() + 1), [&](std::string_view, std::string_view) {
-    is_last = false;
-    return false;
-  });
+  const bool is_last = !first_key(on.tables, table::bulk_change, key{}.u64(change.id() + 1));
   if (is_last) return arm_timer(on, due_after(on.now, kept_ms), timer_kind::bulk_change, change.id());
   on.tables.erase(table::bulk_change, key{}.u64(change.id()));
 }

@@ -2,6 +2,7 @@
 
 #include "core/checker/check_run.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -114,8 +115,7 @@ void check_summary(const journal_subject& on) {
 void check_journal(check_run& run, std::uint64_t id, const v1::TaskStatus& status) {
   journal_subject on{run, journal_of(id, status), status, to_string(task_id{id})};
   const key prefix = journal_prefix(on.id);
-  run.tables.scan(table::journal, prefix, [&](std::string_view at, std::string_view value) {
-    if (!at.starts_with(prefix.view())) return false;
+  scan_prefix(run.tables, table::journal, prefix, [&](std::string_view at, std::string_view value) {
     check_entry(on, at, parse_record<v1::JournalEntry>(table::journal, value).value());
     return !run.is_full();
   });

@@ -6,6 +6,7 @@
 #include "core/records/lingering_rows.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/tables/scans.hpp"
 #include "core/views/limit_usage.hpp"
 #include "core/views/worker_resources.hpp"
 
@@ -78,12 +79,8 @@ void check_shares(check_run& run) {
     const auto clock = read_record<v1::FairKey>(run.tables, table::fair_key, clock_row).value_or(v1::FairKey{});
     run.expect(share.starts() <= clock.starts(), subject, "has seen more starts than its clock");
     if (row != clock_row || row.front() != fair_mark) return;
-    bool has_keys = false;
-    run.tables.scan(table::fair_key, key_row(row, std::string(1, '\0')), [&](std::string_view next, std::string_view) {
-      has_keys = limit_part(next) == row;
-      return false;
-    });
-    run.expect(has_keys, subject, "is the clock of a queue without fairness keys");
+    const auto next = first_key(run.tables, table::fair_key, key_row(row, std::string(1, '\0')));
+    run.expect(next && limit_part(*next) == row, subject, "is the clock of a queue without fairness keys");
   });
 }
 

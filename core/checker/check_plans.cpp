@@ -6,6 +6,7 @@
 #include "core/checker/check_run.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/records/step_end.hpp"
+#include "core/tables/scans.hpp"
 #include "hive/v1/array.pb.h"
 
 namespace hive::core::views {
@@ -44,16 +45,6 @@ struct plan_walk {
     return index >= spec.step_count() - status.finally_steps();
   }
 };
-
-std::uint64_t count_rows(const check_run& run, table where, std::uint64_t plan) {
-  std::uint64_t count = 0;
-  run.tables.scan(where, key{}.u64(plan), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != plan) return false;
-    ++count;
-    return true;
-  });
-  return count;
-}
 
 /// Ended without completing, and without making the plan fail.
 bool is_harmless(const plan_walk& on, std::uint32_t index, const v1::TaskStatus& status) {
@@ -264,10 +255,14 @@ void check_plan(check_run& run, std::uint64_t id, const v1::PlanStatus& status) 
   on.steps.resize(step_count);
   for (std::uint32_t index = 0; index < step_count && !run.is_full(); ++index) check_step(on, index);
   if (run.is_full()) return;
-  on.expect(count_rows(run, table::plan_step, id) == step_count, "its number of step records is wrong");
-  on.expect(count_rows(run, table::plan_step_name, id) == step_count, "its number of step names is wrong");
-  on.expect(count_rows(run, table::plan_edge, id) == on.edges, "its number of edges differs from its steps' needs");
-  on.expect(count_rows(run, table::plan_parked, id) == on.parked, "its number of parked steps is wrong");
+  on.expect(count_with_prefix(run.tables, table::plan_step, key{}.u64(id)) == step_count,
+            "its number of step records is wrong");
+  on.expect(count_with_prefix(run.tables, table::plan_step_name, key{}.u64(id)) == step_count,
+            "its number of step names is wrong");
+  on.expect(count_with_prefix(run.tables, table::plan_edge, key{}.u64(id)) == on.edges,
+            "its number of edges differs from its steps' needs");
+  on.expect(count_with_prefix(run.tables, table::plan_parked, key{}.u64(id)) == on.parked,
+            "its number of parked steps is wrong");
   if (on.is_staged()) return;
   on.expect(spec->edge_count() == on.edges, "its spec has a different number of edges");
   check_counts(on);

@@ -9,6 +9,7 @@
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/records/step_limits.hpp"
+#include "core/tables/scans.hpp"
 #include "core/validation/annotation_rules.hpp"
 
 namespace hive::core::views {
@@ -158,10 +159,8 @@ void check_holder(const task_subject& on) {
   on.expect(worker && (worker->state() == v1::WORKER_STATE_ACTIVE || worker->state() == v1::WORKER_STATE_DRAINING),
             "is held by a worker that is unknown, lost or gone");
   if (!worker || worker->isolated_task_id() != on.id) return;
-  on.run.tables.scan(table::lease, key{}.u64(worker_id), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != worker_id) return false;
+  scan_prefix(on.run.tables, table::lease, key{}.u64(worker_id), [&](std::string_view at, std::string_view) {
     on.expect(read_u64(at, 8) == on.id, "should run alone, but its worker holds another task");
-    return true;
   });
 }
 

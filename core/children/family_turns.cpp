@@ -12,6 +12,7 @@
 #include "core/state/row_budget.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/sub_plans/sub_plans.hpp"
+#include "core/tables/scans.hpp"
 #include "core/tasks/task_hooks.hpp"
 #include "core/tasks/task_transitions.hpp"
 
@@ -34,13 +35,8 @@ std::optional<std::string> first_throttled(const context& on, std::uint64_t root
                         if (read_u64(row, 0) == root) line = line_of_throttled(row);
                         return false;
                       });
-  std::optional<std::string> first;
-  if (!line) return first;
-  on.tables.scan(table::family_throttled, throttled_prefix(root, *line), [&](std::string_view row, std::string_view) {
-    first = row;
-    return false;
-  });
-  return first;
+  if (!line) return std::nullopt;
+  return first_key(on.tables, table::family_throttled, throttled_prefix(root, *line));
 }
 
 constexpr std::uint32_t all_lines = ~std::uint32_t{0};

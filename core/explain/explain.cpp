@@ -158,7 +158,7 @@ void explain_blocked(const subject& on) {
   } else {
     const auto hidden = unmet - named.size();
     if (hidden > 0) named.push_back(std::to_string(hidden) + " more");
-    on.sum_up("Waiting for " + plural(unmet, "step") + " of its plan " + plan_name + ": " + join(named) + ".");
+    on.sum_up("Waiting for " + plural(unmet, "step") + " of its plan " + plan_name + ": " + join_with_and(named) + ".");
   }
   if (plan_status && plan_status->state() != v1::PLAN_STATE_RUNNING) {
     on.add("Its plan is " + name_of(plan_status->state()) + colon_text(plan_status->reason_text()) + ".");
@@ -184,17 +184,17 @@ void explain_no_fit(const subject& on, const worker_fit& fit) {
   if (fit.lost > 0) absent.push_back(std::to_string(fit.lost) + " lost");
   if (fit.gone > 0) absent.push_back(std::to_string(fit.gone) + " deregistered");
   if (!absent.empty()) {
-    on.sum_up("Every matching worker is offline: " + join(absent) + ".");
+    on.sum_up("Every matching worker is offline: " + join_with_and(absent) + ".");
   } else if (fit.present == 0) {
     on.sum_up("No worker is registered.");
   } else if (!fit.missing_everywhere.empty()) {
-    on.sum_up("No registered worker has " + join(fit.missing_everywhere) + ".");
+    on.sum_up("No registered worker has " + join_with_and(fit.missing_everywhere) + ".");
   } else {
     on.sum_up("No registered worker meets all its requirements.");
   }
   if (!fit.closest_name.empty()) {
     on.add("The closest of " + plural(fit.present, "registered worker") + " is '" + fit.closest_name + "'; it lacks " +
-           join(fit.closest_lacks) + ".");
+           join_with_and(fit.closest_lacks) + ".");
   }
 }
 
@@ -207,7 +207,7 @@ void explain_no_ready_fit(const subject& on, const worker_fit& fit) {
   if (fit.lost > 0) counts.push_back(std::to_string(fit.lost) + " lost");
   const auto total = fit.draining + fit.disconnected + fit.without_slots + fit.lost;
   on.sum_up(plural(total, "worker") + (total == 1 ? " matches" : " match") +
-            ", but none is accepting tasks: " + join(counts) + ".");
+            ", but none is accepting tasks: " + join_with_and(counts) + ".");
 }
 
 using liveness_of = std::function<worker_liveness(worker_id)>;
@@ -227,7 +227,7 @@ bool explain_workers(const subject& on, const liveness_of& liveness) {
   } else {
     explain_no_fit(on, fit);
   }
-  if (!fit.unavailable_names.empty()) on.add("Matching but unavailable: " + join(fit.unavailable_names) + ".");
+  if (!fit.unavailable_names.empty()) on.add("Matching but unavailable: " + join_with_and(fit.unavailable_names) + ".");
   return explain_resources(on.tables, on.id, on.status, liveness, on.now, on.answer)
       .value_or(fit.ready > 0 && fit.slots_free > 0);
 }

@@ -25,7 +25,7 @@ void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1:
     answer.add_details("The cache had no current entry for this step.");
   } else {
     answer.add_details("The cache missed. Compared with the last entry of this step, the key differs in: " +
-                       views::join({cache.changed().begin(), cache.changed().end()}) + ".");
+                       views::join_with_and({cache.changed().begin(), cache.changed().end()}) + ".");
   }
   answer.add_details("Cache key: " + cache.key());
 }

@@ -33,7 +33,7 @@ std::string describe_shortage(const resource_book& book, const std::vector<resou
       if (std::ranges::find(parts, part) == parts.end()) parts.push_back(part);
     }
   }
-  return parts.empty() ? "offers no resources" : views::join(parts);
+  return parts.empty() ? "offers no resources" : views::join_with_and(parts);
 }
 
 /// ", and has not yet stopped task-0008000000001", or nothing.
@@ -111,8 +111,7 @@ std::optional<bool> explain_resources(const table_reader& tables, task_id id, co
   const auto reservations = views::read_worker_reservations(tables);
   std::vector<worker_verdict> verdicts;
   std::string reserved_name;
-  tables.scan(table::worker, {}, [&](std::string_view, std::string_view row) {
-    const auto worker = *views::parse_record<v1::Worker>(table::worker, row);
+  scan_records<v1::Worker>(tables, table::worker, [&](const v1::Worker& worker) {
     if (worker.state() != v1::WORKER_STATE_ACTIVE || !views::serves_but_for_resources(worker, *signature)) return true;
     const std::uint64_t reserved_for = reservations.contains(worker.id()) ? reservations.at(worker.id()) : 0;
     if (reserved_for == id.value) reserved_name = worker.spec().name();

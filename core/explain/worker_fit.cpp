@@ -94,11 +94,7 @@ worker_fit assess_workers(const table_reader& tables, const v1::Signature& signa
   worker_fit fit;
   const auto parts = parts_of(signature);
   std::set<std::string> unseen{parts.begin(), parts.end()};
-  tables.scan(table::worker, "", [&](std::string_view, std::string_view value) {
-    v1::Worker worker;
-    if (!worker.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-      throw table_error(errc::data_loss, "table worker: a record cannot be parsed");
-    }
+  scan_records<v1::Worker>(tables, table::worker, [&](const v1::Worker& worker) {
     const bool is_present = worker.state() == v1::WORKER_STATE_ACTIVE || worker.state() == v1::WORKER_STATE_DRAINING;
     auto missing = lacks(signature, worker.spec());
     if (is_present) {
@@ -114,7 +110,6 @@ worker_fit assess_workers(const table_reader& tables, const v1::Signature& signa
       fit.closest_name = worker.spec().name();
       fit.closest_lacks = std::move(missing);
     }
-    return true;
   });
   for (const auto& part : parts) {
     if (unseen.count(part) != 0) fit.missing_everywhere.push_back(part);
@@ -122,7 +117,7 @@ worker_fit assess_workers(const table_reader& tables, const v1::Signature& signa
   return fit;
 }
 
-std::string join(const std::vector<std::string>& parts) {
+std::string join_with_and(const std::vector<std::string>& parts) {
   std::string text;
   for (std::size_t i = 0; i < parts.size(); ++i) {
     if (i > 0) text += i + 1 == parts.size() ? " and " : ", ";

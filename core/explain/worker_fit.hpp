@@ -39,6 +39,6 @@ worker_fit assess_workers(const table_reader& tables, const v1::Signature& signa
                           const std::function<worker_liveness(worker_id)>& liveness);
 
 /// "a", "a and b", "a, b and c".
-std::string join(const std::vector<std::string>& parts);
+std::string join_with_and(const std::vector<std::string>& parts);
 
 }  // namespace hive::core::views

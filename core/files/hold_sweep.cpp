@@ -7,6 +7,7 @@
 #include "core/files/holding_transaction.hpp"
 #include "core/files/trees.hpp"
 #include "core/state/row_budget.hpp"
+#include "core/tables/scans.hpp"
 #include "core/tables/worded_rows.hpp"
 
 namespace hive::core {
@@ -89,11 +90,7 @@ class hold_sweep {
   }
 
   std::optional<std::string> next_key(table where) {
-    std::optional<std::string> found;
-    on_.tables.scan(where, from_, [&](std::string_view at, std::string_view) {
-      found = at;
-      return false;
-    });
+    auto found = first_key(on_.tables, where, from_);
     if (found) from_ = *found + '\0';
     ++rows_;
     return found;

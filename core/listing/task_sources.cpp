@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/tables/keys.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -193,15 +194,11 @@ std::vector<std::uint32_t> signatures_with_queued(const table_reader& tables) {
   std::vector<std::uint32_t> found;
   std::uint64_t from = 0;
   while (from <= ~std::uint32_t{0}) {
-    std::optional<std::uint32_t> signature;
-    tables.scan(table::ready, key{}.u32(static_cast<std::uint32_t>(from)),
-                [&](std::string_view entry, std::string_view) {
-                  signature = read_u32(entry, 0);
-                  return false;
-                });
-    if (!signature) break;
-    found.push_back(*signature);
-    from = std::uint64_t{*signature} + 1;
+    const auto entry = first_key(tables, table::ready, key{}.u32(static_cast<std::uint32_t>(from)));
+    if (!entry) break;
+    const std::uint32_t signature = read_u32(*entry, 0);
+    found.push_back(signature);
+    from = std::uint64_t{signature} + 1;
   }
   return found;
 }

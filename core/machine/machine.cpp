@@ -20,6 +20,7 @@
 #include "core/recovery/failed_rules.hpp"
 #include "core/state/row_caches.hpp"
 #include "core/tables/noted_transaction.hpp"
+#include "core/tables/scans.hpp"
 #include "core/time/timer_lanes.hpp"
 #include "core/time/timer_rules.hpp"
 
@@ -62,11 +63,7 @@ meta_values load_meta(const table_reader& tables) {
 
 void load_workers(machine_state& state, const table_reader& tables) {
   state.workers.clear();
-  tables.scan(table::worker, {}, [&](std::string_view, std::string_view bytes) {
-    v1::Worker record;
-    if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      throw table_error(errc::data_loss, "a worker's record cannot be read");
-    }
+  scan_records<v1::Worker>(tables, table::worker, [&](v1::Worker&& record) {
     if (record.state() != v1::WORKER_STATE_ACTIVE && record.state() != v1::WORKER_STATE_DRAINING) return true;
     worker_entry& entry = state.workers[record.id()];
     entry.record = std::move(record);
@@ -250,11 +247,8 @@ std::int64_t machine::next_due_unix_ms(const table_reader& tables) const { retur
 
 std::int64_t machine::next_schedule_unix_ms(const table_reader& tables) const {
   if (!state_->next_schedule) {
-    state_->next_schedule = -1;
-    tables.scan(table::schedule_due, {}, [&](std::string_view row, std::string_view) {
-      state_->next_schedule = static_cast<std::int64_t>(read_u64(row, 0));
-      return false;
-    });
+    const auto row = first_key(tables, table::schedule_due);
+    state_->next_schedule = row ? static_cast<std::int64_t>(read_u64(*row, 0)) : -1;
   }
   return *state_->next_schedule;
 }

@@ -28,13 +28,8 @@ void put_documents(table_transaction& tables, std::uint64_t root, const v1::Plan
 }
 
 void erase_documents(table_transaction& tables, std::uint64_t root) {
-  std::vector<std::string> rows;
-  tables.scan(table::plan_document, key{}.u64(root), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != root) return false;
-    rows.emplace_back(at);
-    return true;
-  });
-  for (const std::string& row : rows) tables.erase(table::plan_document, row);
+  for (const std::string& row : keys_with_prefix(tables, table::plan_document, key{}.u64(root)))
+    tables.erase(table::plan_document, row);
 }
 
 std::optional<v1::PreparedPlan> read_document_part(const table_reader& tables, std::uint64_t root,
@@ -44,8 +39,7 @@ std::optional<v1::PreparedPlan> read_document_part(const table_reader& tables, s
 
 v1::PlanDocuments read_documents(const table_reader& tables, std::uint64_t root) {
   v1::PlanDocuments documents;
-  tables.scan(table::plan_document, key{}.u64(root), [&](std::string_view at, std::string_view value) {
-    if (read_u64(at, 0) != root) return false;
+  scan_prefix(tables, table::plan_document, key{}.u64(root), [&](std::string_view at, std::string_view value) {
     const v1::PreparedPlan row = views::parse_record<v1::PreparedPlan>(table::plan_document, value).value();
     if (read_u32(at, 8) == 0) {
       *documents.mutable_head() = row.head();
@@ -54,7 +48,6 @@ v1::PlanDocuments read_documents(const table_reader& tables, std::uint64_t root)
     } else {
       documents.mutable_plans()->rbegin()->MergeFrom(row);
     }
-    return true;
   });
   return documents;
 }

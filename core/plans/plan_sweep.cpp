@@ -14,6 +14,7 @@
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/steps/waits.hpp"
+#include "core/tables/scans.hpp"
 #include "core/tasks/array_task.hpp"
 #include "core/tasks/sub_plan_task.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -299,13 +300,7 @@ void erase_step(context& on, const plan_record& plan, std::uint32_t index, bool 
 
 /// Erases at most `count_max` edges; true if none are left.
 bool erase_edges(context& on, const plan_record& plan, std::uint64_t count_max) {
-  std::vector<std::string> edges;
-  const key prefix = plan_key(plan.id);
-  on.tables.scan(table::plan_edge, prefix, [&](std::string_view at, std::string_view) {
-    if (edges.size() == count_max || !at.starts_with(prefix.view())) return false;
-    edges.emplace_back(at);
-    return true;
-  });
+  const auto edges = keys_with_prefix(on.tables, table::plan_edge, plan_key(plan.id), count_max);
   for (const auto& edge : edges) on.tables.erase(table::plan_edge, edge);
   return edges.size() < count_max;
 }

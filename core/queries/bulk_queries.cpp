@@ -24,8 +24,7 @@ result<v1::ListBulkChangesResponse> list_bulk_changes(const table_reader& tables
       response.set_next_older_than(response.changes().rbegin()->id());
       return false;
     }
-    if (!response.add_changes()->ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a bulk change cannot be read");
+    parse_row(table::bulk_change, value, *response.add_changes());
     return true;
   });
   return response;

@@ -248,16 +248,6 @@ result<sized_worker> describe_kind(const v1::GetDemandRequest& request) {
   return failure;
 }
 
-std::uint64_t count_leases(const table_reader& tables, std::uint64_t worker) {
-  std::uint64_t count = 0;
-  tables.scan(table::lease, key{}.u64(worker), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != worker) return false;
-    ++count;
-    return true;
-  });
-  return count;
-}
-
 void add_if_unmatched(const table_reader& tables, const std::vector<sized_worker>& workers,
                       const v1::Signature& signature, std::uint64_t count, v1::GetDemandResponse& response) {
   if (response.unmatched_size() >= unmatched_groups_max) return;
@@ -290,13 +280,12 @@ result<v1::GetDemandResponse> get_demand(const table_reader& tables, const v1::G
   std::uint64_t busy = 0;
   std::vector<std::size_t> idle;  // indexes into `present`
   demand_counter counter{tables, *kind, now_unix_ms, within_ms};
-  tables.scan(table::worker, {}, [&](std::string_view, std::string_view row) {
-    auto record = *views::parse_record<v1::Worker>(table::worker, row);
+  scan_records<v1::Worker>(tables, table::worker, [&](v1::Worker&& record) {
     const bool is_active = record.state() == v1::WORKER_STATE_ACTIVE;
     if (!is_active && record.state() != v1::WORKER_STATE_DRAINING) return true;
     const sized_worker& worker = present.emplace_back(std::move(record));
     if (!worker.covers(*kind, /*is_lenient=*/true)) return true;
-    const std::uint64_t leases = count_leases(tables, worker.record.id());
+    const std::uint64_t leases = count_with_prefix(tables, table::lease, key{}.u64(worker.record.id()));
     held += leases;
     busy += leases != 0 ? 1U : 0U;
     // A worker replaces a new one only if it could take all of its tasks.
@@ -312,8 +301,7 @@ result<v1::GetDemandResponse> get_demand(const table_reader& tables, const v1::G
 
   v1::GetDemandResponse response;
   std::uint64_t startable = 0;
-  tables.scan(table::counter, "r", [&](std::string_view name, std::string_view value) {
-    if (!name.starts_with('r')) return false;
+  scan_prefix(tables, table::counter, "r", [&](std::string_view name, std::string_view value) {
     const std::uint64_t ready = read_u64(value, 0);
     const auto signature = ready == 0 ? std::nullopt : views::read_signature(tables, read_u32(name, 1));
     if (!signature) return true;

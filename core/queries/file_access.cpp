@@ -7,6 +7,7 @@
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/tables/scans.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -38,12 +39,8 @@ class tree_holders {
   /// The lowest id from `id` on that starts the key of a row which holds the tree.
   [[nodiscard]] std::optional<std::uint64_t> first_from(table where, std::uint64_t id) const {
     const std::string prefix = joined(tree_, owner_of_row(where, {}));
-    std::optional<std::uint64_t> found;
-    tables_.scan(table::file_tree_use, joined(prefix, key{}.u64(id)), [&](std::string_view at, std::string_view) {
-      if (at.starts_with(prefix)) found = read_u64(at, prefix.size());
-      return false;
-    });
-    return found;
+    const auto row = first_key(tables_, table::file_tree_use, joined(prefix, key{}.u64(id)));
+    return row && row->starts_with(prefix) ? std::optional{read_u64(*row, prefix.size())} : std::nullopt;
   }
   [[nodiscard]] bool has_rows(table where, std::uint64_t id) const { return first_from(where, id) == id; }
   [[nodiscard]] bool has_own_rows(std::uint64_t id) const {

@@ -8,15 +8,6 @@
 namespace hive::core {
 namespace {
 
-bool has_row_from(const table_reader& tables, table where, std::string_view from) {
-  bool has_row = false;
-  tables.scan(where, from, [&has_row](std::string_view, std::string_view) {
-    has_row = true;
-    return false;
-  });
-  return has_row;
-}
-
 /// Timers are never disarmed, so most of them end nothing.
 bool ends_a_wait(const table_reader& tables, timer_kind kind, std::uint64_t id, std::int64_t due_unix_ms) {
   if (kind != timer_kind::ready && kind != timer_kind::journal_due && kind != timer_kind::total_timeout &&
@@ -57,7 +48,7 @@ bool has_journal_news(const table_reader& tables, const v1::GetJournalRequest& r
 
 std::optional<std::int64_t> find_idle_wait_end(const table_reader& tables) {
   // Plans and arrays run without a worker, under the id 0.
-  if (has_row_from(tables, table::ready, {}) || has_row_from(tables, table::lease, key{}.u64(1))) return std::nullopt;
+  if (first_key(tables, table::ready, {}) || first_key(tables, table::lease, key{}.u64(1))) return std::nullopt;
   std::optional<std::int64_t> end;
   tables.scan(table::timer, {}, [&](std::string_view at, std::string_view) {
     const auto due = static_cast<std::int64_t>(read_u64(at, 0));

@@ -57,12 +57,8 @@ v1::LimitKeyView make_key_view(const limit_usage& usage, const std::string& row,
 
 std::vector<v1::WorkerSpec> active_workers(const table_reader& tables) {
   std::vector<v1::WorkerSpec> specs;
-  tables.scan(table::worker, {}, [&](std::string_view, std::string_view value) {
-    v1::Worker worker;
-    if (!worker.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a worker's record cannot be read");
+  scan_records<v1::Worker>(tables, table::worker, [&](v1::Worker&& worker) {
     if (worker.state() == v1::WORKER_STATE_ACTIVE) specs.push_back(std::move(*worker.mutable_spec()));
-    return true;
   });
   return specs;
 }
@@ -142,11 +138,7 @@ result<v1::GetLimitResponse> get_limit(const table_reader& tables, const v1::Get
   } else {
     for (auto at = usage.keys().lower_bound(prefix); at != usage.keys().end() && at->first.starts_with(prefix); ++at)
       rows.insert(at->first);
-    tables.scan(table::limit_key, prefix, [&](std::string_view row, std::string_view) {
-      if (!row.starts_with(prefix)) return false;
-      rows.emplace(row);
-      return true;
-    });
+    scan_prefix(tables, table::limit_key, prefix, [&](std::string_view row, std::string_view) { rows.emplace(row); });
     const v1::Limit* const set = usage.settings().limit(request.name());
     for (int i = 0; set != nullptr && i < set->keys_size(); ++i)
       rows.insert(key_row(request.name(), set->keys(i).key()));

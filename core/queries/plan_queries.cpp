@@ -200,10 +200,7 @@ std::optional<std::uint64_t> first_queued_step(const table_reader& tables, const
     tables.scan(table::task_status, key{}.u64(first), [&](std::string_view entry, std::string_view value) {
       const auto id = read_u64(entry, 0);
       if (id >= end) return false;
-      v1::TaskStatus status;
-      if (!status.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-        throw table_error(errc::data_loss, "table task_status: a record cannot be parsed");
-      }
+      const auto status = parse_row<v1::TaskStatus>(table::task_status, value);
       if (status.state() != v1::TASK_STATE_QUEUED) return true;
       const key rank = key{}.inverted_priority(status.priority());
       offer(read_u32(rank.view(), 0), id);

@@ -45,18 +45,15 @@ void add_demand_figures(const table_reader& tables, resource_figures& figures) {
   });
   for (const auto& [id, count] : held) add(views::read_signature(tables, id).value_or(v1::Signature{}), count);
   views::limit_usage usage{tables, /*counts_waiting=*/false};
-  tables.scan(table::counter, "r", [&](std::string_view name, std::string_view value) {
-    if (!name.starts_with('r')) return false;
+  scan_prefix(tables, table::counter, "r", [&](std::string_view name, std::string_view value) {
     if (const auto signature = views::read_signature(tables, read_u32(name, 1)))
       add(*signature, usage.take_room(*signature, read_u64(value, 0)));
-    return true;
   });
 }
 
 void add_pool_figures(const table_reader& tables, resource_figures& figures) {
   const auto to_number = [](std::uint64_t amount) { return static_cast<double>(amount) / whole_resource; };
-  tables.scan(table::worker, {}, [&](std::string_view, std::string_view row) {
-    const auto worker = *views::parse_record<v1::Worker>(table::worker, row);
+  scan_records<v1::Worker>(tables, table::worker, [&](const v1::Worker& worker) {
     const bool is_present = worker.state() == v1::WORKER_STATE_ACTIVE || worker.state() == v1::WORKER_STATE_DRAINING;
     if (!is_present || worker.spec().resources().empty()) return true;
     const resource_book book = views::read_resources(tables, worker);

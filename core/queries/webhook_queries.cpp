@@ -132,15 +132,13 @@ std::string webhook_state(const v1::Webhook& webhook) {
 }
 
 void add_webhooks(const table_reader& tables, v1::StatusResponse& status) {
-  tables.scan(table::webhook, {}, [&](std::string_view, std::string_view value) {
-    const v1::Webhook webhook = *views::parse_record<v1::Webhook>(table::webhook, value);
+  scan_records<v1::Webhook>(tables, table::webhook, [&](const v1::Webhook& webhook) {
     v1::WebhookSummary& summary = *status.add_webhooks();
     summary.set_name(webhook.name());
     summary.set_state(webhook_state(webhook));
     summary.set_failing_since_unix_ms(webhook.failing_since_unix_ms());
     summary.set_events_delivered(webhook.events_delivered());
     summary.set_events_given_up(webhook.events_given_up());
-    return true;
   });
 }
 
@@ -149,8 +147,7 @@ result<v1::ListWebhooksResponse> list_webhooks(const table_reader& tables, const
   tables.scan(table::webhook, request.name(), [&](std::string_view name, std::string_view value) {
     if (!request.name().empty() && name != request.name()) return false;
     v1::Webhook& webhook = *response.add_webhooks();
-    if (!webhook.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a webhook's record cannot be read");
+    parse_row(table::webhook, value, webhook);
     webhook.clear_secret();
     if (request.mask_urls()) mask_url(webhook);
     add_filter_warnings(webhook);

@@ -35,11 +35,9 @@ using counts_by_type = std::map<std::string, v1::TypeCounts, std::less<>>;
 /// Calls `visit` with the name and value of each counter of one kind.
 template <class Visitor>
 void for_each_counter(const table_reader& tables, std::string_view kind, const Visitor& visit) {
-  tables.scan(table::counter, kind, [&](std::string_view name, std::string_view value) {
-    if (!name.starts_with(kind)) return false;
+  scan_prefix(tables, table::counter, kind, [&](std::string_view name, std::string_view value) {
     const auto count = static_cast<std::int64_t>(read_u64(value, 0));
     if (name.size() >= 2) visit(name, count < 0 ? 0U : static_cast<std::uint64_t>(count));
-    return true;
   });
 }
 
@@ -93,10 +91,7 @@ result<v1::ListWorkersResponse> list_workers(const table_reader& tables, const v
   std::uint64_t last = 0;
   bool has_more = false;
   tables.scan(table::worker, key{}.u64(request.after_id() + 1), [&](std::string_view entry, std::string_view value) {
-    v1::Worker worker;
-    if (!worker.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-      throw table_error(errc::data_loss, "table worker: a record cannot be parsed");
-    }
+    auto worker = parse_row<v1::Worker>(table::worker, value);
     if (request.active_only() && worker.state() != v1::WORKER_STATE_ACTIVE) return true;
     if (response.workers_size() == static_cast<int>(*limit) || bytes >= page_bytes_max) {
       has_more = true;
@@ -163,10 +158,8 @@ v1::StatusResponse summarize(const table_reader& tables) {
 }
 
 void add_limits(const table_reader& tables, const usage_report& usage, v1::StatusResponse& status) {
-  tables.scan(table::schedule_due, "", [&](std::string_view start, std::string_view) {
-    status.set_next_schedule_unix_ms(static_cast<std::int64_t>(read_u64(start, 0)));
-    return false;
-  });
+  if (const auto start = first_key(tables, table::schedule_due))
+    status.set_next_schedule_unix_ms(static_cast<std::int64_t>(read_u64(*start, 0)));
   if (tables.size(table::limit) + tables.size(table::limit_key) != 0) add_usage(tables, usage, status);
 }
 

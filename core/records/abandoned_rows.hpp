@@ -19,11 +19,9 @@ inline key abandoned_key(worker_id worker, task_id id, std::uint32_t attempt_num
 /// Calls `visit` with the task and the row of each abandoned attempt whose key begins with `prefix`.
 template <class Visitor>
 void for_each_abandoned(const table_reader& tables, std::string_view prefix, const Visitor& visit) {
-  tables.scan(table::meta, prefix, [&](std::string_view at, std::string_view value) {
-    if (!at.starts_with(prefix)) return false;
+  scan_prefix(tables, table::meta, prefix, [&](std::string_view at, std::string_view value) {
     const task_id id{read_u64(at, abandoned_prefix.size() + sizeof(std::uint64_t))};
     visit(id, *views::parse_record<v1::TaskStatus>(table::meta, value));
-    return true;
   });
 }
 

@@ -8,6 +8,7 @@
 #include "core/records/event_row_format.hpp"
 #include "core/records/serialize.hpp"
 #include "core/tables/keys.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -188,10 +189,7 @@ void scan_events(const table_reader& tables, std::uint64_t from, const event_vis
 
 event_span stored_events(const table_reader& tables) {
   event_span all;
-  tables.scan(table::event, {}, [&](std::string_view at, std::string_view) {
-    all.first = read_u64(at, 0);
-    return false;
-  });
+  if (const auto first = first_key(tables, table::event)) all.first = read_u64(*first, 0);
   tables.scan_back(table::event, {}, [&](std::string_view at, std::string_view row) {
     all.end = read_u64(at, 0) + count_events(read_u64(at, 0), row);
     return false;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/file_tree.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 
@@ -46,8 +47,7 @@ std::map<std::string, std::uint32_t> pieces_of(const v1::TreeListing& listing) {
 std::vector<std::string> keys_after(const table_reader& tables, table where, std::string_view prefix,
                                     std::size_t count_max) {
   std::vector<std::string> rests;
-  tables.scan(where, prefix, [&](std::string_view at, std::string_view) {
-    if (!at.starts_with(prefix)) return false;
+  scan_prefix(tables, where, prefix, [&](std::string_view at, std::string_view) {
     rests.emplace_back(at.substr(prefix.size()));
     return rests.size() < count_max;
   });

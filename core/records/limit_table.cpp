@@ -123,8 +123,7 @@ void limit_table::load(const table_reader& tables) {
   clear();
   tables.scan(table::limit, {}, [this](std::string_view at, std::string_view value) {
     const auto read = [&](auto settings) {
-      if (!settings.ParseFromArray(value.data(), static_cast<int>(value.size())))
-        throw table_error(errc::data_loss, "the settings of a limit cannot be read");
+      parse_row(table::limit, value, settings);
       set(settings);
     };
     if (at.starts_with('q')) {

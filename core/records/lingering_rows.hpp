@@ -17,10 +17,8 @@ inline key lingering_key(task_id id, std::uint32_t attempt_number) { return ling
 /// Calls `visit` with the task and the row of each lingering attempt whose key begins with `prefix`.
 template <class Visitor>
 void for_each_lingering(const table_reader& tables, const Visitor& visit, std::string_view prefix = lingering_prefix) {
-  tables.scan(table::meta, prefix, [&](std::string_view at, std::string_view value) {
-    if (!at.starts_with(prefix)) return false;
+  scan_prefix(tables, table::meta, prefix, [&](std::string_view at, std::string_view value) {
     visit(task_id{read_u64(at, lingering_prefix.size())}, *views::parse_record<v1::TaskStatus>(table::meta, value));
-    return true;
   });
 }
 

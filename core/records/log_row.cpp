@@ -1,5 +1,6 @@
 #include "core/records/log_row.hpp"
 
+#include "core/tables/scans.hpp"
 #include "core/tables/table.hpp"
 
 namespace hive::core {
@@ -16,8 +17,7 @@ v1::TaskLogRow read_log_row(std::string_view value) {
   v1::TaskLogRow row;
   google::protobuf::MessageLite& whole =
       value.starts_with(merged_row_begin) ? static_cast<google::protobuf::MessageLite&>(row) : *row.add_chunks();
-  if (!whole.ParseFromArray(value.data(), static_cast<int>(value.size())))
-    throw table_error(errc::data_loss, "table task_log: a record cannot be parsed");
+  parse_row(table::task_log, value, whole);
   return row;
 }
 

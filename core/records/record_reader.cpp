@@ -49,8 +49,7 @@ bool read_spec_into(const table_reader& tables, std::uint64_t id, v1::TaskSpec& 
     if (shared) spec = *std::move(shared);
     return shared.has_value();
   }
-  if (!spec.ParseFromArray(row->data(), static_cast<int>(row->size())))
-    throw table_error(errc::data_loss, "table task_spec: a record cannot be parsed");
+  parse_row(table::task_spec, *row, spec);
   if (!spec.payload().empty() || find_payload(*row) != payload_mark) return true;
   const auto payload = tables.get(table::task_payload, at);
   if (!payload) throw broken_invariant{to_string(task_id{id}) + " has lost its payload"};

@@ -8,6 +8,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "core/tables/keys.hpp"
+#include "core/tables/scans.hpp"
 #include "core/tables/table.hpp"
 #include "hive/v1/api.pb.h"
 #include "hive/v1/command.pb.h"
@@ -19,12 +20,7 @@ namespace hive::core::views {
 template <class Record>
 std::optional<Record> parse_record(table where, std::optional<std::string_view> value) {
   if (!value) return std::nullopt;
-  Record record;
-  if (!record.ParseFromArray(value->data(), static_cast<int>(value->size()))) {
-    throw table_error(errc::data_loss, "table " + std::string{table_names[static_cast<std::size_t>(where)]} +
-                                           ": a record cannot be parsed");
-  }
-  return record;
+  return parse_row<Record>(where, *value);
 }
 
 /// The same of the row under a key.

@@ -4,6 +4,7 @@
 
 #include "core/records/step_limits.hpp"
 #include "core/tables/keys.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -381,14 +382,8 @@ void signature_table::load(const table_reader& tables, counter_table& counters, 
   }
   for (std::uint32_t id = 1; id <= size(); ++id) note_use(id);
   if (are_tasks_counted) return;
-  tables.scan(table::task_status, {}, [&](std::string_view, std::string_view value) {
-    v1::TaskStatus status;
-    if (!status.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-      throw table_error(errc::data_loss, "a task's status cannot be read");
-    }
-    count_task(status.signature_id(), 1, counters);
-    return true;
-  });
+  scan_records<v1::TaskStatus>(tables, table::task_status,
+                               [&](const v1::TaskStatus& status) { count_task(status.signature_id(), 1, counters); });
 }
 
 void signature_table::put(v1::Signature record, std::string canonical, counter_table& counters,

@@ -26,7 +26,6 @@ inline key lane_cursors_key() { return key{}.u8(static_cast<std::uint8_t>(timer_
 
 inline std::int64_t due_of_timer(std::string_view row) { return static_cast<std::int64_t>(read_u64(row, 0)); }
 inline timer_kind kind_of_timer(std::string_view row) { return static_cast<timer_kind>(read_number(row, 8, 1)); }
-inline std::uint64_t id_of_timer(std::string_view row) { return read_u64(row, 9); }
 
 /// Visits every timer with its key in table::timer: first the backlog, lane by lane, then the others by due time.
 void scan_timers(const table_reader& tables, const scan_visitor& visit);

@@ -10,6 +10,7 @@
 #include "core/state/plan_record.hpp"
 #include "core/state/retention.hpp"
 #include "core/state/row_budget.hpp"
+#include "core/tables/scans.hpp"
 
 namespace hive::core {
 namespace {
@@ -185,12 +186,7 @@ void note_failed_rule(context& on, const v1::Command& command, std::string_view 
 
 void arm_failed_timers(context& on) {
   constexpr std::size_t timers_max = 100'000;  // a command is bounded: the rest waits for the level after
-  std::vector<std::string> rows;
-  on.tables.scan(table::failed_timer, {}, [&](std::string_view row, std::string_view) {
-    rows.emplace_back(row);
-    return rows.size() < timers_max;
-  });
-  for (const std::string& row : rows) arm_again(on, row);
+  for (const std::string& row : keys_with_prefix(on.tables, table::failed_timer, {}, timers_max)) arm_again(on, row);
 }
 
 void on_recovery_timer(context& on, task_id task, std::string_view value) {

@@ -20,15 +20,6 @@ constexpr std::int64_t event_sweep_ms_min = 1'000;
 // How often the number of events is looked at: once every so many.
 constexpr std::uint64_t events_checked_every = 10'000;
 
-[[noreturn]] void throw_unreadable(table where) {
-  const auto name = table_names[static_cast<std::size_t>(where)];
-  throw table_error(errc::data_loss, "a record of table " + std::string{name} + " cannot be read");
-}
-
-void parse(table where, std::string_view bytes, google::protobuf::MessageLite& message) {
-  if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) throw_unreadable(where);
-}
-
 }  // namespace
 
 // ---- records --------------------------------------------------------------------------------
@@ -37,7 +28,7 @@ bool read_message(const table_reader& tables, table where, std::string_view at,
                   google::protobuf::MessageLite& message) {
   const auto bytes = tables.get(where, at);
   if (!bytes) return false;
-  parse(where, *bytes, message);
+  parse_row(where, *bytes, message);
   return true;
 }
 
@@ -68,7 +59,7 @@ std::optional<v1::TaskStatus> load_status(const context& on, task_id id) {
   if (const v1::TaskStatus* const kept = on.state.rows->find_status(id.value, *row)) {
     status.emplace(*kept);
   } else {
-    parse(table::task_status, *row, status.emplace());
+    parse_row(table::task_status, *row, status.emplace());
   }
   return status;
 }

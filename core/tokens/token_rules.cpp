@@ -21,10 +21,7 @@ struct token_row {
 
 void for_each_token(const table_reader& tables, const std::function<bool(std::string_view, v1::Token&&)>& visit) {
   tables.scan(table::token, "", [&](std::string_view hash, std::string_view value) {
-    v1::Token record;
-    if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "a token's record cannot be read");
-    return visit(hash, std::move(record));
+    return visit(hash, parse_row<v1::Token>(table::token, value));
   });
 }
 

@@ -58,11 +58,9 @@ limit_usage::limit_usage(const table_reader& tables, bool counts_waiting) : tabl
     count_held(signature_of(status.signature_id()), status.is_plan_parent());
   });
   if (!counts_waiting) return;
-  tables.scan(table::counter, "r", [this](std::string_view name, std::string_view value) {
-    if (!name.starts_with('r')) return false;
+  scan_prefix(tables, table::counter, "r", [this](std::string_view name, std::string_view value) {
     ready_signatures_.push_back(read_u32(name, 1));
     count_waiting(signature_of(ready_signatures_.back()), read_u64(value, 0), false);
-    return true;
   });
   tables.scan(table::plan_line, {}, [this](std::string_view at, std::string_view) {
     if (const auto parent = read_status(tables_, read_u64(at, 4)))

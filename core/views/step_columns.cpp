@@ -23,8 +23,7 @@ void scan_statuses(const table_reader& tables, std::uint64_t first, std::uint64_
   tables.scan(table::task_status, key{}.u64(first), [&](std::string_view entry, std::string_view value) {
     const std::uint64_t id = read_u64(entry, 0);
     if (id >= end) return false;
-    if (!status.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "table task_status: a record cannot be parsed");
+    parse_row(table::task_status, value, status);
     return visit(id, std::as_const(status));
   });
 }
@@ -110,8 +109,7 @@ std::uint32_t add_graph(const table_reader& tables, std::uint64_t plan, std::uin
   v1::PlanStep step;  // one for all: its texts keep their memory
   tables.scan(table::plan_step, key{}.u64(plan).u32(offset), [&](std::string_view entry, std::string_view value) {
     if (next == end || read_u64(entry, 0) != plan || read_u32(entry, 8) != next) return false;
-    if (!step.ParseFromArray(value.data(), static_cast<int>(value.size())))
-      throw table_error(errc::data_loss, "table plan_step: a record cannot be parsed");
+    parse_row(table::plan_step, value, step);
     columns.add_names(step.name());
     columns.add_need_counts(static_cast<std::uint32_t>(step.needs_size()));
     columns.mutable_needs()->MergeFrom(step.needs());

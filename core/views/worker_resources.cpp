@@ -11,10 +11,8 @@ namespace hive::core::views {
 
 resource_book read_resources(const table_reader& tables, const v1::Worker& worker) {
   resource_book book{worker.spec().resources()};
-  tables.scan(table::lease, key{}.u64(worker.id()), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != worker.id()) return false;
+  scan_prefix(tables, table::lease, key{}.u64(worker.id()), [&](std::string_view at, std::string_view) {
     if (const auto status = read_status(tables, read_u64(at, 8))) book.take(status->grant());
-    return true;
   });
   for_each_lingering(tables, [&](task_id, const v1::TaskStatus& row) {
     if (row.worker_id() == worker.id()) book.take(row.grant());
@@ -67,11 +65,9 @@ std::map<std::uint64_t, std::uint64_t> read_worker_reservations(const table_read
 
 std::uint32_t count_slot_leases(const table_reader& tables, const v1::Worker& worker) {
   std::uint32_t count = 0;
-  tables.scan(table::lease, key{}.u64(worker.id()), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != worker.id()) return false;
+  scan_prefix(tables, table::lease, key{}.u64(worker.id()), [&](std::string_view at, std::string_view) {
     const auto status = worker.spec().grants_max() == 0 ? std::nullopt : read_status(tables, read_u64(at, 8));
     count += status && status->grant().lane() != 0 ? 0U : 1U;
-    return true;
   });
   return count;
 }

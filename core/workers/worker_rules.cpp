@@ -8,6 +8,7 @@
 #include "core/attempts/timeouts.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/state/task_at_work.hpp"
+#include "core/tables/scans.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/attempts_max.hpp"
@@ -87,11 +88,8 @@ bool is_live(v1::WorkerState state) { return state == v1::WORKER_STATE_ACTIVE ||
 
 std::vector<task_id> leases_of(const context& on, worker_id worker) {
   std::vector<task_id> leases;
-  on.tables.scan(table::lease, key{}.u64(worker.value), [&](std::string_view at, std::string_view) {
-    if (read_u64(at, 0) != worker.value) return false;
-    leases.push_back(task_id{read_u64(at, 8)});
-    return true;
-  });
+  scan_prefix(on.tables, table::lease, key{}.u64(worker.value),
+              [&](std::string_view at, std::string_view) { leases.push_back(task_id{read_u64(at, 8)}); });
   return leases;
 }
 

@@ -25,6 +25,7 @@
 #include "core/queries/backup_pieces.hpp"
 #include "core/queries/restore_hold.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/tables/scans.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/file_check.hpp"
 #include "persistence/store.hpp"
@@ -187,11 +188,7 @@ result<copied_state> copy_state(const fs::path& from, const fs::path& to, const 
 /// The keys are taken in chunks: a long log would not fit into memory twice.
 void clear(core::table_transaction& tables, core::table where) {
   for (;;) {
-    std::vector<std::string> keys;
-    tables.scan(where, {}, [&keys](std::string_view key, std::string_view) {
-      keys.emplace_back(key);
-      return keys.size() < erase_chunk;
-    });
+    const auto keys = core::keys_with_prefix(tables, where, {}, erase_chunk);
     if (keys.empty()) return;
     for (const auto& key : keys) tables.erase(where, key);
   }
