@@ -50,7 +50,7 @@ inline bool write_all(int file, std::string_view bytes) {
 }
 
 /// Writes all of the bytes from `offset` on.
-inline bool write_at(int file, std::string_view bytes, std::uint64_t offset) {
+inline bool pwrite_all(int file, std::string_view bytes, std::uint64_t offset) {
   for (std::size_t done = 0; done < bytes.size();) {
     const ssize_t count = ::pwrite(file, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
     if (count == 0) errno = EIO;
@@ -61,7 +61,7 @@ inline bool write_at(int file, std::string_view bytes, std::uint64_t offset) {
 }
 
 /// Fills `bytes` from `offset` on, and shortens it if the file ends earlier.
-inline bool read_at(int file, std::string& bytes, std::uint64_t offset) {
+inline bool pread_all(int file, std::string& bytes, std::uint64_t offset) {
   for (std::size_t done = 0; done < bytes.size();) {
     const ssize_t count = ::pread(file, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
     if (count < 0 && errno != EINTR) return false;

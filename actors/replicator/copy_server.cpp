@@ -56,7 +56,7 @@ class copy_file {
   /// The whole range, which must lie within the file.
   [[nodiscard]] result<std::string> read(std::uint64_t offset, std::size_t size) const {
     std::string data(size, '\0');
-    const bool is_read = read_at(file_.get(), data, offset);
+    const bool is_read = pread_all(file_.get(), data, offset);
     if (is_read && data.size() == size) return data;
     const char* const why = is_read ? "the file was truncated" : std::strerror(errno);
     return error{errc::internal, "cannot read the copy in " + folder_.string() + ": " + why, {}};

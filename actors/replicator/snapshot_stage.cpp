@@ -29,7 +29,7 @@ result<std::uint64_t> snapshot_stage::write(const replication::snapshot_write& p
     if (!file_.is_open()) return failed("cannot create", path, errno);
   }
   if (!file_.is_open()) return error{errc::internal, "received a snapshot chunk before the snapshot began", {}};
-  if (!write_at(file_.get(), piece.data, piece.offset)) return failed("cannot write", path, errno);
+  if (!pwrite_all(file_.get(), piece.data, piece.offset)) return failed("cannot write", path, errno);
   // Begins to write it out: the last piece would wait for all of them otherwise, and commits with it.
   ::sync_file_range(file_.get(), static_cast<off_t>(piece.offset), static_cast<off_t>(piece.data.size()),
                     SYNC_FILE_RANGE_WRITE);

@@ -92,7 +92,7 @@ result<std::string> read_file(int file, const std::filesystem::path& path) {
   struct stat status {};
   if (::fstat(file, &status) != 0) return to_failure(errno, "cannot read", path);
   std::string text(static_cast<std::size_t>(status.st_size), '\0');
-  if (!read_at(file, text, 0)) return to_failure(errno, "cannot read", path);
+  if (!pread_all(file, text, 0)) return to_failure(errno, "cannot read", path);
   return text;
 }
 
