@@ -147,6 +147,26 @@ int fail_usage(const std::string& message, const std::string& next) {
   return exit_usage;
 }
 
+int print_data(const session& context, const google::protobuf::Message& message) {
+  context.out.print(message);
+  return 0;
+}
+
+int print_data(const session& context, const nlohmann::ordered_json& value) {
+  context.out.print_value(value);
+  return 0;
+}
+
+int print_outcome(const session& context, const google::protobuf::Message& message, const std::string& line) {
+  context.out.is_table() ? context.out.print_line(line) : context.out.print(message);
+  return 0;
+}
+
+int print_outcome(const session& context, const nlohmann::ordered_json& value, const std::string& line) {
+  context.out.is_table() ? context.out.print_line(line) : context.out.print_value(value);
+  return 0;
+}
+
 result<v1::Label> parse_label(const std::string& text, const std::string& field) {
   const std::size_t equals = text.find('=');
   if (equals == std::string::npos || equals == 0) {

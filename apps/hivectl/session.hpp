@@ -61,6 +61,24 @@ int fail(const error& failure, const std::string& next);
 /// A command line that cannot work: status 2.
 int fail_usage(const std::string& message, const std::string& next);
 
+/// Prints a command's result in JSON or YAML, and returns the exit status 0.
+int print_data(const session& context, const google::protobuf::Message& message);
+int print_data(const session& context, const nlohmann::ordered_json& value);
+template <class Message>
+int print_data(const session& context, const google::protobuf::RepeatedPtrField<Message>& list) {
+  context.out.print_list({list.pointer_begin(), list.pointer_end()});
+  return 0;
+}
+/// The same, but the table format prints `line` instead.
+int print_outcome(const session& context, const google::protobuf::Message& message, const std::string& line);
+int print_outcome(const session& context, const nlohmann::ordered_json& value, const std::string& line);
+
+/// If the command line names `command`, its action is `run(context, *parsed...)`. The parser fills in `parsed`.
+template <class Run, class... Parsed>
+void on_chosen(CLI::App& command, session& context, Run run, const std::shared_ptr<Parsed>&... parsed) {
+  command.callback([=, &context] { context.action = [=, &context] { return run(context, *parsed...); }; });
+}
+
 /// A worker by id, or by name when the text is not an id.
 result<v1::Worker> find_worker(client& connection, const std::string& text);
 /// The same where the id is enough: the worker itself may be forgotten already.

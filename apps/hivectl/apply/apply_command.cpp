@@ -78,8 +78,7 @@ void add_apply_command(CLI::App& app, session& context) {
   command->add_flag("--prune", options->is_pruning,
                     "Also delete what the files do not name, of each kind that the files mention");
   command->footer("For the format of the files, see docs/use/definitions.md.");
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return apply_files(context, *options); }; });
+  on_chosen(*command, context, apply_files, options);
 }
 
 }  // namespace hive::hivectl

@@ -143,12 +143,7 @@ steady_clock::time_point call_deadline(session& context) { return steady_clock::
 
 int tell_change(const session& context, const result<v1::ChangeClusterResponse>& done, const std::string& words) {
   if (!done) return fail_change(done.failure());
-  if (!context.out.is_table()) {
-    context.out.print(*done);
-  } else {
-    context.out.print_line(words);
-  }
-  return 0;
+  return print_outcome(context, *done, words);
 }
 
 /// One line on stderr: redrawn on a terminal, else printed when it changes, once in a while.
@@ -386,10 +381,8 @@ int recover_member(const session& context, const cluster_arguments& told) {
   }
   const auto done = recover_cluster(told.data_dir, told.node_id, told.endpoint);
   if (!done) return fail(done.failure(), next(done.failure()));
-  if (!context.out.is_table()) {
-    context.out.print_value({{"data_dir", told.data_dir}, {"node_id", told.node_id}, {"endpoint", told.endpoint}});
-    return 0;
-  }
+  if (!context.out.is_table())
+    return print_data(context, {{"data_dir", told.data_dir}, {"node_id", told.node_id}, {"endpoint", told.endpoint}});
   std::cout
       << id_text(told.node_id) << " is now the only member\n"
       << "next:  start hived with this data folder and check hivectl cluster status. Then add the other nodes, each\n"

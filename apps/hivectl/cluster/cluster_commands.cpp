@@ -89,7 +89,7 @@ void add_recover_command(CLI::App& group, session& context) {
   add_node_id(*command, told, "--node-id", "The node's cluster.node_id")->required();
   require_endpoint(*command, told, "--endpoint", "Address at which clients and other nodes will reach this node");
   command->add_flag("--yes", told->is_agreed, "Confirm the recovery; without it, only show what would be lost");
-  command->callback([&context, told] { context.action = [&context, told] { return recover_member(context, *told); }; });
+  on_chosen(*command, context, recover_member, told);
 }
 
 }  // namespace
@@ -102,11 +102,11 @@ void add_cluster_commands(CLI::App& app, session& context) {
   auto* status = group->add_subcommand(
       "status",
       "Show the members, the leader and replication lag. Without a leader, the first reachable node answers.");
-  status->callback([&context] { context.action = [&context] { return show_cluster_status(context); }; });
+  on_chosen(*status, context, show_cluster_status);
 
   auto* initializing = group->add_subcommand(
       "init", "Create a cluster with the node at --endpoint as its first member. The node keeps its data.");
-  initializing->callback([&context] { context.action = [&context] { return init_cluster(context); }; });
+  on_chosen(*initializing, context, init_cluster);
 
   auto told = std::make_shared<cluster_arguments>();
   auto* adding =
@@ -116,7 +116,7 @@ void add_cluster_commands(CLI::App& app, session& context) {
   adding->add_flag("--stand-by", told->is_stand_by, "Keep it as a standby, which does not vote");
   adding->add_option("--for", told->wait, "How long to wait for it to catch up, such as 30m")->capture_default_str();
   adding->footer("This command is safe to repeat: it skips the steps that are already done.");
-  adding->callback([&context, told] { context.action = [&context, told] { return add_member(context, *told); }; });
+  on_chosen(*adding, context, add_member, told);
 
   add_role_commands(*group, context);
 
@@ -130,14 +130,12 @@ void add_cluster_commands(CLI::App& app, session& context) {
       "Use this when the cluster rejects a node because its data folder was emptied or restored from a copy. First "
       "stop\n"
       "the node, empty its data folder and start it. The command removes the member and adds it again.");
-  replacing->callback(
-      [&context, lost] { context.action = [&context, lost] { return replace_member(context, *lost); }; });
+  on_chosen(*replacing, context, replace_member, lost);
 
   auto target = std::make_shared<cluster_arguments>();
   auto* transferring = group->add_subcommand("transfer", "Transfer leadership, for example before a restart.");
   add_node_id(*transferring, target, "NODE_ID", "The voter that should lead (default: the most up-to-date one)");
-  transferring->callback(
-      [&context, target] { context.action = [&context, target] { return transfer_leadership(context, *target); }; });
+  on_chosen(*transferring, context, transfer_leadership, target);
 
   add_recover_command(*group, context);
 }

@@ -106,10 +106,7 @@ std::vector<std::string> split_endpoints(const std::string& all) {
 int show_cluster_status(session& context) {
   const auto status = ask_leader_first(context);
   if (!status) return fail(context, status.failure());
-  if (!context.out.is_table()) {
-    context.out.print_value(known_json(*status));
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, known_json(*status));
   if (status->role() == "standalone") {
     context.out.print_fields({{"node", context.endpoint + "  standalone"}});
     return 0;

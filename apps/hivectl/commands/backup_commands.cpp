@@ -160,24 +160,22 @@ result<restored_store> restore_with_progress(const backup_arguments& told) {
 int restore(const session& context, const backup_arguments& told) {
   const auto restored = restore_with_progress(told);
   if (!restored) return fail(context, restored.failure());
-  if (!context.out.is_table()) {
-    context.out.print_value({{"data_dir", told.data_dir},
-                             {"bytes", restored->bytes},
-                             {"tasks", restored->tasks},
-                             {"plans", restored->plans},
-                             {"has_checksum", restored->has_checksum},
-                             {"time_unix_ms", restored->time_unix_ms},
-                             {"rules_level", restored->rules_level},
-                             {"applied_index", restored->applied_index},
-                             {"applied_term", restored->applied_term},
-                             {"was_member", restored->was_member},
-                             {"log_entries_removed", restored->log_entries},
-                             {"is_paused", restored->is_paused},
-                             {"files_dir", restored->files_folder.string()},
-                             {"pieces_restored", restored->pieces_restored},
-                             {"pieces_missing", restored->pieces_named - restored->pieces_restored}});
-    return 0;
-  }
+  if (!context.out.is_table())
+    return print_data(context, {{"data_dir", told.data_dir},
+                                {"bytes", restored->bytes},
+                                {"tasks", restored->tasks},
+                                {"plans", restored->plans},
+                                {"has_checksum", restored->has_checksum},
+                                {"time_unix_ms", restored->time_unix_ms},
+                                {"rules_level", restored->rules_level},
+                                {"applied_index", restored->applied_index},
+                                {"applied_term", restored->applied_term},
+                                {"was_member", restored->was_member},
+                                {"log_entries_removed", restored->log_entries},
+                                {"is_paused", restored->is_paused},
+                                {"files_dir", restored->files_folder.string()},
+                                {"pieces_restored", restored->pieces_restored},
+                                {"pieces_missing", restored->pieces_named - restored->pieces_restored}});
   context.out.print_fields(
       {{"restored", told.data_dir},
        {"size", byte_count(restored->bytes)},
@@ -217,7 +215,7 @@ void add_backup_commands(CLI::App& app, session& context) {
   backing->footer(
       "The backup contains every write that was acknowledged before the command began. While it runs, the node needs\n"
       "free disk space for a copy of its data.");
-  backing->callback([&context, told] { context.action = [&context, told] { return back_up(context, *told); }; });
+  on_chosen(*backing, context, back_up, told);
 
   auto* restoring = app.add_subcommand("restore", "Restore a backup into a data folder. Needs no running node.");
   restoring->add_option("FILE", told->file, "File written by hivectl backup")->required();
@@ -235,7 +233,7 @@ void add_backup_commands(CLI::App& app, session& context) {
       "The checksum and the tables are verified first. Tasks and plans resume from the time of the backup, so work "
       "that\n"
       "finished after it runs again.");
-  restoring->callback([&context, told] { context.action = [&context, told] { return restore(context, *told); }; });
+  on_chosen(*restoring, context, restore, told);
 }
 
 }  // namespace hive::hivectl

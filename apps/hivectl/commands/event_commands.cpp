@@ -233,7 +233,7 @@ void add_event_commands(CLI::App& app, session& context) {
   tailing->add_flag("--from-start", options->is_from_start, "Start with the oldest retained event")->excludes(after);
   tailing->add_flag("--no-follow", options->is_ending, "Print stored events (from --after or the start) and exit");
   tailing->add_option("--limit", options->limit, "Exit after this many events (default 0: no limit)");
-  tailing->callback([&context, options] { context.action = [&context, options] { return tail(context, *options); }; });
+  on_chosen(*tailing, context, tail, options);
 
   auto* publishing = events->add_subcommand("publish", "Publish a custom event and print its number.");
   auto given = std::make_shared<publish_options>();
@@ -246,7 +246,7 @@ void add_event_commands(CLI::App& app, session& context) {
                          "JSON about the event itself, such as its source; at most 16 KiB");
   publishing->add_option("--message", given->message, "Human-readable message");
   publishing->add_option("--data", given->data, "Custom data, at most 64 KiB");
-  publishing->callback([&context, given] { context.action = [&context, given] { return publish(context, *given); }; });
+  on_chosen(*publishing, context, publish, given);
 }
 
 }  // namespace hive::hivectl

@@ -112,12 +112,7 @@ int show_health(session& context, core::health_question question) {
   if (!status) return fail(context, status.failure());
   const auto problem = core::health_problem(question, *status);
   if (problem) return fail({errc::unavailable, *problem, {}}, "see hivectl cluster status");
-  if (!context.out.is_table()) {
-    context.out.print(*status);
-  } else {
-    context.out.print_line("ok");
-  }
-  return 0;
+  return print_outcome(context, *status, "ok");
 }
 
 int check(session& context) {
@@ -142,7 +137,7 @@ int check(session& context) {
 
 void add_node_commands(CLI::App& app, session& context, const std::string& version) {
   auto* status = app.add_subcommand("status", "Show the node: workers, slots, tasks by type and state, storage.");
-  status->callback([&context] { context.action = [&context] { return show_status(context); }; });
+  on_chosen(*status, context, show_status);
 
   auto* health = app.add_subcommand(
       "health",
@@ -161,7 +156,7 @@ void add_node_commands(CLI::App& app, session& context, const std::string& versi
   debug->require_subcommand(1);
   auto* checking = debug->add_subcommand(
       "check", "Check the node's tables for consistency. Exits with 20 if they are inconsistent.");
-  checking->callback([&context] { context.action = [&context] { return check(context); }; });
+  on_chosen(*checking, context, check);
 
   const auto told = std::make_shared<log_arguments>();
   auto* logged = debug->add_subcommand("log", "Print a data folder's write-ahead log: the newest commits, row by row.");
@@ -169,16 +164,12 @@ void add_node_commands(CLI::App& app, session& context, const std::string& versi
       ->required()
       ->type_name("DIR");
   logged->add_flag("--values", told->has_values, "Also print row values, including payloads and results");
-  logged->callback([&context, told] { context.action = [&context, told] { return show_redo_log(context, *told); }; });
+  on_chosen(*logged, context, show_redo_log, told);
 
   auto* telling = app.add_subcommand("version", "Print the version.");
   telling->callback([&context, version] {
     context.action = [&context, version] {
-      if (context.out.is_table())
-        context.out.print_line("hivectl " + version);
-      else
-        context.out.print_value({{"program", "hivectl"}, {"version", version}});
-      return 0;
+      return print_outcome(context, {{"program", "hivectl"}, {"version", version}}, "hivectl " + version);
     };
   });
 }

@@ -62,13 +62,9 @@ int answer(session& context, const answer_options& options) {
   const auto answered = connection->answer_step(request);
   if (!answered) return fail(context, answered.failure());
   const std::string id = to_string(task_id{answered->task_id()});
-  if (context.out.is_table()) {
-    context.out.print_line(id + "  " + (options.is_rejected ? "rejected" : "approved") +
+  return print_outcome(context, {{"plan_id", to_string(*plan)}, {"task_id", id}, {"state", name_of(answered->state())}},
+                       id + "  " + (options.is_rejected ? "rejected" : "approved") +
                            (answered->state() == v1::TASK_STATE_BLOCKED ? ", effective when the step is reached" : ""));
-  } else {
-    context.out.print_value({{"plan_id", to_string(*plan)}, {"task_id", id}, {"state", name_of(answered->state())}});
-  }
-  return 0;
 }
 
 }  // namespace
@@ -83,8 +79,7 @@ void add_approve(CLI::App& plans, session& context) {
   command->add_option("--data", options->data, "JSON to pass to later steps: text, @FILE, or - for standard input");
   command->add_option("--message", options->message, "Reason, stored with the step");
   command->add_option("--as", options->answered_as, "Person on whose behalf you answer; recorded with your own name");
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return answer(context, *options); }; });
+  on_chosen(*command, context, answer, options);
 }
 
 }  // namespace hive::hivectl

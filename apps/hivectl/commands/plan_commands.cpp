@@ -96,13 +96,9 @@ int check_document(const session& context, const packed_plan& plan) {
       return fail(context, {checked.failure().code, checked.failure().message, path + checked.failure().field});
     }
   }
-  if (context.out.is_table()) {
-    context.out.print_line(one_line(name) + "  " + std::to_string(steps) + " steps, " + std::to_string(needs) +
+  return print_outcome(context, {{"name", name}, {"step_count", steps}, {"need_count", needs}, {"is_dry_run", true}},
+                       one_line(name) + "  " + std::to_string(steps) + " steps, " + std::to_string(needs) +
                            " needs: valid; nothing was submitted");
-  } else {
-    context.out.print_value({{"name", name}, {"step_count", steps}, {"need_count", needs}, {"is_dry_run", true}});
-  }
-  return 0;
 }
 
 result<int> watch_and_print(const session& context, client& connection, plan_id id, bool is_shown) {
@@ -286,10 +282,7 @@ int list_plans(session& context, const list_plans_options& options) {
     if (page->next_before_id() == 0) break;
     request.set_before_id(page->next_before_id());
   }
-  if (!context.out.is_table()) {
-    context.out.print(all);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all);
   table rows{{"ID", "STATE", "NAME", "STEPS", "DONE", "FAILED", "TOOK", "CREATED"}, {}};
   for (const v1::Plan& plan : all.plans()) {
     const v1::PlanStatus& status = plan.status();
@@ -416,8 +409,7 @@ void add_submit(CLI::App& plans, session& context) {
   command->add_flag("--wait", options->is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
   command->add_flag("--watch", options->is_watching, "Like --wait, with live progress")->excludes(dry_run);
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return submit(context, *options); }; });
+  on_chosen(*command, context, submit, options);
 }
 
 void add_status(CLI::App& plans, session& context) {
@@ -453,8 +445,7 @@ void add_list(CLI::App& plans, session& context) {
   command->add_option("--limit", options->limit, "Maximum number of plans to list (default 100)")
       ->check(CLI::Range(1, 1'000'000));
   command->add_flag("--oldest", options->is_oldest_first, "Oldest first");
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return list_plans(context, *options); }; });
+  on_chosen(*command, context, list_plans, options);
 }
 
 void add_graph(CLI::App& plans, session& context) {
@@ -466,9 +457,7 @@ void add_graph(CLI::App& plans, session& context) {
   command->add_option("plan", *plan, "Plan id, or a plan file")->required();
   command->add_option("-o,--output", *format, "dot (Graphviz) or mermaid")->check(CLI::IsMember({"dot", "mermaid"}));
   add_source_options(*command, *source);
-  command->callback([&context, plan, format, source] {
-    context.action = [&context, plan, format, source] { return show_graph(context, *plan, *format, *source); };
-  });
+  on_chosen(*command, context, show_graph, plan, format, source);
 }
 
 }  // namespace

@@ -90,8 +90,7 @@ void add_explain(CLI::App& plans, session& context) {
   command->add_option("id", options->plan, "Plan")->required();
   command->add_option("step", options->step,
                       "Step name or id, or NAME[INDEX] for an item (default: the steps that the plan is waiting for)");
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return explain(context, *options); }; });
+  on_chosen(*command, context, explain, options);
 }
 
 }  // namespace hive::hivectl

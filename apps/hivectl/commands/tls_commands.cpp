@@ -93,10 +93,7 @@ void tell_use(const session& context, const pem_folder& folder, const gate::cert
 int tell_certificate(const session& context, const pem_folder& folder, const std::string& pem, bool is_new) {
   const auto facts = gate::read_certificate(pem);
   if (!facts) return fail(context, facts.failure());
-  if (!context.out.is_table()) {
-    context.out.print_value(describe(folder, *facts));
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, describe(folder, *facts));
   context.out.print_fields({{"certificate", folder.certificate_path(facts->name).string()},
                             {"key", folder.key_path(facts->name).string()},
                             {"for", gate::to_string(facts->roles) + " " + facts->name + " of " + facts->cluster},
@@ -119,10 +116,7 @@ int init(const session& context, const tls_arguments& told) {
                 "issue certificates with hivectl tls issue, replace the CA with hivectl tls rotate --authority, or "
                 "choose another folder with --dir");
   }
-  if (!context.out.is_table()) {
-    context.out.print_value(describe_authority(folder, told.cluster));
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, describe_authority(folder, told.cluster));
   context.out.print_fields({{"authority", folder.certificate_path(authority_name).string()},
                             {"key", folder.key_path(authority_name).string() +
                                         "  (keep it offline: anyone with this key can issue certificates)"},
@@ -183,14 +177,10 @@ int rotate(const session& context, const tls_arguments& told) {
     list.push_back(describe(folder, *facts));
     if (context.out.is_table()) tell_certificate(context, folder, *pem, false);
   }
-  if (!context.out.is_table()) {
-    context.out.print_value(list);
-    return 0;
-  }
-  context.out.print_line(names.empty() ? "there is no certificate to renew"
-                                       : "next: copy the new files over the old ones; nodes reload them within "
-                                         "seconds, clients when they reconnect");
-  return 0;
+  return print_outcome(context, list,
+                       names.empty() ? "there is no certificate to renew"
+                                     : "next: copy the new files over the old ones; nodes reload them within "
+                                       "seconds, clients when they reconnect");
 }
 
 int tell_authority(const session& context, const pem_folder& folder, const std::string& cluster, bool is_finished,
@@ -314,8 +304,7 @@ void add_tls_commands(CLI::App& app, session& context) {
     command->add_option("--dir", told->folder, "Folder of the certificates and keys")
         ->capture_default_str()
         ->type_name("DIR");
-    command->callback(
-        [&context, told, run] { context.action = [&context, told, run] { return run(context, *told); }; });
+    on_chosen(*command, context, run, told);
     return command;
   };
   const CLI::Range years(std::int64_t{1}, std::int64_t{36'500});

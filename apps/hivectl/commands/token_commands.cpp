@@ -48,10 +48,7 @@ int create_token(session& context, const new_token& told) {
   if (!connection) return context.failed_status;
   const auto made = connection->create_token(std::move(request));
   if (!made) return fail(context, made.failure());
-  if (!context.out.is_table()) {
-    context.out.print(*made);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, *made);
   // The secret alone goes to the output, so that TOKEN=$(hivectl token create ...) has it.
   std::cerr << "token " << made->token().name() << ", " << role_word(made->token().role()) << ", expires "
             << expiry_text(made->token(), made->token().created_unix_ms()) << ". The secret is shown only once:\n"
@@ -65,10 +62,7 @@ int list_tokens(session& context) {
   if (!connection) return context.failed_status;
   const auto listed = connection->list_tokens();
   if (!listed) return fail(context, listed.failure());
-  if (!context.out.is_table()) {
-    context.out.print_list({listed->tokens().pointer_begin(), listed->tokens().pointer_end()});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, listed->tokens());
   table rows{{"NAME", "ROLE", "CREATED", "BY", "EXPIRES"}, {}};
   for (const v1::Token& token : listed->tokens())
     rows.rows.push_back({token.name(), role_word(token.role()), short_time(token.created_unix_ms()),
@@ -82,11 +76,7 @@ int revoke_token(session& context, const std::string& name) {
   if (!connection) return context.failed_status;
   const auto revoked = connection->revoke_token(name);
   if (!revoked) return fail(context, revoked.failure());
-  if (context.out.is_table())
-    context.out.print_line(name + "  revoked");
-  else
-    context.out.print(revoked->token());
-  return 0;
+  return print_outcome(context, revoked->token(), name + "  revoked");
 }
 
 constexpr const char* roles_help =
@@ -113,15 +103,15 @@ void add_token_commands(CLI::App& app, session& context) {
       ->check(CLI::IsMember(role_words()));
   create->add_option("--expires", told->expires, "Lifetime, such as 30d (default: until revoked)");
   create->footer(roles_help);
-  create->callback([&context, told] { context.action = [&context, told] { return create_token(context, *told); }; });
+  on_chosen(*create, context, create_token, told);
 
   auto* list = tokens->add_subcommand("list", "List the tokens, without their secrets.");
-  list->callback([&context] { context.action = [&context] { return list_tokens(context); }; });
+  on_chosen(*list, context, list_tokens);
 
   auto* revoke = tokens->add_subcommand("revoke", "Revoke a token. Takes effect on every node within a second.");
   auto name = std::make_shared<std::string>();
   revoke->add_option("name", *name, "Token name")->required();
-  revoke->callback([&context, name] { context.action = [&context, name] { return revoke_token(context, *name); }; });
+  on_chosen(*revoke, context, revoke_token, name);
   tokens->footer(roles_help);
 }
 

@@ -34,10 +34,7 @@ int list_workers(session& context, bool is_active_only, std::uint32_t limit) {
     if (page->next_after_id() == 0) break;
     request.set_after_id(page->next_after_id());
   }
-  if (!context.out.is_table()) {
-    context.out.print(all);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all);
   table rows{{"ID", "NAME", "STATE", "SLOTS", "ROLE", "CAPABILITIES", "HEARTBEAT"}, {}};
   for (const v1::Worker& worker : all.workers()) rows.rows.push_back(worker_row(worker));
   context.out.print(rows);
@@ -49,10 +46,7 @@ int get_worker(session& context, const std::string& text) {
   if (!connection) return context.failed_status;
   const auto worker = find_worker(*connection, text);
   if (!worker) return fail(context, worker.failure());
-  if (!context.out.is_table()) {
-    context.out.print(*worker);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, *worker);
   const std::uint64_t reserved = std::max(worker->isolated_task_id(), worker->reserved_task_id());
   std::string hung;
   for (const v1::TaskAttempt& one : worker->hung())
@@ -94,11 +88,8 @@ struct new_worker {
 };
 
 int print_state(session& context, const std::string& name, v1::WorkerState state) {
-  if (context.out.is_table())
-    context.out.print_line(name + "  " + context.out.colored_state(name_of(state)));
-  else
-    context.out.print_value({{"name", name}, {"state", name_of(state)}});
-  return 0;
+  return print_outcome(context, {{"name", name}, {"state", name_of(state)}},
+                       name + "  " + context.out.colored_state(name_of(state)));
 }
 
 int register_worker(session& context, const new_worker& told) {
@@ -111,12 +102,7 @@ int register_worker(session& context, const new_worker& told) {
   for (const auto& one : told.capabilities) spec.add_capabilities(one);
   const auto made = connection->register_worker(std::move(spec));
   if (!made) return fail(context, made.failure());
-  if (!context.out.is_table()) {
-    context.out.print(made->worker());
-    return 0;
-  }
-  context.out.print_line(to_string(worker_id{made->worker().id()}) + "  " + told.name);
-  return 0;
+  return print_outcome(context, made->worker(), to_string(worker_id{made->worker().id()}) + "  " + told.name);
 }
 
 int beat_for_worker(session& context, const std::string& name, bool is_draining) {
@@ -135,12 +121,8 @@ int drain_worker(session& context, const std::string& text, bool is_undone, cons
   const worker_id id{worker->id()};
   const auto state = connection->drain_worker(id, is_undone, revision);
   if (!state) return fail(context, state.failure());
-  if (context.out.is_table()) {
-    context.out.print_line(to_string(id) + "  " + context.out.colored_state(name_of(*state)));
-  } else {
-    context.out.print_value({{"id", to_string(id)}, {"state", name_of(*state)}});
-  }
-  return 0;
+  return print_outcome(context, {{"id", to_string(id)}, {"state", name_of(*state)}},
+                       to_string(id) + "  " + context.out.colored_state(name_of(*state)));
 }
 
 /// For workers that are neither hive-worker nor made with an SDK: they drive their tasks by `PATCH /tasks/ID`.
@@ -153,16 +135,14 @@ void add_commands_by_hand(CLI::App& workers, session& context) {
   enter->add_option("--metadata", told->metadata, "JSON to show with the worker");
   enter->add_option("--capability", told->capabilities, "Capability of the worker; repeatable")
       ->allow_extra_args(false);
-  enter->callback([&context, told] { context.action = [&context, told] { return register_worker(context, *told); }; });
+  on_chosen(*enter, context, register_worker, told);
 
   auto* beat = workers.add_subcommand("heartbeat", "Send a heartbeat for a manually registered worker.");
   auto name = std::make_shared<std::string>();
   auto is_draining = std::make_shared<bool>(false);
   beat->add_option("name", *name, "Worker name")->required();
   beat->add_flag("--draining", *is_draining, "Mark the worker as draining; omit to make it active again");
-  beat->callback([&context, name, is_draining] {
-    context.action = [&context, name, is_draining] { return beat_for_worker(context, *name, *is_draining); };
-  });
+  on_chosen(*beat, context, beat_for_worker, name, is_draining);
 }
 
 }  // namespace
@@ -178,14 +158,12 @@ void add_worker_commands(CLI::App& app, session& context) {
   list->add_flag("--active", *is_active_only, "Omit workers that are lost or gone");
   list->add_option("--limit", *limit, "Maximum number of workers to list (default 100)")
       ->check(CLI::Range(1, 1'000'000));
-  list->callback([&context, is_active_only, limit] {
-    context.action = [&context, is_active_only, limit] { return list_workers(context, *is_active_only, *limit); };
-  });
+  on_chosen(*list, context, list_workers, is_active_only, limit);
 
   auto* get = workers->add_subcommand("get", "Show one worker.");
   auto shown = std::make_shared<std::string>();
   get->add_option("worker", *shown, "Worker id or name")->required();
-  get->callback([&context, shown] { context.action = [&context, shown] { return get_worker(context, *shown); }; });
+  on_chosen(*get, context, get_worker, shown);
 
   auto* drain = workers->add_subcommand("drain", "Drain a worker: it finishes its tasks and gets no new ones.");
   auto drained = std::make_shared<std::string>();
@@ -194,11 +172,7 @@ void add_worker_commands(CLI::App& app, session& context) {
   drain->add_flag("--undo", *is_undone, "Stop draining, so that it gets tasks again");
   auto revision = std::make_shared<std::string>();
   add_revision_option(*drain, *revision);
-  drain->callback([&context, drained, is_undone, revision] {
-    context.action = [&context, drained, is_undone, revision] {
-      return drain_worker(context, *drained, *is_undone, *revision);
-    };
-  });
+  on_chosen(*drain, context, drain_worker, drained, is_undone, revision);
 }
 
 }  // namespace hive::hivectl

@@ -47,16 +47,6 @@ std::string versioned_name_of(const v1::Definition& definition) {
   return versioned_name(definition.name(), definition.version());
 }
 
-/// Prints a line for people, or the whole message.
-int print_outcome(const session& context, const google::protobuf::Message& message, const std::string& line) {
-  if (context.out.is_table()) {
-    context.out.print_line(one_line(line));
-  } else {
-    context.out.print(message);
-  }
-  return 0;
-}
-
 template <class Response>
 void print_warnings_of(const Response& response) {
   for (const std::string& line : response.warnings()) std::cerr << "warning: " << one_line(line) << "\n";
@@ -88,7 +78,7 @@ result<int> define_file(const session& context, client& connection, const defini
   const char* const outcome = defined->is_unchanged() ? "unchanged"
                               : options.is_dry_run    ? "valid; nothing was stored"
                                                       : "defined";
-  return print_outcome(context, *defined, versioned_name_of(defined->definition()) + "  " + outcome);
+  return print_outcome(context, *defined, one_line(versioned_name_of(defined->definition()) + "  " + outcome));
 }
 
 result<int> start_definition(const session& context, client& connection, const definition_options& options) {
@@ -112,11 +102,11 @@ result<int> start_definition(const session& context, client& connection, const d
   print_warnings_of(*started);
   const std::string what =
       versioned_name(call->name(), started->version()) + "  " + std::to_string(started->step_count()) + " steps";
-  if (options.is_dry_run) return print_outcome(context, *started, what + ": valid; nothing was started");
+  if (options.is_dry_run) return print_outcome(context, *started, one_line(what + ": valid; nothing was started"));
   const plan_id id{started->plan_id()};
   if (!options.is_waiting && !options.is_watching) {
     const char* const replay = started->is_replay() ? "  (already started with this idempotency key)" : "";
-    return print_outcome(context, *started, to_string(id) + "  " + what + replay);
+    return print_outcome(context, *started, one_line(to_string(id) + "  " + what + replay));
   }
   const auto plan = watch_plan(connection, id, 0, options.is_watching);
   if (!plan) return plan.failure();
@@ -131,7 +121,7 @@ result<int> show_definition(const session& context, client& connection, const de
     std::cout << (stored->source().empty() ? document_text(*stored) : stored->source()) << std::flush;
     return 0;
   }
-  if (!context.out.is_table()) return print_outcome(context, *stored, {});
+  if (!context.out.is_table()) return print_data(context, *stored);
   std::string parameters;
   for (const v1::PlanParameter& one : stored->parameters())
     parameters += (parameters.empty() ? "" : ", ") + one.name() + (one.is_required() ? " (required)" : "");
@@ -153,7 +143,7 @@ result<int> show_definitions(const session& context, client& connection, const d
   if (!options.name.empty()) return show_definition(context, connection, options);
   const auto all = read_all_definitions(connection);
   if (!all) return all.failure();
-  if (!context.out.is_table()) return print_outcome(context, *all, {});
+  if (!context.out.is_table()) return print_data(context, *all);
   table rows{{"NAME", "VERSION", "STEPS", "DEFINED", "LAST RUN", "STATE"}, {}};
   for (const v1::Definition& one : all->definitions()) {
     rows.rows.push_back({one.name(), std::to_string(one.version()), std::to_string(one.step_count()),
@@ -180,7 +170,7 @@ result<int> show_definition_runs(const session& context, client& connection, con
     all.mutable_runs()->MergeFrom(page->runs());
     all.set_next_before_id(page->next_before_id());
   } while (all.next_before_id() != 0 && static_cast<std::uint32_t>(all.runs_size()) < options.limit);
-  if (!context.out.is_table()) return print_outcome(context, all, {});
+  if (!context.out.is_table()) return print_data(context, all);
   table rows{{"ID", "STATE", "VERSION", "TOOK", "CREATED", "BY"}, {}};
   for (const v1::DefinitionRun& run : all.runs()) {
     rows.rows.push_back({to_string(plan_id{run.plan_id()}), name_of(run.state()), std::to_string(run.version()),
@@ -213,10 +203,7 @@ result<int> diff_definitions(const session& context, client& connection, const d
   if (lines.empty()) lines = unified_diff(document_text(*before), document_text(*after));
   const std::string old_name = versioned_name_of(before->definition());
   const std::string new_name = versioned_name_of(after->definition());
-  if (!context.out.is_table()) {
-    context.out.print_value({{"old", old_name}, {"new", new_name}, {"lines", lines}});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, {{"old", old_name}, {"new", new_name}, {"lines", lines}});
   if (!lines.empty()) lines.insert(lines.begin(), {"--- " + old_name, "+++ " + new_name});
   for (const std::string& line : lines) context.out.print_line(one_line(line));
   return 0;
@@ -227,7 +214,7 @@ result<int> undefine(const session& context, client& connection, const definitio
     return error{errc::invalid_argument, "a single version cannot be deleted: give the name alone", "name"};
   const auto deleted = connection.delete_definition(options.name);
   if (!deleted) return deleted.failure();
-  return print_outcome(context, *deleted, options.name + "  deleted; its runs are kept");
+  return print_outcome(context, *deleted, one_line(options.name + "  deleted; its runs are kept"));
 }
 
 struct definition_command {

@@ -24,10 +24,7 @@ result<int> list_cache(const session& context, client& connection, const std::st
   auto& entries = *all.mutable_entries();
   std::sort(entries.pointer_begin(), entries.pointer_end(),
             [](const v1::CacheEntry* left, const v1::CacheEntry* right) { return left->task_id() < right->task_id(); });
-  if (!context.out.is_table()) {
-    context.out.print_list({entries.pointer_begin(), entries.pointer_end()});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, entries);
   table rows{{"STEP", "TASK", "CREATED", "EXPIRES", "FILES", "KEY"}, {}};
   for (const v1::CacheEntry& entry : entries) {
     std::uint64_t bytes = 0;
@@ -54,12 +51,7 @@ result<int> drop_cache(const session& context, client& connection, const cache_o
     dropped += done->dropped();
     request.set_after_key(done->next_after_key());
   }
-  if (context.out.is_table()) {
-    context.out.print_line("entries dropped: " + std::to_string(dropped));
-  } else {
-    context.out.print_value({{"dropped", dropped}});
-  }
-  return 0;
+  return print_outcome(context, {{"dropped", dropped}}, "entries dropped: " + std::to_string(dropped));
 }
 
 }  // namespace

@@ -20,12 +20,7 @@ struct file_options {
 result<int> put_file(const session& context, client& connection, const std::string& path) {
   const auto file = file_client{connection}.put(path, shown_transfer());
   if (!file) return file.failure();
-  if (context.out.is_table()) {
-    context.out.print_line(file->tree());
-  } else {
-    context.out.print_value({{"$file", file->tree()}, {"bytes", file->bytes()}});
-  }
-  return 0;
+  return print_outcome(context, {{"$file", file->tree()}, {"bytes", file->bytes()}}, file->tree());
 }
 
 result<int> get_file(client& connection, const file_options& told) {
@@ -41,10 +36,7 @@ result<int> get_file(client& connection, const file_options& told) {
 result<int> list_paths(const session& context, client& connection, const std::string& tree) {
   const auto listed = file_client{connection}.list(tree);
   if (!listed) return listed.failure();
-  if (!context.out.is_table()) {
-    context.out.print(*listed);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, *listed);
   table rows{{"PATH", "KIND", "SIZE"}, {}};
   for (const v1::TreeEntry& entry : listed->entries()) {
     const bool is_file = entry.kind() == v1::TreeEntry::FILE;
@@ -84,10 +76,7 @@ result<int> list_task_files(const session& context, client& connection, const v1
     for (const v1::Task& step : page->tasks()) add_task_files(step, files);
     steps.set_page_token(page->next_page_token());
   }
-  if (!context.out.is_table()) {
-    context.out.print_value(files);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, files);
   table rows{{"TASK", "STEP", "ROLE", "NAME", "SIZE", "FILE"}, {}};
   for (const auto& file : files) {
     const auto text = [&file](const char* name) {
@@ -161,13 +150,9 @@ result<int> adopt_store(const session& context, client& connection) {
   }
   std::set<std::pair<std::string, std::string>> missing;
   for (const v1::MissingFile& one : checked->missing()) missing.emplace(one.tree(), one.path());
-  if (context.out.is_table()) {
-    context.out.print_line(std::to_string(missing.size()) + (missing.size() == 1 ? " file is" : " files are") +
-                           " missing" + (missing.empty() ? "" : "; for a list, run hivectl file check"));
-  } else {
-    context.out.print_value({{"pieces", checked->pieces()}, {"files_missing", missing.size()}});
-  }
-  return 0;
+  return print_outcome(context, {{"pieces", checked->pieces()}, {"files_missing", missing.size()}},
+                       std::to_string(missing.size()) + (missing.size() == 1 ? " file is" : " files are") + " missing" +
+                           (missing.empty() ? "" : "; for a list, run hivectl file check"));
 }
 
 }  // namespace

@@ -105,10 +105,7 @@ int show_journal(session& context, const std::string& text) {
   if (!connection) return context.failed_status;
   const auto whole = read_whole_journal(*connection, *id);
   if (!whole) return fail(context, whole.failure());
-  if (!context.out.is_table()) {
-    context.out.print(*whole);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, *whole);
   table rows{{"NUMBER", "KIND", "NAME", "OUTCOME", "OPENED", "TOOK", "BY", "DETAIL"}, {}};
   for (const v1::JournalEntry& entry : whole->journal().entries()) {
     const bool is_open = entry.number() == 0;
@@ -167,13 +164,9 @@ int answer_approval(session& context, const approve_options& options) {
   if (!connection) return context.failed_status;
   const auto answered = connection->approve(std::move(request));
   if (!answered) return fail(context, answered.failure());
-  if (context.out.is_table()) {
-    context.out.print_line(to_string(*id) + "  " + one_line(core::counted_name(answered->key())) +
+  return print_outcome(context, *answered,
+                       to_string(*id) + "  " + one_line(core::counted_name(answered->key())) +
                            (options.is_rejected ? " rejected" : " approved"));
-  } else {
-    context.out.print(*answered);
-  }
-  return 0;
 }
 
 int rerun_function(session& context, const rerun_options& options) {
@@ -208,9 +201,7 @@ std::pair<CLI::App*, Options*> add_journal_command(CLI::App& tasks, session& con
                                                    const char* help, int (*action)(session&, const Options&)) {
   CLI::App* const command = tasks.add_subcommand(name, help);
   auto options = std::make_shared<Options>();
-  command->callback([&context, options, action] {
-    context.action = [&context, options, action] { return action(context, *options); };
-  });
+  on_chosen(*command, context, action, options);
   return {command, options.get()};
 }
 

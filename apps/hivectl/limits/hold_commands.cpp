@@ -42,10 +42,7 @@ int list_holds(session& context) {
       request, [&](const auto& page) { return connection->list_holds(page); },
       [](auto& page) { return page.mutable_holds(); });
   if (!all) return fail(context, all.failure());
-  if (!context.out.is_table()) {
-    context.out.print_list({all->holds().pointer_begin(), all->holds().pointer_end()});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all->holds());
   table rows{{"NAME", "SINCE", "BY", "REASON"}, {}};
   for (const v1::Hold& hold : all->holds())
     rows.rows.push_back({hold.name(), short_time(hold.created_unix_ms()), text_or_dash(hold.created_by()),
@@ -80,7 +77,7 @@ void add_hold_commands(CLI::App& app, session& context) {
     });
   }
   auto* list = holds->add_subcommand("list", "List holds, with who created each and why.");
-  list->callback([&context] { context.action = [&context] { return list_holds(context); }; });
+  on_chosen(*list, context, list_holds);
 }
 
 }  // namespace hive::hivectl

@@ -64,10 +64,7 @@ int list_limits(session& context) {
       request, [&](const auto& page) { return connection->list_limits(page); },
       [](auto& page) { return page.mutable_limits(); });
   if (!all) return fail(context, all.failure());
-  if (!context.out.is_table()) {
-    context.out.print_list({all->limits().pointer_begin(), all->limits().pointer_end()});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all->limits());
   table rows{{"NAME", "MAX", "TOTAL", "RATE", "KEYS", "USED", "WAITING"}, {}};
   for (const v1::LimitView& view : all->limits()) {
     const v1::Limit& limit = view.limit();
@@ -121,10 +118,7 @@ int show_limit(session& context, const std::string& name) {
     all.mutable_keys()->MergeFrom(page->keys());
     request.set_after_key(page->next_after_key());
   } while (!request.after_key().empty());
-  if (!context.out.is_table()) {
-    context.out.print(all);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all);
   const v1::Limit& limit = all.limit().limit();
   context.out.print_fields(
       {{"name", limit.name()},
@@ -157,11 +151,8 @@ int hold_limit(session& context, const hold_options& told, bool is_released) {
   const auto until = connection->hold_limit(told.name, told.key, milliseconds{*duration}, told.message);
   if (!until) return fail(context, until.failure());
   const std::string what = "limit " + told.name + (told.key.empty() ? "" : ", key " + told.key);
-  if (!context.out.is_table())
-    context.out.print_value({{"name", told.name}, {"key", told.key}, {"held_until_unix_ms", *until}});
-  else
-    context.out.print_line(what + (*until == 0 ? "  released" : "  held until " + short_time(*until)));
-  return 0;
+  return print_outcome(context, {{"name", told.name}, {"key", told.key}, {"held_until_unix_ms", *until}},
+                       what + (*until == 0 ? "  released" : "  held until " + short_time(*until)));
 }
 
 }  // namespace
@@ -187,7 +178,7 @@ void add_limit_commands(CLI::App& app, session& context) {
   });
 
   auto* list = limits->add_subcommand("list", "List limits with their usage and waiting tasks.");
-  list->callback([&context] { context.action = [&context] { return list_limits(context); }; });
+  on_chosen(*list, context, list_limits);
   add_named(*limits, context, "show", "Show a limit, its keys and the tasks that hold them.", show_limit);
 
   for (const bool is_released : {false, true}) {

@@ -65,11 +65,7 @@ template <class Settings>
 int print_change(const session& context, const result<Settings>& changed, const std::string& line,
                  const char* next = nullptr) {
   if (!changed) return next == nullptr ? fail(context, changed.failure()) : fail(changed.failure(), next);
-  if (context.out.is_table())
-    context.out.print_line(line);
-  else
-    context.out.print(*changed);
-  return 0;
+  return print_outcome(context, *changed, line);
 }
 
 inline void add_settings(CLI::App& command, limit_settings& told, const char* max_help) {
@@ -100,8 +96,7 @@ CLI::App& add_named(CLI::App& parent, session& context, const char* name, const 
   auto* command = parent.add_subcommand(name, about);
   auto text = std::make_shared<std::string>();
   command->add_option("name", *text, "Name")->required();
-  command->callback(
-      [&context, text, action] { context.action = [&context, text, action] { return action(context, *text); }; });
+  on_chosen(*command, context, action, text);
   return *command;
 }
 

@@ -90,10 +90,7 @@ int list_queues(session& context) {
   if (!connection) return context.failed_status;
   const auto all = read_queues(*connection);
   if (!all) return fail(context, all.failure());
-  if (!context.out.is_table()) {
-    context.out.print_list({all->queues().pointer_begin(), all->queues().pointer_end()});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all->queues());
   table rows{{"NAME", "STATE", "WAITING", "OLDEST", "RUNNING", "MAX", "RATE", "WORKERS"}, {}};
   for (const v1::QueueView& view : all->queues()) {
     const v1::Queue& queue = view.queue();
@@ -117,10 +114,7 @@ int show_queue(session& context, const std::string& name) {
     return fail({errc::not_found, "queue " + name + " has no settings and no tasks", "name"}, "hivectl queue list");
   const v1::QueueView& view = **found;
   const v1::Queue& queue = view.queue();
-  if (!context.out.is_table()) {
-    context.out.print(view);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, view);
   context.out.print_fields(
       {{"name", queue.name()},
        {"state", queue.is_paused() ? "paused since " + short_time(queue.paused_unix_ms()) +
@@ -184,7 +178,7 @@ void add_queue_commands(CLI::App& app, session& context) {
 
   add_set(*queues, context, true);
   auto* list = queues->add_subcommand("list", "List queues with their waiting and running tasks.");
-  list->callback([&context] { context.action = [&context] { return list_queues(context); }; });
+  on_chosen(*list, context, list_queues);
   add_named(*queues, context, "show", "Show one queue.", show_queue);
   add_set(*queues, context, false);
 

@@ -171,8 +171,7 @@ void add_plan_rerun(CLI::App& plans, session& context) {
   command->add_flag("--wait", options->is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
   command->add_flag("--watch", options->is_watching, "Like --wait, with live progress")->excludes(dry_run);
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return rerun_plan(context, *options); }; });
+  on_chosen(*command, context, rerun_plan, options);
 }
 
 }  // namespace hive::hivectl

@@ -90,10 +90,7 @@ int show_demand(session& context, const kind_options& kind) {
   if (!connection) return context.failed_status;
   const auto demand = connection->get_demand(*request);
   if (!demand) return fail(context, demand.failure());
-  if (!context.out.is_table()) {
-    context.out.print(*demand);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, *demand);
   std::vector<std::pair<std::string, std::string>> fields{
       {"tasks", std::to_string(demand->startable()) + " startable, " + std::to_string(demand->held()) + " held, " +
                     std::to_string(demand->due_soon()) + " due soon"},
@@ -142,7 +139,7 @@ void add_scale_commands(CLI::App& app, session& context) {
   auto* demand = app.add_subcommand("demand", "Count the tasks for a kind of worker, and the workers that they need.");
   auto kind = std::make_shared<kind_options>();
   add_kind_options(*demand, *kind);
-  demand->callback([&context, kind] { context.action = [&context, kind] { return show_demand(context, *kind); }; });
+  on_chosen(*demand, context, show_demand, kind);
 
   auto* scale = app.add_subcommand("scale", "Start workers with a command while there are tasks for them.");
   auto options = std::make_shared<scale_options>();
@@ -169,8 +166,7 @@ void add_scale_commands(CLI::App& app, session& context) {
   scale->footer(
       "The command must start one worker, and pass HIVE_WORKER_NAME on to it. scale never stops a worker, so give "
       "them\n--idle-exit.");
-  scale->callback(
-      [&context, options] { context.action = [&context, options] { return run_scaler(context, *options); }; });
+  on_chosen(*scale, context, run_scaler, options);
 }
 
 }  // namespace hive::hivectl

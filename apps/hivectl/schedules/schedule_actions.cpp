@@ -215,12 +215,7 @@ template <class Response>
 int print_change(const session& context, const result<Response>& changed, const std::string& word) {
   if (!changed) return fail(context, changed.failure());
   const v1::Schedule& schedule = changed->schedule();
-  if (context.out.is_table()) {
-    context.out.print_line(one_line(schedule.spec().name()) + "  " + word);
-  } else {
-    context.out.print(schedule);
-  }
-  return 0;
+  return print_outcome(context, schedule, one_line(schedule.spec().name()) + "  " + word);
 }
 
 void print_firings(const session& context, const v1::ScheduleStatus& status) {
@@ -391,10 +386,7 @@ int trigger_schedule(session& context, const trigger_schedule_options& options) 
   if (!connection) return context.failed_status;
   const auto fired = connection->trigger_schedule(std::move(request));
   if (!fired) return fail(context, fired.failure());
-  if (!context.out.is_table()) {
-    context.out.print(*fired);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, *fired);
   for (const std::uint64_t id : fired->task_ids()) context.out.print_line(to_string(task_id{id}));
   return 0;
 }
@@ -422,10 +414,7 @@ int print_next_times(session& context, const next_times_options& options) {
     }
     for (auto& note : times->surprises(now_unix_ms())) answer.add_notes(std::move(note));
   }
-  if (!context.out.is_table()) {
-    context.out.print(answer);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, answer);
   print_times(context, answer.next());
   for (const std::string& note : answer.notes()) std::cerr << "note: " << one_line(note) << "\n";
   return 0;

@@ -59,9 +59,7 @@ void add_for_name(CLI::App& schedules, session& context, const char* name, const
   auto* command = schedules.add_subcommand(name, about);
   auto schedule = std::make_shared<std::string>();
   command->add_option("name", *schedule, "Schedule name")->required();
-  command->callback([&context, schedule, action] {
-    context.action = [&context, schedule, action] { return action(context, *schedule); };
-  });
+  on_chosen(*command, context, action, schedule);
 }
 
 void add_list(CLI::App& schedules, session& context) {
@@ -69,8 +67,7 @@ void add_list(CLI::App& schedules, session& context) {
   auto limit = std::make_shared<std::uint32_t>(100);
   command->add_option("--limit", *limit, "Maximum number of schedules to list (default 100)")
       ->check(CLI::Range(1, 100'000));
-  command->callback(
-      [&context, limit] { context.action = [&context, limit] { return list_schedules(context, *limit); }; });
+  on_chosen(*command, context, list_schedules, limit);
 }
 
 void add_pause(CLI::App& schedules, session& context) {
@@ -79,9 +76,7 @@ void add_pause(CLI::App& schedules, session& context) {
   auto message = std::make_shared<std::string>();
   command->add_option("name", *name, "Schedule name")->required();
   command->add_option("--message", *message, "Reason, shown with the schedule");
-  command->callback([&context, name, message] {
-    context.action = [&context, name, message] { return pause_schedule(context, *name, *message); };
-  });
+  on_chosen(*command, context, pause_schedule, name, message);
 }
 
 void add_trigger(CLI::App& schedules, session& context) {
@@ -89,8 +84,7 @@ void add_trigger(CLI::App& schedules, session& context) {
       "trigger", "Run a schedule now, ignoring its overlap policy, and print the new task's id.");
   auto options = std::make_shared<trigger_schedule_options>();
   command->add_option("name", options->name, "Schedule name")->required();
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return trigger_schedule(context, *options); }; });
+  on_chosen(*command, context, trigger_schedule, options);
 }
 
 void add_backfill(CLI::App& schedules, session& context) {
@@ -101,8 +95,7 @@ void add_backfill(CLI::App& schedules, session& context) {
   command->add_option("--from", options->from, "Start of the range (inclusive), such as 2027-01-01T00:00:00Z")
       ->required();
   command->add_option("--to", options->to, "End of the range (exclusive)")->required();
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return trigger_schedule(context, *options); }; });
+  on_chosen(*command, context, trigger_schedule, options);
 }
 
 void add_next(CLI::App& schedules, session& context) {
@@ -114,8 +107,7 @@ void add_next(CLI::App& schedules, session& context) {
     name->excludes(command->get_option(option));
   command->add_option("--count", options->count, "Number of times to print (default 10)")->check(CLI::Range(1, 1'000));
   command->footer(times_help);
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return print_next_times(context, *options); }; });
+  on_chosen(*command, context, print_next_times, options);
 }
 
 }  // namespace

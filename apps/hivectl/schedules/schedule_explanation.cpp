@@ -103,10 +103,8 @@ int explain_schedule(session& context, const std::string& name) {
   if (!found) return fail(context, found.failure());
   const auto node = connection->status();
   const explanation why = explain(*found, node && node->is_paused());
-  if (!context.out.is_table()) {
-    context.out.print_value({{"name", name}, {"summary", why.summary}, {"details", why.details}});
-    return 0;
-  }
+  if (!context.out.is_table())
+    return print_data(context, {{"name", name}, {"summary", why.summary}, {"details", why.details}});
   context.out.print_line(one_line(name) + ": " + one_line(why.summary));
   for (const std::string& detail : why.details) context.out.print_line("  - " + one_line(detail));
   return 0;

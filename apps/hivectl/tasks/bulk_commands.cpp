@@ -55,10 +55,7 @@ int list_changes(session& context) {
   if (!connection) return context.failed_status;
   const auto page = connection->list_bulk_changes();
   if (!page) return fail(context, page.failure());
-  if (!context.out.is_table()) {
-    context.out.print_list({page->changes().pointer_begin(), page->changes().pointer_end()});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, page->changes());
   table rows{{"ID", "STATE", "ACTION", "STARTED", "BY", "SCANNED", "CHANGED", "REFUSED", "FILTER"}, {}};
   for (const v1::BulkChange& change : page->changes())
     rows.rows.push_back({std::to_string(change.id()), state_of(change), word_of(change),
@@ -115,7 +112,7 @@ void add_bulk_commands(CLI::App& app, session& context) {
       app.add_subcommand("bulk", "Show and stop bulk changes, such as those started by task cancel --type resize.");
   bulk->require_subcommand(1);
   auto* list = bulk->add_subcommand("list", "List bulk changes, newest first. Finished ones are kept for a day.");
-  list->callback([&context] { context.action = [&context] { return list_changes(context); }; });
+  on_chosen(*list, context, list_changes);
   for (const bool is_stopped : {false, true}) {
     auto* command = bulk->add_subcommand(
         is_stopped ? "stop" : "show", is_stopped ? "Stop a bulk change. Tasks that it has not reached stay unchanged."

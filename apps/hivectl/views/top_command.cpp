@@ -130,10 +130,7 @@ void show(const session& context, const std::vector<top_line>& lines, bool is_wh
 int show_once(const session& context, client& connection) {
   const auto facts = read_facts(connection);
   if (!facts) return fail(context, facts.failure());
-  if (!context.out.is_table()) {
-    context.out.print_value(facts_json(*facts));
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, facts_json(*facts));
   constexpr std::size_t lines_max = 1'000;
   constexpr std::size_t columns_max = 200;
   show(context, draw_top(*facts, columns_max, lines_max), false);

@@ -45,11 +45,7 @@ std::string describe(const v1::WebhookPost& post) {
 
 int print(const session& context, const result<v1::Webhook>& changed, const std::string& line) {
   if (!changed) return fail(context, changed.failure());
-  if (context.out.is_table())
-    context.out.print_line(line);
-  else
-    context.out.print(*changed);
-  return 0;
+  return print_outcome(context, *changed, line);
 }
 
 int create(session& context, const webhook_options& told) {
@@ -88,10 +84,7 @@ int list(session& context) {
   if (!connection) return context.failed_status;
   const auto all = connection->list_webhooks();
   if (!all) return fail(context, all.failure());
-  if (!context.out.is_table()) {
-    context.out.print_list({all->webhooks().pointer_begin(), all->webhooks().pointer_end()});
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all->webhooks());
   table rows{{"NAME", "STATE", "DELIVERED", "GIVEN UP", "CURSOR", "URL"}, {}};
   for (const v1::Webhook& one : all->webhooks())
     rows.rows.push_back({one.name(), state_of(one), std::to_string(one.events_delivered()),
@@ -106,10 +99,7 @@ int show(session& context, const std::string& name) {
   const auto found = connection->list_webhooks(name);
   if (!found) return fail(context, found.failure());
   const v1::Webhook& one = found->webhooks(0);
-  if (!context.out.is_table()) {
-    context.out.print(one);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, one);
   context.out.print_fields(
       {{"name", one.name()},
        {"url", one.url()},
@@ -156,8 +146,7 @@ void add_webhook_commands(CLI::App& app, session& context) {
     auto* command = webhooks->add_subcommand(name, help);
     auto told = std::make_shared<webhook_options>();
     if (is_about_one) command->add_option("name", told->name, "Webhook name")->required();
-    command->callback(
-        [&context, told, action] { context.action = [&context, told, action] { return action(context, *told); }; });
+    on_chosen(*command, context, action, told);
     return std::pair{command, told};
   };
   const auto [making, made] = add("create", "Create a webhook, or update the one with this name.", create);
