@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "core/tables/forwarding_reader.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
 #include "persistence/store.hpp"
@@ -56,7 +57,7 @@ class reader_count {
   throw core::table_error{errc::unavailable, "this node is installing a snapshot from the leader; try again"};
 }
 
-class counted_snapshot final : public read_snapshot {
+class counted_snapshot final : public core::forwarding_reader<counted_snapshot, read_snapshot> {
  public:
   counted_snapshot(reader_count& count, std::unique_ptr<read_snapshot> inner)
       : count_(count), inner_(std::move(inner)) {}
@@ -64,16 +65,7 @@ class counted_snapshot final : public read_snapshot {
     inner_.reset();
     count_.leave();
   }
-  [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
-    return inner_->get(where, key);
-  }
-  void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-    inner_->scan(where, from, visit);
-  }
-  void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-    inner_->scan_back(where, before, visit);
-  }
-  [[nodiscard]] std::uint64_t size(core::table where) const override { return inner_->size(where); }
+  [[nodiscard]] const read_snapshot& source() const { return *inner_; }
 
  private:
   reader_count& count_;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/random.hpp"
+#include "core/tables/forwarding_reader.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
 #include "persistence/recent/checkpoint.hpp"
@@ -38,41 +39,23 @@ constexpr std::size_t later_bytes_max = 512ULL << 10;
 
 }  // namespace
 
-class logged_store::snapshot final : public read_snapshot {
+class logged_store::snapshot final : public core::forwarding_reader<snapshot, read_snapshot> {
  public:
   /// The mutex is held: what the file gets later must not be seen.
   snapshot(lmdb_context& file, const layers& recent) : file_(file), view_(recent, file_) {}
-  [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
-    return view_.get(where, key);
-  }
-  void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-    view_.scan(where, from, visit);
-  }
-  void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-    view_.scan_back(where, before, visit);
-  }
-  [[nodiscard]] std::uint64_t size(core::table where) const override { return view_.size(where); }
+  [[nodiscard]] const layered_view& source() const { return view_; }
 
  private:
   lmdb_snapshot file_;
   layered_view view_;
 };
 
-class logged_store::transaction final : public write_transaction {
+class logged_store::transaction final : public core::forwarding_reader<transaction, write_transaction> {
  public:
   transaction(logged_store& store, const layers& recent) : store_(store) { begin(recent); }
   ~transaction() override { end(); }
 
-  [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
-    return view().get(where, key);
-  }
-  void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-    view().scan(where, from, visit);
-  }
-  void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-    view().scan_back(where, before, visit);
-  }
-  [[nodiscard]] std::uint64_t size(core::table where) const override { return view().size(where); }
+  [[nodiscard]] const layered_view& source() const { return view(); }
 
   void put(core::table where, std::string_view key, std::string_view value) override {
     check_key(where, key);

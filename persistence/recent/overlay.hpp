@@ -3,6 +3,7 @@
 #include <optional>
 #include <string_view>
 
+#include "core/tables/forwarding_reader.hpp"
 #include "core/tables/table.hpp"
 #include "persistence/recent/gap_memory.hpp"
 #include "persistence/recent/layered_view.hpp"
@@ -11,7 +12,7 @@ namespace hive::persistence {
 
 /// Changes in memory over tables that they leave alone, until they are written there or given up. It may outlive the
 /// transaction over which it was begun, and may lie over another one. Single-threaded.
-class overlay final : public core::table_transaction {
+class overlay final : public core::forwarding_reader<overlay, core::table_transaction> {
  public:
   /// `below` must be there, and hold the same rows, whenever this is read or changed.
   explicit overlay(const core::table_reader& below);
@@ -23,16 +24,7 @@ class overlay final : public core::table_transaction {
   /// Each row as it was changed last. Reads nothing of what is below.
   void write_to(core::table_transaction& target) const;
 
-  [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
-    return view_.get(where, key);
-  }
-  void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-    view_.scan(where, from, visit);
-  }
-  void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-    view_.scan_back(where, before, visit);
-  }
-  [[nodiscard]] std::uint64_t size(core::table where) const override { return view_.size(where); }
+  [[nodiscard]] const layered_view& source() const { return view_; }
   /// Refuses the keys that a store refuses: what is taken here can be written there.
   void put(core::table where, std::string_view key, std::string_view value) override;
   void insert(core::table where, std::string_view key, std::string_view value) override;

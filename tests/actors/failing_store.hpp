@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "core/tables/forwarding_reader.hpp"
 #include "persistence/store.hpp"
 #include "tests/actors/poison.hpp"
 
@@ -40,19 +41,13 @@ class failing_store final : public persistence::store {
   std::function<result<void>(persistence::write_transaction& real)> at_next_commit;
 
  private:
-  struct transaction final : persistence::write_transaction {
+  struct transaction final : core::forwarding_reader<transaction, persistence::write_transaction> {
     transaction(failing_store& store, std::unique_ptr<write_transaction> real) : owner(store), inner(std::move(real)) {}
     [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
       if (owner.knows_poison) poisoned.on_get(where, key);
       return inner->get(where, key);
     }
-    void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-      inner->scan(where, from, visit);
-    }
-    void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-      inner->scan_back(where, before, visit);
-    }
-    [[nodiscard]] std::uint64_t size(core::table where) const override { return inner->size(where); }
+    [[nodiscard]] const core::table_reader& source() const { return *inner; }
     void put(core::table where, std::string_view key, std::string_view value) override {
       inner->put(where, key, value);
     }

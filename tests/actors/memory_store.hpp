@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "core/tables/forwarding_reader.hpp"
 #include "core/tables/memory_tables.hpp"
 #include "persistence/store.hpp"
 #include "tests/actors/poison.hpp"
@@ -70,34 +71,19 @@ class memory_store final : public persistence::store {
   }
 
  private:
-  struct snapshot final : persistence::read_snapshot {
+  struct snapshot final : core::forwarding_reader<snapshot, persistence::read_snapshot> {
     explicit snapshot(const core::memory_tables& tables) : copy(tables) {}
-    [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
-      return copy.get(where, key);
-    }
-    void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-      copy.scan(where, from, visit);
-    }
-    void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-      copy.scan_back(where, before, visit);
-    }
-    [[nodiscard]] std::uint64_t size(core::table where) const override { return copy.size(where); }
+    [[nodiscard]] const core::memory_tables& source() const { return copy; }
     core::memory_tables copy;
   };
 
-  struct transaction final : persistence::write_transaction {
+  struct transaction final : core::forwarding_reader<transaction, persistence::write_transaction> {
     explicit transaction(memory_store& store) : owner(store), copy(store.tables_) {}
     [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const override {
       poisoned.on_get(where, key);
       return copy.get(where, key);
     }
-    void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-      copy.scan(where, from, visit);
-    }
-    void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-      copy.scan_back(where, before, visit);
-    }
-    [[nodiscard]] std::uint64_t size(core::table where) const override { return copy.size(where); }
+    [[nodiscard]] const core::memory_tables& source() const { return copy; }
     void put(core::table where, std::string_view key, std::string_view value) override {
       if (owner.hook_) owner.hook_(where, value);
       copy.put(where, key, value);

@@ -12,6 +12,7 @@
 #include "core/checker/check.hpp"
 #include "core/records/event_rows.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/tables/forwarding_reader.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/worded_rows.hpp"
 #include "tests/core/model/generated_history.hpp"
@@ -27,21 +28,12 @@ constexpr std::uint64_t worded_histories = 40;
 constexpr int worded_history_commands = 300;
 
 /// Tables that pass each row through a function before they store it.
-class filtered_tables final : public table_transaction {
+class filtered_tables final : public forwarding_reader<filtered_tables, table_transaction> {
  public:
   using filter = std::function<std::string(table, std::string_view key, std::string_view row)>;
   filtered_tables(const memory_tables& rows, filter change) : rows_(rows), change_(std::move(change)) {}
 
-  [[nodiscard]] std::optional<std::string_view> get(table where, std::string_view key) const override {
-    return rows_.get(where, key);
-  }
-  void scan(table where, std::string_view from, const scan_visitor& visit) const override {
-    rows_.scan(where, from, visit);
-  }
-  void scan_back(table where, std::string_view before, const scan_visitor& visit) const override {
-    rows_.scan_back(where, before, visit);
-  }
-  [[nodiscard]] std::uint64_t size(table where) const override { return rows_.size(where); }
+  [[nodiscard]] const memory_tables& source() const { return rows_; }
   void put(table where, std::string_view key, std::string_view value) override {
     if (where != table::event || !is_shared_event_row(value)) return rows_.put(where, key, change_(where, key, value));
     // Other words would split the rows elsewhere, so each event gets a row of its own here.

@@ -6,25 +6,17 @@
 #include "actors/plans/definition_preparation.hpp"
 #include "actors/plans/plan_rerun.hpp"
 #include "actors/workers/child_calls.hpp"
+#include "core/tables/forwarding_reader.hpp"
 #include "core/validation/spec_rules.hpp"
 
 namespace hive::test::mixed {
 namespace {
 
-class table_view final : public persistence::read_snapshot {
+class table_view final : public core::forwarding_reader<table_view, persistence::read_snapshot> {
  public:
   explicit table_view(const core::table_reader& tables) : tables_(tables) {}
 
-  [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view at) const override {
-    return tables_.get(where, at);
-  }
-  void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const override {
-    tables_.scan(where, from, visit);
-  }
-  void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const override {
-    tables_.scan_back(where, before, visit);
-  }
-  [[nodiscard]] std::uint64_t size(core::table where) const override { return tables_.size(where); }
+  [[nodiscard]] const core::table_reader& source() const { return tables_; }
 
  private:
   const core::table_reader& tables_;
