@@ -13,7 +13,7 @@ import time
 from collections import deque
 from contextlib import suppress
 from multiprocessing.connection import Connection
-from typing import Any, Callable, Deque, Dict, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from .durable.link import in_background
 from .durable.relay import Relay
@@ -39,6 +39,11 @@ _BROKEN_PAUSE_SECONDS = 1.0
 
 class _StartError(Exception):
     """A start hook failed in a child. The message is its traceback."""
+
+
+class _TaskMessage(NamedTuple):
+    assignment: bytes
+    mark: str  # the assignment's process_mark; empty if the task has no resources
 
 
 class _Process:
@@ -79,10 +84,9 @@ class _Process:
             raise _StartError(*details)
         self.is_ready = True
 
-    def send_task(self, message: bytes, mark: str) -> None:
-        """``mark``: the one in the assignment, if the task has resources."""
-        self.descendants = Descendants(self._pid, mark) if mark else None
-        self.tasks.send_bytes(message)
+    def send_task(self, message: _TaskMessage) -> None:
+        self.descendants = Descendants(self._pid, message.mark) if message.mark else None
+        self.tasks.send_bytes(message.assignment)
 
     def ask_to_stop(self, run: Run) -> None:
         if self._notifying.locked():  # a large answer waits for the child to read it
@@ -176,28 +180,28 @@ class Processes:
             assignment = dict(run.complete_assignment())
             if mark:
                 assignment["process_mark"] = mark
-            message = marshal.dumps(assignment)
+            message = _TaskMessage(marshal.dumps(assignment), mark)
         except BaseException as failure:
             return run.failed(failure)
         grant = assignment.get("grant")
         if grant is None:
-            return self._call_reused(run, message, mark, may_resend=may_resend)
+            return self._call_reused(run, message, may_resend=may_resend)
         shares = shares_of(assignment)
         if conflict := self._lingering.find_conflict(shares):
             return run.report("returned", {"why": conflict, "is_workers_cause": True})
         group = self._groups.create(int(shares["memory"].amount)) if self._groups and "memory" in shares else None
         # A process cannot change its GPUs once it has used one, and keeps their memory until it exits.
         if group is None and "gpus" not in shares:
-            return self._call_reused(run, message, mark, may_resend=may_resend)
+            return self._call_reused(run, message, may_resend=may_resend)
         try:
-            return self._call_alone(run, message, mark, grant, group)
+            return self._call_alone(run, message, grant, group)
         finally:
             if group is not None:
                 group.remove()
 
-    def _call_reused(self, run: Run, message: bytes, mark: str, *, may_resend: bool) -> bytes:
+    def _call_reused(self, run: Run, message: _TaskMessage, *, may_resend: bool) -> bytes:
         try:
-            process = self._send(run, message, mark)
+            process = self._send(run, message)
         except (_StartError, OSError, EOFError) as failure:
             return self._give_back(run, failure)
         if process is None:
@@ -217,7 +221,7 @@ class Processes:
             self._idle.append(process)
         return report
 
-    def _call_alone(self, run: Run, message: bytes, mark: str, grant: Any, group: Optional[MemoryGroup]) -> bytes:
+    def _call_alone(self, run: Run, message: _TaskMessage, grant: Any, group: Optional[MemoryGroup]) -> bytes:
         """Run a task in a child of its own, which has ended when this returns."""
         try:
             process = _Process(self._forker, grant, group)
@@ -229,7 +233,7 @@ class Processes:
         try:
             process.wait_ready()
             if not run.stop_reason:
-                process.send_task(message, mark)
+                process.send_task(message)
                 report = self._follow(run, process)
         except _StartError as failure:
             broken = failure
@@ -283,7 +287,7 @@ class Processes:
             process.end(deadline - time.monotonic())
         self._forker.close()
 
-    def _send(self, run: Run, message: bytes, mark: str) -> Optional[_Process]:
+    def _send(self, run: Run, message: _TaskMessage) -> Optional[_Process]:
         """Hand the task to an idle child, or to a new one. A child that died while idle is not the task's fault.
         Returns None if the task was asked to stop meanwhile."""
         while True:
@@ -298,7 +302,7 @@ class Processes:
                     self._release(run)
                     self._idle.append(process)
                     return None
-                process.send_task(message, mark)
+                process.send_task(message)
             except (_StartError, OSError, EOFError):
                 was_killed = self._release(run)
                 process.end(0.0)
