@@ -11,12 +11,7 @@ namespace {
 
 struct output_fixture : current_plan_fixture {
   explicit output_fixture(std::uint32_t level = rules_level_max) : current_plan_fixture(level) {
-    v1::Command command;
-    v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-    spec.set_name("w");
-    spec.set_slots(4096);
-    spec.set_supports_files(true);
-    worker = applied(std::move(command)).worker();
+    register_file_worker();
     stored = upload("stored");
   }
 
@@ -40,11 +35,6 @@ struct output_fixture : current_plan_fixture {
     entry.set_bytes(content.size());
     entry.add_pieces(hash);
     return change_files(what).file();
-  }
-  void raise_to_newest() {
-    v1::Command command;
-    command.mutable_raise_rules()->set_level(rules_level_max);
-    applied(std::move(command));
   }
   [[nodiscard]] v1::TaskResult result_of(std::uint64_t id) const {
     return views::read_record<v1::TaskResult>(tables.inner, table::task_result, key{}.u64(id)).value();
@@ -138,7 +128,7 @@ TEST_CASE("an output without a file that level 20 has stored fails its plan at l
   hive.tick_all();
   REQUIRE(hive.plan_state() == v1::PLAN_STATE_RUNNING);
 
-  hive.raise_to_newest();
+  hive.raise_to(rules_level_max);
   hive.tick_all();
   CHECK(hive.plan_state() == v1::PLAN_STATE_FAILED);
   CHECK_THAT(hive.plan_status().reason_text(),

@@ -17,14 +17,7 @@ constexpr std::int64_t month_ms = 30LL * 24 * 3'600'000;
 
 /// A file is a folder with one empty file, whose name tells it from the others.
 struct holds_fixture : journal_fixture {
-  explicit holds_fixture(std::uint32_t level = rules_level_max) : journal_fixture(level) {
-    v1::Command command;
-    v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-    spec.set_name("w");
-    spec.set_slots(4096);
-    spec.set_supports_files(true);
-    worker = applied(std::move(command)).worker();
-  }
+  explicit holds_fixture(std::uint32_t level = rules_level_max) : journal_fixture(level) { register_file_worker(); }
 
   static v1::TreeListing listing_of(const std::string& name) {
     v1::TreeListing listing;
@@ -64,11 +57,6 @@ struct holds_fixture : journal_fixture {
     for (const v1::JournalKey& last : taken) *made.mutable_journal()->add_taken_signals() = last;
     sent(id, made);
     take();
-  }
-  void raise() {
-    v1::Command command;
-    command.mutable_raise_rules()->set_level(level_21);
-    applied(std::move(command));
   }
   void expect_empty_store() {
     pass(month_ms);
@@ -196,7 +184,7 @@ TEST_CASE("the raise to level 21 protects what level 20 stored, and deletes noth
   while (on.is_queued(last)) on.take();
   on.now += upload_hold_ms + 1;  // the timers of all uploads are due before that of the sweep
 
-  on.raise();
+  on.raise_to(level_21);
   REQUIRE(are_holds_incomplete(on.tables.inner));
   CHECK(on.may_read(last, "last payload"));
   on.tick();

@@ -13,14 +13,7 @@ constexpr std::int64_t file_hold_ms = 24LL * 3'600'000;
 
 /// The tables are checked after every command.
 struct file_fixture : current_plan_fixture {
-  file_fixture() {
-    v1::Command command;
-    v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-    spec.set_name("w");
-    spec.set_slots(4096);
-    spec.set_supports_files(true);
-    worker = applied(std::move(command)).worker();
-  }
+  file_fixture() { register_file_worker(); }
 
   v1::FilesOutcome change(v1::ChangeFiles what) {
     v1::Command command;
