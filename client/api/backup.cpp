@@ -8,6 +8,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/file_io.hpp"
 #include "base/file_tree.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "client/calls/newer_fields.hpp"
@@ -50,11 +51,8 @@ result<void> check_target(const std::filesystem::path& target) {
 }
 
 bool is_locked(const std::filesystem::path& path) {
-  const int opened = ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-  if (opened < 0) return false;
-  const bool locked = ::flock(opened, LOCK_EX | LOCK_NB) != 0;
-  ::close(opened);
-  return locked;
+  const unique_fd file{::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)};
+  return file.is_open() && ::flock(file.get(), LOCK_EX | LOCK_NB) != 0;
 }
 
 /// FILE.part until all of it is on disk. Removed if it never gets that far.
@@ -62,9 +60,7 @@ class part_file {
  public:
   explicit part_file(const std::filesystem::path& target) : target_(target), part_(target) { part_ += ".part"; }
   ~part_file() {
-    if (descriptor_ < 0) return;
-    ::close(descriptor_);
-    ::unlink(part_.c_str());
+    if (file_.is_open()) ::unlink(part_.c_str());
   }
   part_file(const part_file&) = delete;
   part_file& operator=(const part_file&) = delete;
@@ -82,38 +78,30 @@ class part_file {
           part_.string() + " already exists, perhaps from an interrupted backup: delete it, or choose another file",
           "file"};
     }
-    descriptor_ = opened;  // from here on it is ours to remove
+    file_ = unique_fd{opened};  // from here on it is ours to remove
     // Tells others that it is being written; a file system without locks can do without.
     [[maybe_unused]] const int ignored = ::flock(opened, LOCK_EX | LOCK_NB);
     return {};
   }
   result<void> append(const std::string& data) {
-    for (std::size_t done = 0; done < data.size();) {
-      const auto written = ::write(descriptor_, data.data() + done, data.size() - done);
-      if (written < 0 && errno == EINTR) continue;
-      if (written < 0) return cannot("write", part_);
-      done += static_cast<std::size_t>(written);
-    }
+    if (!write_all(file_.get(), data)) return cannot("write", part_);
     return {};
   }
   /// Under its own name, durably.
   result<void> finish() {
-    if (::fsync(descriptor_) != 0) return cannot("write", part_);
+    if (::fsync(file_.get()) != 0) return cannot("write", part_);
     if (auto checked = check_target(target_); !checked) return checked;
     if (::rename(part_.c_str(), target_.c_str()) != 0) return cannot("create", target_);
-    ::close(std::exchange(descriptor_, -1));
+    file_.reset();
     const auto folder = target_.has_parent_path() ? target_.parent_path() : std::filesystem::path(".");
-    const int opened = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool is_synced = opened >= 0 && ::fsync(opened) == 0;
-    if (opened >= 0) ::close(opened);
-    if (!is_synced) return cannot("sync", folder);
+    if (!sync_directory(folder)) return cannot("sync", folder);
     return {};
   }
 
  private:
   std::filesystem::path target_;
   std::filesystem::path part_;
-  int descriptor_ = -1;
+  unique_fd file_;
 };
 
 /// Writes what the node sends into the file, with several requests on their way at a time, and seals it.

@@ -204,7 +204,7 @@ class unfinished_tree {
                                                                   : local_failure("create", path, errno);
     }
     if (entry.kind() != v1::TreeEntry::FILE) return {};
-    const open_file file{::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666)};
+    const unique_fd file{::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666)};
     struct stat facts {};
     if (!file.is_open() || ::fstat(file.get(), &facts) != 0) return local_failure("create", path, errno);
     // Those who may read it, by the umask, may run it.

@@ -27,27 +27,17 @@ error local_failure(const char* action, const std::filesystem::path& path, int c
 }
 
 result<std::string> read_part(const std::filesystem::path& path, std::uint64_t offset, std::size_t bytes) {
-  const open_file file{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
+  const unique_fd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
   if (!file.is_open()) return local_failure("open", path, errno);
   std::string data(bytes, '\0');
-  for (std::size_t done = 0; done < data.size();) {
-    const ssize_t got = ::pread(file.get(), data.data() + done, data.size() - done, static_cast<off_t>(offset + done));
-    if (got < 0) return local_failure("read", path, errno);
-    if (got == 0) data.resize(done);
-    done += static_cast<std::size_t>(got);
-  }
+  if (!pread_all(file.get(), data, offset)) return local_failure("read", path, errno);
   return data;
 }
 
 result<void> write_part(const std::filesystem::path& path, std::uint64_t offset, std::string_view bytes) {
-  const open_file file{::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666)};
+  const unique_fd file{::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666)};
   if (!file.is_open()) return local_failure("create", path, errno);
-  for (std::size_t done = 0; done < bytes.size();) {
-    const ssize_t put =
-        ::pwrite(file.get(), bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
-    if (put < 0) return local_failure("write", path, errno);
-    done += static_cast<std::size_t>(put);
-  }
+  if (!pwrite_all(file.get(), bytes, offset)) return local_failure("write", path, errno);
   return {};
 }
 

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <unistd.h>
-
 #include <cstddef>
 #include <filesystem>
 #include <functional>
@@ -9,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/file_io.hpp"
 #include "client/calls/single_call.hpp"
 #include "client/calls/transfer_channel.hpp"
 #include "client/files.hpp"
@@ -19,21 +18,6 @@ namespace hive {
 /// Pieces on their way at a time.
 constexpr std::size_t window_bytes_max = 8UL << 20U;
 constexpr std::size_t window_pieces_max = 16;
-
-class open_file {
- public:
-  explicit open_file(int descriptor) : descriptor_(descriptor) {}
-  open_file(const open_file&) = delete;
-  open_file& operator=(const open_file&) = delete;
-  ~open_file() {
-    if (is_open()) ::close(descriptor_);
-  }
-  [[nodiscard]] int get() const { return descriptor_; }
-  [[nodiscard]] bool is_open() const { return descriptor_ >= 0; }
-
- private:
-  int descriptor_;
-};
 
 /// A fault on this machine, with errno `code`.
 error local_failure(const char* action, const std::filesystem::path& path, int code);

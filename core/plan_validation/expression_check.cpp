@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/process_template.hpp"
@@ -232,9 +233,7 @@ class expression_checker {
     if (std::find(own_names_.begin(), own_names_.end(), root) != own_names_.end()) return {};
     std::vector<std::string> names = to_strings(expression_roots);
     names.insert(names.end(), own_names_.begin(), own_names_.end());
-    std::string known;
-    for (const std::string& name : names) known += (known.empty() ? "" : ", ") + name;
-    return "there is no '" + root + "' here" + did_you_mean(root, names) + "; the available names are " + known;
+    return "there is no '" + root + "' here" + did_you_mean(root, names) + "; the available names are " + join(names);
   }
 
   std::string parameter_fault(const std::vector<std::string>& reference) const {

@@ -1,13 +1,13 @@
 #include "http_api/events/event_streams.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <utility>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
+#include "base/text.hpp"
 #include "http_api/events/event_feed.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -67,10 +67,7 @@ result<std::optional<std::uint64_t>> take_cursor(api_call& call) {
 std::string cursor_text(std::uint64_t seq) { return "e" + std::to_string(seq); }
 
 result<std::uint64_t> parse_cursor(const std::string& text, const std::string& field) {
-  std::uint64_t seq = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, code] = std::from_chars(text.data() + (text.starts_with('e') ? 1 : 0), end, seq);
-  if (code == std::errc{} && stop == end) return seq;
+  if (const auto seq = parse_number<std::uint64_t>(text.substr(text.starts_with('e') ? 1 : 0))) return *seq;
   return error{errc::invalid_argument, "is not an event cursor: '" + text + "'", field};
 }
 

@@ -1,13 +1,13 @@
 #include "http_api/openapi/openapi.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 #include <vector>
 
 #include <google/protobuf/descriptor.h>
 
 #include "base/call_id.hpp"
+#include "base/text.hpp"
 #include "client/calls/call_identity.hpp"
 #include "hive/v1/status.pb.h"
 #include "http_api/openapi/comments.hpp"
@@ -198,13 +198,11 @@ json describe_api(const std::string& version) {
   for (const auto& one : schema::operations()) {
     if (one.rules.http().empty()) continue;
     const auto space = one.rules.http().find(' ');
-    std::string method = one.rules.http().substr(0, space);
+    const std::string method = one.rules.http().substr(0, space);
     const std::string path = one.rules.http().substr(space + 1);
     const json operation = operation_json(one, method, path, types);
     const std::string shown = shown_route(one).substr(space + 1);
-    std::transform(method.begin(), method.end(), method.begin(),
-                   [](unsigned char letter) { return std::tolower(letter); });
-    paths[shown][method] = operation;
+    paths[shown][to_lower(method)] = operation;
   }
   describe_extra_routes(paths, types);
   describe_errors(types);

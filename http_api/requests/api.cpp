@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/ids.hpp"
+#include "base/text.hpp"
 #include "client/calls/call_identity.hpp"
 #include "hive/v1/webhook.pb.h"
 #include "http_api/requests/call_header.hpp"
@@ -26,9 +27,7 @@ constexpr std::string_view base_path = "/api/v1";
 std::string joined(std::vector<std::string> names) {
   std::sort(names.begin(), names.end());
   names.erase(std::unique(names.begin(), names.end()), names.end());
-  std::string list;
-  for (const auto& name : names) list += (list.empty() ? "" : ", ") + name;
-  return list;
+  return join(names);
 }
 
 void refuse_method(const http::exchange_ptr& exchange, std::vector<std::string> methods) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/call_id.hpp"
+#include "base/fnv.hpp"
 #include "client/calls/call_identity.hpp"
 
 namespace hive::gateway {
@@ -21,12 +22,8 @@ bool is_call_id(std::string_view id) {
 /// FNV-1a, because all members must agree on it, whatever their version. Leaves out the timeout, which a client may
 /// shorten from try to try. Never 0.
 std::uint64_t hash_of_request(const api_call& call) {
-  constexpr std::uint64_t prime = 1099511628211ULL;
-  std::uint64_t hash = 14695981039346656037ULL;
-  const auto add = [&hash](std::string_view text) {
-    for (const char byte : text) hash = (hash ^ static_cast<unsigned char>(byte)) * prime;
-    hash = (hash ^ text.size()) * prime;
-  };
+  std::uint64_t hash = fnv1a_basis;
+  const auto add = [&hash](std::string_view text) { hash = (fnv1a(text, hash) ^ text.size()) * fnv1a_prime; };
   add(call.request.method);
   add(call.request.path);
   for (const auto& [name, value] : call.query) {

@@ -221,7 +221,7 @@ class change_planner {
     const v1::DefinitionCall& call = spec.definition();
     const auto next = new_versions_.find(call.name());
     if (next != new_versions_.end() && (call.version() == 0 || call.version() == next->second.definition().version()))
-      return core::check_scheduled_call(spec, next->second, {}, now_unix_ms());
+      return core::check_scheduled_call(spec, next->second, {}, wall_clock_ms());
     if (is_same) return {};
     v1::SetScheduleRequest trial;
     *trial.mutable_spec() = spec;

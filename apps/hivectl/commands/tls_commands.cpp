@@ -256,7 +256,7 @@ int show(const session& context, const tls_arguments& told) {
   const pem_folder folder(told.folder);
   const auto authority = folder.read_certificate(authority_name);
   if (!authority) return fail(context, authority.failure());
-  const std::int64_t now_s = now_unix_ms() / 1'000;
+  const std::int64_t now_s = wall_clock_ms() / 1'000;
   const auto authorities = gate::split_certificates(*authority);
   table rows{{"NAME", "ROLES", "HOSTS", "VALID UNTIL", "DAYS LEFT", "CHECK"}, {}};
   auto list = nlohmann::ordered_json::array();

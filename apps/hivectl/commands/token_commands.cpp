@@ -66,7 +66,7 @@ int list_tokens(session& context) {
   table rows{{"NAME", "ROLE", "CREATED", "BY", "EXPIRES"}, {}};
   for (const v1::Token& token : listed->tokens())
     rows.rows.push_back({token.name(), role_word(token.role()), short_time(token.created_unix_ms()),
-                         token.created_by().empty() ? "-" : token.created_by(), expiry_text(token, now_unix_ms())});
+                         token.created_by().empty() ? "-" : token.created_by(), expiry_text(token, wall_clock_ms())});
   context.out.print(rows);
   return 0;
 }

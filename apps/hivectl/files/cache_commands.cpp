@@ -30,7 +30,7 @@ result<int> list_cache(const session& context, client& connection, const std::st
     std::uint64_t bytes = 0;
     for (const v1::NamedFile& one : entry.result().files()) bytes += one.file().bytes();
     rows.rows.push_back({entry.step_name(), to_string(task_id{entry.task_id()}), short_time(entry.created_unix_ms()),
-                         "in " + elapsed(now_unix_ms(), entry.expires_unix_ms()),
+                         "in " + elapsed(wall_clock_ms(), entry.expires_unix_ms()),
                          entry.result().files().empty() ? "-" : byte_count(bytes), entry.key()});
   }
   context.out.print(rows);

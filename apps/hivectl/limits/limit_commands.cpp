@@ -85,12 +85,12 @@ std::string reservation_text(const v1::Reservation& reservation) {
 /// `is_used_up`: the total of all its keys.
 std::string state_text(const v1::LimitKeyView& view, bool is_used_up) {
   const v1::LimitKey& state = view.state();
-  if (state.held_until_unix_ms() > now_unix_ms()) {
+  if (state.held_until_unix_ms() > wall_clock_ms()) {
     return "held until " + short_time(state.held_until_unix_ms()) +
            (state.held_by().empty() ? "" : " by " + state.held_by()) +
            (state.hold_text().empty() ? "" : ": " + state.hold_text());
   }
-  if (state.opens_unix_ms() > now_unix_ms()) return "next at " + short_time(state.opens_unix_ms());
+  if (state.opens_unix_ms() > wall_clock_ms()) return "next at " + short_time(state.opens_unix_ms());
   if (state.has_reservation()) return reservation_text(state.reservation());
   if (is_used_up || (view.max_running() != 0 && view.used() >= view.max_running())) return "full";
   return "open";

@@ -60,21 +60,19 @@ std::string skew_text(std::int64_t skew_ms, const std::string& other) {
   return format_duration_ms(size_ms) + (skew_ms > 0 ? " ahead of " : " behind ") + other;
 }
 
-std::int64_t now_unix_ms() { return wall_clock_ms(); }
-
 std::string labels_text(const google::protobuf::RepeatedPtrField<v1::Label>& labels) {
   return join(labels, ", ", [](const v1::Label& label) { return label.key() + "=" + label.value(); });
 }
 
 std::string short_time(std::int64_t unix_ms) {
   if (unix_ms == 0) return "-";
-  const bool is_today = local_time(unix_ms, "%F") == local_time(now_unix_ms(), "%F");
+  const bool is_today = local_time(unix_ms, "%F") == local_time(wall_clock_ms(), "%F");
   return local_time(unix_ms, is_today ? "%H:%M:%S" : "%m-%d %H:%M:%S");
 }
 
 std::string elapsed(std::int64_t unix_ms, std::int64_t until_unix_ms) {
   if (unix_ms == 0) return "-";
-  const std::int64_t until = until_unix_ms == 0 ? now_unix_ms() : until_unix_ms;
+  const std::int64_t until = until_unix_ms == 0 ? wall_clock_ms() : until_unix_ms;
   return format_duration_ms(std::max<std::int64_t>(0, until - unix_ms));
 }
 

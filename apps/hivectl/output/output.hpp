@@ -8,6 +8,7 @@
 #include <google/protobuf/message.h>
 #include <nlohmann/json.hpp>
 
+#include "base/wall_clock.hpp"
 #include "hive/v1/api.pb.h"
 #include "hive/v1/cluster.pb.h"
 
@@ -32,7 +33,6 @@ std::string run_time(const Status& status) {
   if (status.has_ran_ms()) return elapsed(started, started + status.ran_ms());
   return elapsed(started, status.finished_unix_ms());
 }
-std::int64_t now_unix_ms();
 /// "key=value, key=value".
 std::string labels_text(const google::protobuf::RepeatedPtrField<v1::Label>& labels);
 /// "12.3 s ahead of OTHER" or "behind"; empty if the difference is not worth a word.

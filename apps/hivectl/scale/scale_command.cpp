@@ -122,7 +122,7 @@ int run_scaler(session& context, scale_options options) {
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   scaler pool{*connection, std::move(options.settings), [](const std::string& line) {
-                std::cout << short_time(now_unix_ms()) << "  " << line << "\n" << std::flush;
+                std::cout << short_time(wall_clock_ms()) << "  " << line << "\n" << std::flush;
               }};
   for (bool has_worked = false;; std::this_thread::sleep_for(milliseconds{*interval_ms})) {
     const auto is_idle = pool.step();

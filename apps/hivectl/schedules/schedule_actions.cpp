@@ -163,7 +163,7 @@ std::string describe_state(const v1::ScheduleStatus& status) {
 }
 
 std::string in_time(std::int64_t unix_ms) {
-  return unix_ms == 0 ? "-" : "in " + elapsed(now_unix_ms(), std::max(unix_ms, now_unix_ms() + 1));
+  return unix_ms == 0 ? "-" : "in " + elapsed(wall_clock_ms(), std::max(unix_ms, wall_clock_ms() + 1));
 }
 
 void print_times(const session& context, const google::protobuf::RepeatedPtrField<v1::ScheduleTime>& times) {
@@ -406,13 +406,13 @@ int print_next_times(session& context, const next_times_options& options) {
     const auto times = cron::calendar::make(spec);
     if (!times)
       return fail(context, by_option({times.failure().code, times.failure().message, "spec." + times.failure().field}));
-    for (auto at = times->next(now_unix_ms()); at && static_cast<std::uint32_t>(answer.next_size()) < options.count;
+    for (auto at = times->next(wall_clock_ms()); at && static_cast<std::uint32_t>(answer.next_size()) < options.count;
          at = times->next(*at)) {
       v1::ScheduleTime& next = *answer.add_next();
       next.set_unix_ms(*at);
       next.set_local(times->zone().text_of(*at));
     }
-    for (auto& note : times->surprises(now_unix_ms())) answer.add_notes(std::move(note));
+    for (auto& note : times->surprises(wall_clock_ms())) answer.add_notes(std::move(note));
   }
   if (!context.out.is_table()) return print_data(context, answer);
   print_times(context, answer.next());

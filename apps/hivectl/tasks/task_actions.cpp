@@ -13,6 +13,7 @@
 #include "apps/hivectl/output/resource_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/normal_word.hpp"
+#include "base/text.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -43,12 +44,6 @@ std::string describe_reason(const v1::TaskStatus& status) {
   return name + (name.empty() || status.reason_text().empty() ? "" : ": ") + status.reason_text();
 }
 
-std::string pairs_text(const google::protobuf::RepeatedPtrField<v1::Label>& pairs) {
-  std::string text;
-  for (const v1::Label& pair : pairs) text += (text.empty() ? "" : ", ") + pair.key() + "=" + pair.value();
-  return text;
-}
-
 void print_task(const session& context, const v1::Task& task) {
   if (!context.out.is_table()) {
     context.out.print(task);
@@ -56,9 +51,6 @@ void print_task(const session& context, const v1::Task& task) {
   }
   const v1::TaskSpec& spec = task.spec();
   const v1::TaskStatus& status = task.status();
-  std::string capabilities;
-  for (const std::string& name : spec.required_capabilities())
-    capabilities += (capabilities.empty() ? "" : ", ") + name;
   const bool has_run = status.started_unix_ms() > 0;
   context.out.print_fields({
       {"id", to_string(task_id{task.id()})},
@@ -85,18 +77,18 @@ void print_task(const session& context, const v1::Task& task) {
       {"rerun of",
        status.journal().rerun_of_task_id() > 0 ? to_string(task_id{status.journal().rerun_of_task_id()}) : ""},
       {"priority", std::to_string(spec.priority())},
-      {"requires", capabilities},
+      {"requires", join(spec.required_capabilities())},
       {"resources", request_text(spec)},
       {"granted", grant_text(status)},
       {"used", usage_text(status)},
-      {"prefers", pairs_text(spec.prefer())},
+      {"prefers", labels_text(spec.prefer())},
       {"queue", spec.queue()},
       {"limits", limits_text(spec)},
       {"fair key", spec.fairness().key() +
                        (spec.fairness().weight() > 1 ? ", weight " + std::to_string(spec.fairness().weight()) : "")},
       {"unique", spec.unique().key()},
-      {"labels", pairs_text(spec.labels())},
-      {"annotations", pairs_text(status.annotations())},
+      {"labels", labels_text(spec.labels())},
+      {"annotations", labels_text(status.annotations())},
       {"created", short_time(status.created_unix_ms())},
       {"by", status.created_by()},
       {"called by", calling_worker_text(status.parent().called_by())},
@@ -140,10 +132,7 @@ int print_counts(session& context, client& connection, v1::ListTasksRequest requ
   const auto page = connection.list_tasks(request);
   if (!page) return fail(context, page.failure());
   const v1::TaskCounts& counts = page->counts();
-  if (!context.out.is_table()) {
-    context.out.print(counts);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, counts);
   table rows{{"STATE", "TASKS"}, {}};
   for (int state = 1; state < counts.by_state_size(); ++state) {
     if (counts.by_state(state) > 0)
@@ -169,8 +158,7 @@ result<void> add_pairs(const std::vector<std::string>& texts, const std::string&
 result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options) {
   v1::ListTasksRequest request;
   for (const std::string& given : options.states) {
-    std::string name = normal_word(given);
-    std::transform(name.begin(), name.end(), name.begin(), [](unsigned char letter) { return std::toupper(letter); });
+    const std::string name = to_upper(normal_word(given));
     if (name == "PENDING") {
       for (const auto state : {v1::TASK_STATE_SCHEDULED, v1::TASK_STATE_BLOCKED, v1::TASK_STATE_QUEUED})
         request.add_states(state);
@@ -235,13 +223,9 @@ int create_task(session& context, const create_task_options& options) {
     item.set_task_id(created->id.value);
     item.set_state(created->state);
     item.set_is_replay(created->is_replay);
-    if (context.out.is_table()) {
-      context.out.print_line(to_string(created->id) + "  " + context.out.colored_state(name_of(created->state)) +
+    return print_outcome(context, item,
+                         to_string(created->id) + "  " + context.out.colored_state(name_of(created->state)) +
                              (created->is_replay ? "  (already created with this idempotency key)" : ""));
-    } else {
-      context.out.print(item);
-    }
-    return 0;
   }
   const auto task = watch_task(*connection, created->id, 0, options.is_watching);
   if (!task) return fail(context, task.failure());
@@ -282,10 +266,7 @@ int list_tasks(session& context, const list_tasks_options& options) {
     if (page->next_page_token().empty()) break;
     request->set_page_token(page->next_page_token());
   }
-  if (!context.out.is_table()) {
-    context.out.print(all);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, all);
   context.out.print(task_table(all.tasks()));
   if (!all.next_page_token().empty())
     std::cerr << "more tasks exist: raise --limit (now " << options.limit << "), or see the latest with --newest\n";
@@ -353,10 +334,7 @@ int explain_task(session& context, const std::string& text) {
   if (!connection) return context.failed_status;
   const auto why = connection->explain_task(*id);
   if (!why) return fail(context, why.failure());
-  if (!context.out.is_table()) {
-    context.out.print(*why);
-    return 0;
-  }
+  if (!context.out.is_table()) return print_data(context, *why);
   print_explanation(context, *id, *why);
   return 0;
 }

@@ -13,8 +13,7 @@ void add_create(CLI::App& tasks, session& context) {
   add_creation_options(*command, *options);
   command->add_flag("--wait", options->is_waiting, "Wait for the task to finish; exit with 3 if it did not complete");
   command->add_flag("--watch", options->is_watching, "Like --wait, with live progress");
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return create_task(context, *options); }; });
+  on_chosen(*command, context, create_task, options);
 }
 
 void add_list(CLI::App& tasks, session& context) {
@@ -47,8 +46,7 @@ void add_list(CLI::App& tasks, session& context) {
   limit->check(CLI::Range(1, 1'000'000));
   command->add_flag("--newest", options->is_newest_first, "Newest first");
   command->add_flag("--count", options->is_counting, "Print only the number of tasks in each state")->excludes(limit);
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return list_tasks(context, *options); }; });
+  on_chosen(*command, context, list_tasks, options);
 }
 
 using one_id_action = int (*)(session&, const std::string&);
@@ -58,8 +56,7 @@ void add_for_one(CLI::App& tasks, session& context, const char* name, const char
   auto* command = tasks.add_subcommand(name, about);
   auto id = std::make_shared<std::string>();
   command->add_option("id", *id, "Task id, such as task-0000000000001")->required();
-  command->callback(
-      [&context, id, action] { context.action = [&context, id, action] { return action(context, *id); }; });
+  on_chosen(*command, context, action, id);
 }
 
 std::pair<CLI::App*, std::shared_ptr<change_tasks_options>> add_change(CLI::App& tasks, session& context,
@@ -73,9 +70,7 @@ std::pair<CLI::App*, std::shared_ptr<change_tasks_options>> add_change(CLI::App&
   command->add_flag("--dry-run", options->is_dry_run, "Only count the tasks that match the filter");
   command->add_option("--rate", options->rate, "Change at most this many matching tasks per second")
       ->check(CLI::Range(1, 1'000'000));
-  command->callback([&context, options, action] {
-    context.action = [&context, options, action] { return action(context, *options); };
-  });
+  on_chosen(*command, context, action, options);
   return {command, options};
 }
 
@@ -123,8 +118,7 @@ void add_annotate(CLI::App& tasks, session& context) {
   command->add_option("--remove", options->removed, "Key of an annotation to remove; repeatable")
       ->allow_extra_args(false);
   add_revision_option(*command, options->revision);
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return annotate_task(context, *options); }; });
+  on_chosen(*command, context, annotate_task, options);
 }
 
 void add_failures(CLI::App& tasks, session& context) {
@@ -132,8 +126,7 @@ void add_failures(CLI::App& tasks, session& context) {
   auto options = std::make_shared<failures_options>();
   add_filter_options(*command, options->filter);
   command->add_option("--retry", options->retried_group, "Retry all tasks of this group (from the GROUP column)");
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return show_failures(context, *options); }; });
+  on_chosen(*command, context, show_failures, options);
 }
 
 void add_result(CLI::App& tasks, session& context) {
@@ -142,8 +135,7 @@ void add_result(CLI::App& tasks, session& context) {
   command->add_option("id", options->id, "Task")->required();
   command->add_flag("--stdout", options->is_stdout_only, "Print only the standard output of a process task");
   command->add_flag("--raw", options->is_raw, raw_help);
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return print_result(context, *options); }; });
+  on_chosen(*command, context, print_result, options);
 }
 
 void add_logs(CLI::App& tasks, session& context) {
@@ -155,8 +147,7 @@ void add_logs(CLI::App& tasks, session& context) {
   auto* only_stdout = command->add_flag("--only-stdout", options->is_stdout_only, "Omit stderr");
   command->add_flag("--only-stderr", options->is_stderr_only, "Omit stdout")->excludes(only_stdout);
   command->add_flag("--raw", options->is_raw, raw_help);
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return print_logs(context, *options); }; });
+  on_chosen(*command, context, print_logs, options);
 }
 
 void add_wait(CLI::App& tasks, session& context) {
@@ -165,8 +156,7 @@ void add_wait(CLI::App& tasks, session& context) {
   command->add_option("ids", options->ids, "Task ids")->required();
   command->add_option("--for", options->limit, "Timeout for each task (default: none)");
   command->add_flag("--watch", options->is_watching, "Show live progress on stderr");
-  command->callback(
-      [&context, options] { context.action = [&context, options] { return wait_tasks(context, *options); }; });
+  on_chosen(*command, context, wait_tasks, options);
 }
 
 }  // namespace

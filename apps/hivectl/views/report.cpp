@@ -75,7 +75,7 @@ result<json> read_report(client& connection, plan_id id) {
   }
   const std::uint32_t failed = plan.status().steps_failed();
   return json{
-      {"made_at", format_time(now_unix_ms())},
+      {"made_at", format_time(wall_clock_ms())},
       {"plan", schema::to_json(plan)},
       {"pages", std::move(pages)},
       {"workers", std::move(workers)},
