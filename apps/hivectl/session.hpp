@@ -74,9 +74,28 @@ int print_outcome(const session& context, const google::protobuf::Message& messa
 int print_outcome(const session& context, const nlohmann::ordered_json& value, const std::string& line);
 
 /// If the command line names `command`, its action is `run(context, *parsed...)`. The parser fills in `parsed`.
+/// If `run` takes a `client&` after the session, the action connects first.
 template <class Run, class... Parsed>
 void on_chosen(CLI::App& command, session& context, Run run, const std::shared_ptr<Parsed>&... parsed) {
-  command.callback([=, &context] { context.action = [=, &context] { return run(context, *parsed...); }; });
+  const auto action = [=, &context] {
+    if constexpr (std::is_invocable_v<Run, session&, client&, Parsed&...>) {
+      const auto connection = context.connection();
+      return connection ? run(context, *connection, *parsed...) : context.failed_status;
+    } else {
+      return run(context, *parsed...);
+    }
+  };
+  command.callback([action, &context] { context.action = action; });
+}
+
+/// Adds a command whose only argument is a name or an id.
+template <class Run>
+void add_named(CLI::App& parent, session& context, const char* name, const char* about, Run run,
+               const char* argument_help = "Name", const char* argument = "name") {
+  auto* command = parent.add_subcommand(name, about);
+  auto text = std::make_shared<std::string>();
+  command->add_option(argument, *text, argument_help)->required();
+  on_chosen(*command, context, run, text);
 }
 
 /// A worker by id, or by name when the text is not an id.

@@ -1,11 +1,9 @@
-#include <unistd.h>
-
 #include <filesystem>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "apps/hivectl/commands/restore.hpp"
-#include "apps/hivectl/output/progress.hpp"
+#include "apps/hivectl/output/transfer_line.hpp"
 #include "apps/hivectl/session.hpp"
 #include "base/text.hpp"
 #include "base/time_text.hpp"
@@ -13,9 +11,6 @@
 
 namespace hive::hivectl {
 namespace {
-
-constexpr std::size_t bar_width = 30;
-constexpr auto redraw_interval = std::chrono::milliseconds(100);
 
 struct backup_arguments {
   std::string file;
@@ -26,33 +21,9 @@ struct backup_arguments {
   bool is_paused = false;
 };
 
-/// One line on a terminal's stderr that is redrawn; nothing elsewhere.
-class transfer_line {
- public:
-  void draw(std::uint64_t done, std::uint64_t total) {
-    if (!is_shown_) return;
-    const auto now = std::chrono::steady_clock::now();
-    if (done < total && now - drawn_at_ < redraw_interval) return;
-    drawn_at_ = now;
-    const double share = total == 0 ? 1.0 : static_cast<double>(done) / static_cast<double>(total);
-    std::cerr << "\r\x1b[K" << progress_bar(share, bar_width) << " " << byte_count(done) << " of " << byte_count(total)
-              << std::flush;
-  }
-  void begin() const {
-    if (is_shown_) std::cerr << "the node is copying its state ..." << std::flush;
-  }
-  ~transfer_line() {
-    if (is_shown_) std::cerr << "\r\x1b[K" << std::flush;
-  }
-
- private:
-  bool is_shown_ = ::isatty(STDERR_FILENO) == 1;
-  std::chrono::steady_clock::time_point drawn_at_;
-};
-
 result<backup_summary> download(client& connection, const backup_arguments& told) {
   transfer_line line;
-  line.begin();
+  line.show("the node is copying its state ...");
   const auto draw = [&line](std::uint64_t done, std::uint64_t total) { line.draw(done, total); };
   if (told.with_files) return connection.backup_with_files(told.file, draw);
   const auto bytes = connection.backup(told.file, draw);

@@ -57,10 +57,8 @@ int create_token(session& context, const new_token& told) {
   return 0;
 }
 
-int list_tokens(session& context) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto listed = connection->list_tokens();
+int list_tokens(session& context, client& connection) {
+  const auto listed = connection.list_tokens();
   if (!listed) return fail(context, listed.failure());
   if (!context.out.is_table()) return print_data(context, listed->tokens());
   table rows{{"NAME", "ROLE", "CREATED", "BY", "EXPIRES"}, {}};
@@ -71,10 +69,8 @@ int list_tokens(session& context) {
   return 0;
 }
 
-int revoke_token(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto revoked = connection->revoke_token(name);
+int revoke_token(session& context, client& connection, const std::string& name) {
+  const auto revoked = connection.revoke_token(name);
   if (!revoked) return fail(context, revoked.failure());
   return print_outcome(context, revoked->token(), name + "  revoked");
 }

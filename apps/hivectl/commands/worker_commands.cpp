@@ -18,16 +18,14 @@ std::vector<std::string> worker_row(const v1::Worker& worker) {
           elapsed(worker.last_heartbeat_unix_ms())};
 }
 
-int list_workers(session& context, bool is_active_only, std::uint32_t limit) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
+int list_workers(session& context, client& connection, bool is_active_only, std::uint32_t limit) {
   constexpr std::uint32_t page_max = 1000;
   v1::ListWorkersRequest request;
   request.set_active_only(is_active_only);
   v1::ListWorkersResponse all;
   while (static_cast<std::uint32_t>(all.workers_size()) < limit) {
     request.set_limit(std::min(page_max, limit - static_cast<std::uint32_t>(all.workers_size())));
-    const auto page = connection->list_workers(request);
+    const auto page = connection.list_workers(request);
     if (!page) return fail(context, page.failure());
     all.mutable_workers()->MergeFrom(page->workers());
     all.set_next_after_id(page->next_after_id());
@@ -41,10 +39,8 @@ int list_workers(session& context, bool is_active_only, std::uint32_t limit) {
   return 0;
 }
 
-int get_worker(session& context, const std::string& text) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto worker = find_worker(*connection, text);
+int get_worker(session& context, client& connection, const std::string& text) {
+  const auto worker = find_worker(connection, text);
   if (!worker) return fail(context, worker.failure());
   if (!context.out.is_table()) return print_data(context, *worker);
   const std::uint64_t reserved = std::max(worker->isolated_task_id(), worker->reserved_task_id());
@@ -92,34 +88,29 @@ int print_state(session& context, const std::string& name, v1::WorkerState state
                        name + "  " + context.out.colored_state(name_of(state)));
 }
 
-int register_worker(session& context, const new_worker& told) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
+int register_worker(session& context, client& connection, const new_worker& told) {
   v1::WorkerSpec spec;
   spec.set_name(told.name);
   spec.set_role(told.role);
   spec.set_metadata(told.metadata);
   for (const auto& one : told.capabilities) spec.add_capabilities(one);
-  const auto made = connection->register_worker(std::move(spec));
+  const auto made = connection.register_worker(std::move(spec));
   if (!made) return fail(context, made.failure());
   return print_outcome(context, made->worker(), to_string(worker_id{made->worker().id()}) + "  " + told.name);
 }
 
-int beat_for_worker(session& context, const std::string& name, bool is_draining) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto state = connection->heartbeat(name, is_draining ? v1::WORKER_STATE_DRAINING : v1::WORKER_STATE_ACTIVE);
+int beat_for_worker(session& context, client& connection, const std::string& name, bool is_draining) {
+  const auto state = connection.heartbeat(name, is_draining ? v1::WORKER_STATE_DRAINING : v1::WORKER_STATE_ACTIVE);
   if (!state) return fail(context, state.failure());
   return print_state(context, name, *state);
 }
 
-int drain_worker(session& context, const std::string& text, bool is_undone, const std::string& revision) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto worker = find_worker(*connection, text);
+int drain_worker(session& context, client& connection, const std::string& text, bool is_undone,
+                 const std::string& revision) {
+  const auto worker = find_worker(connection, text);
   if (!worker) return fail(context, worker.failure());
   const worker_id id{worker->id()};
-  const auto state = connection->drain_worker(id, is_undone, revision);
+  const auto state = connection.drain_worker(id, is_undone, revision);
   if (!state) return fail(context, state.failure());
   return print_outcome(context, {{"id", to_string(id)}, {"state", name_of(*state)}},
                        to_string(id) + "  " + context.out.colored_state(name_of(*state)));

@@ -1,12 +1,10 @@
 #include "apps/hivectl/files/file_arguments.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <iostream>
 #include <set>
 
-#include "apps/hivectl/output/progress.hpp"
+#include "apps/hivectl/output/transfer_line.hpp"
 #include "base/file_tree.hpp"
 #include "base/nearest_name.hpp"
 #include "core/expr/text_template.hpp"
@@ -15,38 +13,6 @@
 
 namespace hive::hivectl {
 namespace {
-
-class transfer_display {
- public:
-  transfer_display() = default;
-  transfer_display(const transfer_display&) = delete;
-  transfer_display& operator=(const transfer_display&) = delete;
-  ~transfer_display() { clear(); }
-
-  void draw(std::uint64_t done, std::uint64_t total) {
-    constexpr std::chrono::milliseconds interval{100};
-    constexpr std::size_t width = 30;
-    const auto now = std::chrono::steady_clock::now();
-    if (!is_terminal_ || total == 0 || now - drawn_at_ < interval) return;
-    drawn_at_ = now;
-    std::cerr << "\r\x1b[K" << progress_bar(static_cast<double>(done) / static_cast<double>(total), width) << " "
-              << byte_count(done) << " of " << byte_count(total) << std::flush;
-  }
-  void say_why(const error& why) {
-    if (std::exchange(has_waited_, true)) return;
-    clear();
-    std::cerr << "retrying: " << why.message << "\n";
-  }
-
- private:
-  void clear() const {
-    if (is_terminal_) std::cerr << "\r\x1b[K" << std::flush;
-  }
-
-  const bool is_terminal_ = ::isatty(STDERR_FILENO) == 1;
-  bool has_waited_ = false;
-  std::chrono::steady_clock::time_point drawn_at_;
-};
 
 std::set<std::string> parameters_used_as_files(const packed_plan& plan) {
   std::set<std::string> names;
@@ -69,10 +35,14 @@ std::set<std::string> parameters_used_as_files(const packed_plan& plan) {
 }  // namespace
 
 transfer_options shown_transfer() {
-  const auto display = std::make_shared<transfer_display>();
+  const auto line = std::make_shared<transfer_line>();
   transfer_options options;
-  options.on_progress = [display](std::uint64_t done, std::uint64_t total) { display->draw(done, total); };
-  options.on_wait = [display](const error& why) { display->say_why(why); };
+  options.on_progress = [line](std::uint64_t done, std::uint64_t total) { line->draw(done, total); };
+  options.on_wait = [line, has_waited = std::make_shared<bool>()](const error& why) {
+    if (std::exchange(*has_waited, true)) return;
+    line->show({});
+    std::cerr << "retrying: " << why.message << "\n";
+  };
   return options;
 }
 

@@ -33,13 +33,11 @@ int change_hold(session& context, const held_options& told, bool is_released) {
   return print_change(context, changed, name + (is_released ? "  released" : "  held"));
 }
 
-int list_holds(session& context) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
+int list_holds(session& context, client& connection) {
   v1::ListHoldsRequest request;
   request.set_limit(1000);
   const auto all = read_all_names(
-      request, [&](const auto& page) { return connection->list_holds(page); },
+      request, [&](const auto& page) { return connection.list_holds(page); },
       [](auto& page) { return page.mutable_holds(); });
   if (!all) return fail(context, all.failure());
   if (!context.out.is_table()) return print_data(context, all->holds());

@@ -49,19 +49,15 @@ int set_limit(session& context, const limit_settings& told) {
   return print_change(context, connection->set_limit(std::move(limit)), "limit " + told.name + "  set");
 }
 
-int delete_limit(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  return print_change(context, connection->delete_limit(name), "limit " + name + "  deleted", "hivectl limit list");
+int delete_limit(session& context, client& connection, const std::string& name) {
+  return print_change(context, connection.delete_limit(name), "limit " + name + "  deleted", "hivectl limit list");
 }
 
-int list_limits(session& context) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
+int list_limits(session& context, client& connection) {
   v1::ListLimitsRequest request;
   request.set_limit(1000);
   const auto all = read_all_names(
-      request, [&](const auto& page) { return connection->list_limits(page); },
+      request, [&](const auto& page) { return connection.list_limits(page); },
       [](auto& page) { return page.mutable_limits(); });
   if (!all) return fail(context, all.failure());
   if (!context.out.is_table()) return print_data(context, all->limits());
@@ -104,15 +100,13 @@ std::string holders_text(const v1::LimitKeyView& view) {
   return text_or_dash(text + (view.holders_size() > shown_max ? ", ..." : ""));
 }
 
-int show_limit(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
+int show_limit(session& context, client& connection, const std::string& name) {
   v1::GetLimitRequest request;
   request.set_name(name);
   request.set_limit(1000);
   v1::GetLimitResponse all;
   do {
-    const auto page = connection->get_limit(request);
+    const auto page = connection.get_limit(request);
     if (!page) return fail(context, page.failure());
     *all.mutable_limit() = page->limit();
     all.mutable_keys()->MergeFrom(page->keys());

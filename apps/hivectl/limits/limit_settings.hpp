@@ -91,13 +91,4 @@ auto read_all_names(Request request, const Ask& ask, const Items& items) -> decl
   return all;
 }
 
-template <class Action>
-CLI::App& add_named(CLI::App& parent, session& context, const char* name, const char* about, Action action) {
-  auto* command = parent.add_subcommand(name, about);
-  auto text = std::make_shared<std::string>();
-  command->add_option("name", *text, "Name")->required();
-  on_chosen(*command, context, action, text);
-  return *command;
-}
-
 }  // namespace hive::hivectl

@@ -78,17 +78,13 @@ int pause_queue(session& context, const hold_options& told, bool is_resumed) {
   return print_change(context, changed, "queue " + told.name + (is_resumed ? "  resumed" : "  paused"));
 }
 
-int delete_queue(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  return print_change(context, connection->delete_queue(name), "queue " + name + "  settings deleted",
+int delete_queue(session& context, client& connection, const std::string& name) {
+  return print_change(context, connection.delete_queue(name), "queue " + name + "  settings deleted",
                       "hivectl queue list");
 }
 
-int list_queues(session& context) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto all = read_queues(*connection);
+int list_queues(session& context, client& connection) {
+  const auto all = read_queues(connection);
   if (!all) return fail(context, all.failure());
   if (!context.out.is_table()) return print_data(context, all->queues());
   table rows{{"NAME", "STATE", "WAITING", "OLDEST", "RUNNING", "MAX", "RATE", "WORKERS"}, {}};
@@ -105,10 +101,8 @@ int list_queues(session& context) {
 
 std::string time_text(std::int64_t ms) { return ms == 0 ? "" : format_duration_ms(ms); }
 
-int show_queue(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto found = find_queue(*connection, name);
+int show_queue(session& context, client& connection, const std::string& name) {
+  const auto found = find_queue(connection, name);
   if (!found) return fail(context, found.failure());
   if (!*found)
     return fail({errc::not_found, "queue " + name + " has no settings and no tasks", "name"}, "hivectl queue list");

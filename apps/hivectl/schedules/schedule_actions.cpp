@@ -275,10 +275,8 @@ int set_schedule(session& context, const set_schedule_options& options) {
   return 0;
 }
 
-int show_schedule(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  auto found = connection->get_schedule(name, shown_times);
+int show_schedule(session& context, client& connection, const std::string& name) {
+  auto found = connection.get_schedule(name, shown_times);
   if (!found) return fail(context, found.failure());
   if (!context.out.is_table()) {
     show_defaults(*found->mutable_schedule());
@@ -318,15 +316,13 @@ int show_schedule(session& context, const std::string& name) {
   return 0;
 }
 
-int list_schedules(session& context, std::uint32_t limit) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
+int list_schedules(session& context, client& connection, std::uint32_t limit) {
   constexpr std::uint32_t page_max = 1000;
   v1::ListSchedulesResponse all;
   v1::ListSchedulesRequest request;
   while (static_cast<std::uint32_t>(all.schedules_size()) < limit) {
     request.set_limit(std::min(page_max, limit - static_cast<std::uint32_t>(all.schedules_size())));
-    const auto page = connection->list_schedules(request);
+    const auto page = connection.list_schedules(request);
     if (!page) return fail(context, page.failure());
     all.mutable_schedules()->MergeFrom(page->schedules());
     all.set_next_after_name(page->next_after_name());
@@ -351,24 +347,18 @@ int list_schedules(session& context, std::uint32_t limit) {
   return 0;
 }
 
-int pause_schedule(session& context, const std::string& name, const std::string& message) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  return print_change(context, connection->pause_schedule(name, message), "paused");
+int pause_schedule(session& context, client& connection, const std::string& name, const std::string& message) {
+  return print_change(context, connection.pause_schedule(name, message), "paused");
 }
 
-int resume_schedule(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto resumed = connection->resume_schedule(name);
+int resume_schedule(session& context, client& connection, const std::string& name) {
+  const auto resumed = connection.resume_schedule(name);
   const std::int64_t next = resumed ? resumed->schedule().status().next_fire_unix_ms() : 0;
   return print_change(context, resumed, next == 0 ? "ended" : "next " + in_time(next));
 }
 
-int delete_schedule(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  return print_change(context, connection->delete_schedule(name), "deleted; its tasks and plans are kept");
+int delete_schedule(session& context, client& connection, const std::string& name) {
+  return print_change(context, connection.delete_schedule(name), "deleted; its tasks and plans are kept");
 }
 
 int trigger_schedule(session& context, const trigger_schedule_options& options) {

@@ -55,12 +55,12 @@ struct trigger_schedule_options {
 
 // Each runs its command and answers the exit status.
 int set_schedule(session& context, const set_schedule_options& options);
-int show_schedule(session& context, const std::string& name);
-int explain_schedule(session& context, const std::string& name);
-int list_schedules(session& context, std::uint32_t limit);
-int pause_schedule(session& context, const std::string& name, const std::string& message);
-int resume_schedule(session& context, const std::string& name);
-int delete_schedule(session& context, const std::string& name);
+int show_schedule(session& context, client& connection, const std::string& name);
+int explain_schedule(session& context, client& connection, const std::string& name);
+int list_schedules(session& context, client& connection, std::uint32_t limit);
+int pause_schedule(session& context, client& connection, const std::string& name, const std::string& message);
+int resume_schedule(session& context, client& connection, const std::string& name);
+int delete_schedule(session& context, client& connection, const std::string& name);
 int trigger_schedule(session& context, const trigger_schedule_options& options);
 int print_next_times(session& context, const next_times_options& options);
 

@@ -53,15 +53,6 @@ void add_set(CLI::App& schedules, session& context, const char* name, const char
   });
 }
 
-using name_action = int (*)(session&, const std::string&);
-
-void add_for_name(CLI::App& schedules, session& context, const char* name, const char* about, name_action action) {
-  auto* command = schedules.add_subcommand(name, about);
-  auto schedule = std::make_shared<std::string>();
-  command->add_option("name", *schedule, "Schedule name")->required();
-  on_chosen(*command, context, action, schedule);
-}
-
 void add_list(CLI::App& schedules, session& context) {
   auto* command = schedules.add_subcommand("list", "List schedules with their next run times.");
   auto limit = std::make_shared<std::uint32_t>(100);
@@ -116,18 +107,21 @@ void add_schedule_commands(CLI::App& app, session& context) {
   auto* schedules = app.add_subcommand("schedule", "Run tasks and plans on a cron schedule or at an interval.");
   schedules->require_subcommand(1);
   add_set(*schedules, context, "create", "Create a schedule and print its next run time.", true);
-  add_for_name(*schedules, context, "show", "Show a schedule with its next and recent runs.", show_schedule);
-  add_for_name(*schedules, context, "explain", "Explain when a schedule fires next, or why it does not.",
-               explain_schedule);
+  add_named(*schedules, context, "show", "Show a schedule with its next and recent runs.", show_schedule,
+            "Schedule name");
+  add_named(*schedules, context, "explain", "Explain when a schedule fires next, or why it does not.", explain_schedule,
+            "Schedule name");
   add_list(*schedules, context);
   add_set(*schedules, context, "update",
           "Update a schedule. Omitted settings keep their values, but any task option replaces the whole task.", false);
   add_pause(*schedules, context);
-  add_for_name(*schedules, context, "resume", "Resume a paused schedule from its next run time.", resume_schedule);
+  add_named(*schedules, context, "resume", "Resume a paused schedule from its next run time.", resume_schedule,
+            "Schedule name");
   add_trigger(*schedules, context);
   add_backfill(*schedules, context);
   add_next(*schedules, context);
-  add_for_name(*schedules, context, "delete", "Delete a schedule. Its tasks and plans are kept.", delete_schedule);
+  add_named(*schedules, context, "delete", "Delete a schedule. Its tasks and plans are kept.", delete_schedule,
+            "Schedule name");
 }
 
 }  // namespace hive::hivectl

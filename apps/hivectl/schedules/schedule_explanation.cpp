@@ -96,12 +96,10 @@ explanation explain(const v1::GetScheduleResponse& found, bool is_cluster_paused
 
 }  // namespace
 
-int explain_schedule(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto found = connection->get_schedule(name, 1);
+int explain_schedule(session& context, client& connection, const std::string& name) {
+  const auto found = connection.get_schedule(name, 1);
   if (!found) return fail(context, found.failure());
-  const auto node = connection->status();
+  const auto node = connection.status();
   const explanation why = explain(*found, node && node->is_paused());
   if (!context.out.is_table())
     return print_data(context, {{"name", name}, {"summary", why.summary}, {"details", why.details}});

@@ -50,10 +50,8 @@ void print_change(const session& context, const v1::BulkChange& change) {
                            to_string(task_id{refusal.task_id()}) + ")");
 }
 
-int list_changes(session& context) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto page = connection->list_bulk_changes();
+int list_changes(session& context, client& connection) {
+  const auto page = connection.list_bulk_changes();
   if (!page) return fail(context, page.failure());
   if (!context.out.is_table()) return print_data(context, page->changes());
   table rows{{"ID", "STATE", "ACTION", "STARTED", "BY", "SCANNED", "CHANGED", "REFUSED", "FILTER"}, {}};

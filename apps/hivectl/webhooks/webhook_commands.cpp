@@ -65,10 +65,8 @@ int create(session& context, const webhook_options& told) {
   return print(context, made, told.name + "  posts to " + told.url + "; " + secret);
 }
 
-int send_test(session& context, const webhook_options& told) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto post = connection->test_webhook(told.name);
+int send_test(session& context, client& connection, const webhook_options& told) {
+  const auto post = connection.test_webhook(told.name);
   if (!post) return fail(context, post.failure());
   if (!context.out.is_table()) context.out.print(*post);
   if (post->status() / 100 != 2)
@@ -79,10 +77,8 @@ int send_test(session& context, const webhook_options& told) {
   return 0;
 }
 
-int list(session& context) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto all = connection->list_webhooks();
+int list(session& context, client& connection, const webhook_options& /*told*/) {
+  const auto all = connection.list_webhooks();
   if (!all) return fail(context, all.failure());
   if (!context.out.is_table()) return print_data(context, all->webhooks());
   table rows{{"NAME", "STATE", "DELIVERED", "GIVEN UP", "CURSOR", "URL"}, {}};
@@ -93,10 +89,8 @@ int list(session& context) {
   return 0;
 }
 
-int show(session& context, const std::string& name) {
-  const auto connection = context.connection();
-  if (!connection) return context.failed_status;
-  const auto found = connection->list_webhooks(name);
+int show(session& context, client& connection, const std::string& name) {
+  const auto found = connection.list_webhooks(name);
   if (!found) return fail(context, found.failure());
   const v1::Webhook& one = found->webhooks(0);
   if (!context.out.is_table()) return print_data(context, one);
@@ -159,26 +153,20 @@ void add_webhook_commands(CLI::App& app, session& context) {
   making->add_option("--subject", made->subjects, "Only published events with this subject; repeatable")
       ->allow_extra_args(false);
   making->add_option("--secret", made->secret, "Signing secret (default: keep the current one, or generate one)");
-  add(
-      "list", "List webhooks with their delivery progress.",
-      [](session& on, const webhook_options&) { return list(on); }, false);
+  add("list", "List webhooks with their delivery progress.", list, false);
   add("show", "Show a webhook with its recent and abandoned deliveries.",
-      [](session& on, const webhook_options& told) { return show(on, told.name); });
+      [](session& on, client& connection, const webhook_options& told) { return show(on, connection, told.name); });
   add("test", "Post a test event, and fail unless the receiver accepts it.", send_test);
   const auto [pausing, paused] =
       add("pause", "Pause a webhook. Its events are delivered after it is resumed.",
-          [](session& on, const webhook_options& told) {
-            const auto connection = on.connection();
-            if (!connection) return on.failed_status;
-            return print(on, connection->pause_webhook(told.name, told.message), told.name + "  paused");
+          [](session& on, client& connection, const webhook_options& told) {
+            return print(on, connection.pause_webhook(told.name, told.message), told.name + "  paused");
           });
   pausing->add_option("--message", paused->message, "Reason, shown with the webhook");
   const auto [resuming, resumed] = add("resume", "Resume a webhook, optionally from an earlier event.", resume);
   resuming->add_option("--after", resumed->after, "Deliver the events after this event number (see webhook show)");
-  add("delete", "Delete a webhook.", [](session& on, const webhook_options& told) {
-    const auto connection = on.connection();
-    if (!connection) return on.failed_status;
-    return print(on, connection->delete_webhook(told.name), told.name + "  deleted");
+  add("delete", "Delete a webhook.", [](session& on, client& connection, const webhook_options& told) {
+    return print(on, connection.delete_webhook(told.name), told.name + "  deleted");
   });
 }
 
