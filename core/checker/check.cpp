@@ -20,14 +20,13 @@ std::string check_run::row_name(table where, std::string_view at) {
 
 void collect_backlog(check_run& run) {
   const key cursors = lane_cursors_key();
-  run.tables.scan(table::timer_backlog, "", [&](std::string_view at, std::string_view) {
-    if (at == cursors.view()) return true;
+  run.for_each_row(table::timer_backlog, [&](std::string_view at, std::string_view) {
+    if (at == cursors.view()) return;
     const std::string_view row = at.substr(std::min(at.size(), timer_lane_bytes));
     const bool is_served = row.size() == timer_row_bytes && kind_of_timer(row) != timer_kind::retention &&
                            due_of_timer(row) <= run.applied_time && run.has(table::timer_backlog, cursors);
     run.expect(is_served, check_run::row_name(table::timer_backlog, at), "is not a due timer that a tick will fire");
     run.backlog.emplace(row);
-    return !run.is_full();
   });
 }
 
@@ -89,10 +88,9 @@ void collect_timers(check_run& run) {
 }
 
 void check_failed_timers(check_run& run) {
-  run.tables.scan(table::failed_timer, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(table::failed_timer, [&](std::string_view at, std::string_view) {
     run.violate(check_run::row_name(table::failed_timer, at) +
                 ": hive hit an internal error on this timer; please report it");
-    return !run.is_full();
   });
 }
 
@@ -112,11 +110,10 @@ void check_workers(check_run& run) {
     run.expect(named && read_u64(*named, 0) == worker.id(), subject, "the name index does not point to it");
     ++run.counted[std::string{"w"} + static_cast<char>(worker.state())];
   });
-  run.tables.scan(table::worker_name, "", [&](std::string_view name, std::string_view value) {
+  run.for_each_row(table::worker_name, [&](std::string_view name, std::string_view value) {
     const auto worker = read_worker(run.tables, read_u64(value, 0));
     run.expect(worker && worker->spec().name() == name, "worker name '" + std::string{name} + "'",
                "points to no worker of that name");
-    return !run.is_full();
   });
 }
 
@@ -199,7 +196,7 @@ void count_signature_charges(check_run& run) {
 
 void check_counters(check_run& run) {
   count_signature_charges(run);
-  run.tables.scan(table::counter, "", [&](std::string_view name, std::string_view value) {
+  run.for_each_row(table::counter, [&](std::string_view name, std::string_view value) {
     const auto stored = static_cast<std::int64_t>(read_u64(value, 0));
     const auto entry = run.counted.find(name);
     const auto counted = entry == run.counted.end() ? 0 : entry->second;
@@ -208,7 +205,6 @@ void check_counters(check_run& run) {
                   ", but the actual count is " + std::to_string(counted));
     }
     if (entry != run.counted.end()) run.counted.erase(entry);
-    return !run.is_full();
   });
   for (const auto& [name, counted] : run.counted) {
     if (counted == 0) continue;

@@ -105,9 +105,8 @@ void check_arrays(check_run& run) {
   run.for_each<v1::Array>(table::array,
                           [&](std::string_view at, const v1::Array& row) { check_array(run, read_u64(at, 0), row); });
   for (const auto where : {table::array_item, table::array_value}) {
-    run.tables.scan(where, "", [&](std::string_view at, std::string_view) {
+    run.for_each_row(where, [&](std::string_view at, std::string_view) {
       run.expect(run.has(table::array, at.substr(0, 8)), check_run::row_name(where, at), "its array does not exist");
-      return !run.is_full();
     });
   }
 }

@@ -8,7 +8,7 @@ void check_calls(check_run& run) {
   std::uint64_t count = 0;
   std::uint64_t bytes = 0;
   const v1::CallTotals totals = read_call_totals(run.tables);
-  run.tables.scan(table::call, "", [&](std::string_view at, std::string_view value) {
+  run.for_each_row(table::call, [&](std::string_view at, std::string_view value) {
     if (at.starts_with(call_age_prefix)) {
       ++aged;
     } else if (at.starts_with(call_record_prefix)) {
@@ -20,7 +20,6 @@ void check_calls(check_run& run) {
     } else if (at != call_totals_key) {
       run.violate(check_run::row_name(table::call, at) + ": not a row that this version knows");
     }
-    return !run.is_full();
   });
   const std::string subject = "remembered calls";
   run.expect(aged == count, subject, "the index by age has a different number of rows");

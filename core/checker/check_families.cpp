@@ -41,12 +41,11 @@ class pending_tally {
 }  // namespace
 
 void collect_throttled(check_run& run) {
-  run.tables.scan(table::family_throttled, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(table::family_throttled, [&](std::string_view at, std::string_view) {
     const auto load = read_family_load(run.tables, read_u64(at, 0));
     run.expect(load && load->turn_unix_ms() != 0, check_run::row_name(table::family_throttled, at),
                "its family has no next turn");
     run.throttled.insert(task_of_throttled(at));
-    return !run.is_full();
   });
 }
 

@@ -125,8 +125,8 @@ void check_journal(check_run& run, std::uint64_t id, const v1::TaskStatus& statu
 /// Every row belongs to the present journal of a task, or is being purged.
 void check_journal_owners(check_run& run, table where) {
   std::string last;
-  run.tables.scan(where, "", [&](std::string_view at, std::string_view) {
-    if (at.substr(0, journal_prefix_bytes) == last) return true;
+  run.for_each_row(where, [&](std::string_view at, std::string_view) {
+    if (at.substr(0, journal_prefix_bytes) == last) return;
     last = at.substr(0, journal_prefix_bytes);
     const auto status = read_status(run.tables, read_u64(at, 0));
     const std::uint32_t ahead_max = where == table::journal_index ? 1 : 0;  // the idempotency keys of signals
@@ -134,19 +134,17 @@ void check_journal_owners(check_run& run, table where) {
                           read_u32(at, 8) - status->journal().generation() <= ahead_max;
     run.expect(is_owned || run.has_timer_of(timer_kind::journal_purge, read_u64(at, 0)), check_run::row_name(where, at),
                "belongs to no journal, and is not being purged");
-    return !run.is_full();
   });
 }
 
 void check_child_rows(check_run& run) {
-  run.tables.scan(table::child, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(table::child, [&](std::string_view at, std::string_view) {
     const std::uint64_t parent = read_u64(at, 0);
     const std::uint64_t id = read_u64(at, 8);
     const auto child = read_status(run.tables, id);
     run.expect(id == 0 ? run.has_timer_of(timer_kind::child_sweep, parent)
                        : child && !is_final_state(child->state()) && child->parent().task_id() == parent,
                check_run::row_name(table::child, at), "is neither a live child nor a sweep with a timer");
-    return !run.is_full();
   });
 }
 

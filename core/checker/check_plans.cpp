@@ -272,12 +272,11 @@ void check_plan(check_run& run, std::uint64_t id, const v1::PlanStatus& status) 
 // Rows of plans that do not exist.
 void check_orphans(check_run& run, table where) {
   std::uint64_t known = 0;
-  run.tables.scan(where, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(where, [&](std::string_view at, std::string_view) {
     const auto plan = read_u64(at, 0);
-    if (plan == known) return true;
+    if (plan == known) return;
     known = plan;
     run.expect(run.has(table::plan_status, key{}.u64(plan)), check_run::row_name(where, at), "its plan does not exist");
-    return !run.is_full();
   });
 }
 

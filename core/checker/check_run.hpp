@@ -47,17 +47,22 @@ struct check_run {
   }
   [[nodiscard]] bool has_timer_of(timer_kind kind, std::uint64_t id) const { return timers.count({kind, id}) != 0; }
 
-  /// Visits every row whose value is a Record; a value that cannot be parsed is a violation.
+  /// Calls `visit(key, value)` for every row, until there are too many violations.
+  template <class Visitor>
+  void for_each_row(table where, const Visitor& visit) const {
+    tables.scan(where, "", [&](std::string_view at, std::string_view value) {
+      visit(at, value);
+      return !is_full();
+    });
+  }
+  /// The same for rows whose value is a Record; a value that cannot be parsed is a violation.
   template <class Record, class Visitor>
   void for_each(table where, const Visitor& visit) const {
-    tables.scan(where, "", [&](std::string_view at, std::string_view value) {
+    for_each_row(where, [&](std::string_view at, std::string_view value) {
       Record record;
-      if (!record.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-        violate(row_name(where, at) + ": cannot be parsed");
-      } else {
-        visit(at, record);
-      }
-      return !is_full();
+      if (!record.ParseFromArray(value.data(), static_cast<int>(value.size())))
+        return violate(row_name(where, at) + ": cannot be parsed");
+      visit(at, record);
     });
   }
   /// "table task_status, key 0001000000000001".

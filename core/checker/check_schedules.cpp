@@ -27,9 +27,9 @@ void check_schedule(check_run& run, std::uint64_t id, const v1::Schedule& schedu
 /// Backfilled runs outlive their schedule, so they are checked by their rows.
 void check_backfilled_runs(check_run& run) {
   std::uint64_t checked_schedule = 0;
-  run.tables.scan(table::schedule_run, "", [&](std::string_view at, std::string_view value) {
+  run.for_each_row(table::schedule_run, [&](std::string_view at, std::string_view value) {
     const auto status = read_status(run.tables, read_u64(at, 8));
-    if (!status) return true;  // check_tasks reports it
+    if (!status) return;  // check_tasks reports it
     const std::string subject = check_run::row_name(table::schedule_run, at);
     const bool is_waiting = value == waiting_run_mark;
     run.expect(is_waiting ? status->state() == v1::TASK_STATE_BLOCKED : status->reason() != v1::REASON_BACKFILL,
@@ -39,7 +39,6 @@ void check_backfilled_runs(check_run& run) {
       run.expect(will_start_next(run, checked_schedule), subject,
                  "waits for its turn, but there is no active run or timer to start it");
     }
-    return !run.is_full();
   });
 }
 
@@ -56,18 +55,16 @@ void check_schedules(check_run& run) {
     run.expect(work.has_task() != work.has_create_plan(), check_run::row_name(table::schedule_work, at),
                "is neither a task nor a plan");
   });
-  run.tables.scan(table::schedule_name, "", [&](std::string_view name, std::string_view id) {
+  run.for_each_row(table::schedule_name, [&](std::string_view name, std::string_view id) {
     const auto schedule = read_record<v1::Schedule>(run.tables, table::schedule, id);
     run.expect(schedule && schedule->spec().name() == name, "schedule name '" + std::string{name} + "'",
                "points to no schedule of that name");
-    return !run.is_full();
   });
-  run.tables.scan(table::schedule_due, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(table::schedule_due, [&](std::string_view at, std::string_view) {
     const auto schedule = read_record<v1::Schedule>(run.tables, table::schedule, at.substr(8));
     const bool holds = schedule && schedule->status().next_fire_unix_ms() != 0 &&
                        key{}.time(schedule->status().next_start_unix_ms()).u64(schedule->id()).view() == at;
     run.expect(holds, check_run::row_name(table::schedule_due, at), "is not the next run time of any schedule");
-    return !run.is_full();
   });
 }
 

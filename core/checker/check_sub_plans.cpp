@@ -108,20 +108,18 @@ void check_sub_plans(check_run& run) {
     run.expect(run.has(table::plan_document, document_key(read_u64(at, 0), read_u32(at, 8), parts)), name,
                "the last part of its document is missing");
   });
-  run.tables.scan(table::sub_plan, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(table::sub_plan, [&](std::string_view at, std::string_view) {
     const auto status = read_status(run.tables, read_u64(at, 8));
     run.expect(status && status->reason() == v1::REASON_SUB_PLAN && status->plan_id() == read_u64(at, 0),
                check_run::row_name(table::sub_plan, at), "its step does not run a sub-plan");
-    return !run.is_full();
   });
-  run.tables.scan(table::signal_wait, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(table::signal_wait, [&](std::string_view at, std::string_view) {
     const std::uint64_t id = at.size() < 8 ? 0 : read_u64(at, at.size() - 8);
     const auto status = read_status(run.tables, id);
     const bool waits = status && status->reason() == v1::REASON_WAITS_FOR_SIGNAL;
     const auto rows = waits ? expected_signal_rows(run, id, *status) : std::vector<std::string>{};
     run.expect(std::find(rows.begin(), rows.end(), at) != rows.end(), check_run::row_name(table::signal_wait, at),
                "its step does not wait for this signal");
-    return !run.is_full();
   });
 }
 

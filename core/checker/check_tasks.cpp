@@ -263,14 +263,13 @@ std::string task_name(std::uint64_t id) { return to_string(task_id{id}); }
 // Rows of an index whose tasks say otherwise.
 void check_index_rows(check_run& run, table where, std::size_t id_offset,
                       const std::function<bool(std::string_view, const v1::TaskStatus&)>& belongs) {
-  run.tables.scan(where, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(where, [&](std::string_view at, std::string_view) {
     const auto id = read_u64(at, id_offset);
     const auto status = read_status(run.tables, id);
     if (!status || !belongs(at, *status)) {
       run.violate(check_run::row_name(where, at) + ": " + task_name(id) +
                   (status ? " is " + name_of(status->state()) + " and does not belong there" : " does not exist"));
     }
-    return !run.is_full();
   });
 }
 
@@ -333,17 +332,15 @@ void check_tasks(check_run& run) {
 
 void check_task_rows(check_run& run) {
   const auto status_of = [&](std::string_view at) { return read_status(run.tables, read_u64(at, 0)); };
-  run.tables.scan(table::task_spec, "", [&](std::string_view at, std::string_view spec) {
+  run.for_each_row(table::task_spec, [&](std::string_view at, std::string_view spec) {
     const std::string name = task_name(read_u64(at, 0));
     run.expect(find_payload(spec) != payload_mark || run.has(table::task_payload, at), name, "has lost its payload");
     run.expect(run.has(table::task_status, at), name, "has a spec, but no status");
-    return !run.is_full();
   });
-  run.tables.scan(table::task_payload, "", [&](std::string_view at, std::string_view) {
+  run.for_each_row(table::task_payload, [&](std::string_view at, std::string_view) {
     const auto spec = run.tables.get(table::task_spec, at);
     run.expect(spec && find_payload(*spec) == payload_mark, task_name(read_u64(at, 0)),
                "has a payload that belongs to no spec");
-    return !run.is_full();
   });
   run.for_each<v1::TaskResult>(table::task_result, [&](std::string_view at, const v1::TaskResult&) {
     const auto status = status_of(at);
@@ -370,7 +367,7 @@ void check_task_rows(check_run& run) {
     return status.schedule_id() == read_u64(at, 0) && !is_final_state(status.state());
   });
   check_logs(run);
-  run.tables.scan(table::idempotency, "", [&](std::string_view at, std::string_view value) {
+  run.for_each_row(table::idempotency, [&](std::string_view at, std::string_view value) {
     const auto id = read_u64(value, 0);
     const bool is_task = !at.empty() && at[0] == 't';
     const auto spec = is_task ? read_spec_without_payload(run.tables, id) : std::nullopt;
@@ -378,7 +375,6 @@ void check_task_rows(check_run& run) {
         is_task ? spec && spec->idempotency_key() == at.substr(1) : run.has(table::plan_status, key{}.u64(id));
     run.expect(holds, "idempotency key '" + std::string{at.substr(at.empty() ? 0 : 1)} + "'",
                "does not point to the task or plan that it created");
-    return !run.is_full();
   });
 }
 

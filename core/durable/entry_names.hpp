@@ -1,10 +1,10 @@
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
+#include "base/text.hpp"
 #include "core/records/journal_keys.hpp"
 
 namespace hive::core {
@@ -15,10 +15,8 @@ inline std::optional<v1::JournalKey> parse_counted_name(std::string_view text) {
   if (name.size() > entry_name_bytes_max) return std::nullopt;
   std::uint32_t count = 0;
   if (name.size() != text.size()) {
-    const std::string_view digits = text.substr(name.size() + 1);
-    const char* const end = digits.data() + digits.size();
-    const auto parsed = std::from_chars(digits.data(), end, count);
-    if (parsed.ec != std::errc{} || parsed.ptr != end || count == 0) return std::nullopt;
+    count = parse_number<std::uint32_t>(text.substr(name.size() + 1)).value_or(0);
+    if (count == 0) return std::nullopt;
   }
   return make_journal_key(v1::JournalKey::KIND_UNSPECIFIED, name, count);
 }

@@ -8,7 +8,6 @@ namespace hive::core {
 
 constexpr std::uint32_t catch_up_max_max = 1'000;
 constexpr std::uint32_t catch_up_max_default = 100;
-constexpr std::int64_t catch_up_window_ms_default = 3'600'000;
 
 /// What the rules rely on, besides the times (core/cron/calendar.hpp): name, policies, ranges, and what it makes, whose
 /// task or plan is normal already. invalid_argument with the field within the spec.
