@@ -191,6 +191,7 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
   // A task's create and its report have four events, and its lease has one.
   made.result.effects.events.reserve(3 * commands);
   made.result.effects.assignments.reserve(commands);
+  const bool remembers_calls = has_feature(level, core::feature::remembered_calls);
   for (pending_write& write : made.result.writes) {
     ledger_request& request = *write.request;
     satisfied_.clear();
@@ -198,7 +199,7 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
     write.outcomes.clear();
     write.outcomes.reserve(request.commands.size());
     write.refusal.reset();
-    if (level >= core::level_21 && answer_from_memory(made.tables, write)) continue;
+    if (remembers_calls && answer_from_memory(made.tables, write)) continue;
     for (v1::Command& command : request.commands) {
       if (const auto too_new = fit_to_level(command, level)) {
         write.outcomes.push_back(refuse(*too_new));
@@ -212,7 +213,7 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
       }
     }
     // A lack of room is no final answer: the same call may succeed in a moment.
-    if (level < core::level_21 || !request.call || (refusal && core::needs_room(request.commands.front()))) continue;
+    if (!remembers_calls || !request.call || (refusal && core::needs_room(request.commands.front()))) continue;
     if (auto remember = remember_answer(write, made.answer_bytes)) execute(made, *remember);
   }
 }

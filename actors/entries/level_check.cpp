@@ -37,8 +37,8 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
       command.mutable_register_worker()->mutable_spec()->clear_grants_max();
     }
   }
-  // No command needs more than level 21, and level_of() reads all of it.
-  if (level >= core::level_21 || core::level_of(command) <= level) return std::nullopt;
+  // No command needs more than the highest level, and level_of() reads all of it.
+  if (level >= core::rules_level_max || core::level_of(command) <= level) return std::nullopt;
   // A publisher can do without its metadata, and send the event again.
   const v1::PublishEvent& event = command.publish_event();
   const bool has_metadata = !event.task().metadata().empty() || !event.workflow().metadata().empty();

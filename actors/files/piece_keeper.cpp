@@ -108,7 +108,7 @@ result<void> piece_keeper::report_loss(const v1::ChangeFiles::Object& object, co
   // Two kinds of loss stay out of the log. A store that has not been adopted may be incomplete. And below level 21 the
   // command marks the object for removal, which an older leader would carry out when the object is back.
   const bool is_own = !store_.is_foreign();
-  if (is_own && context_.rules_level >= core::level_21) {
+  if (is_own && has_feature(context_.rules_level, core::feature::recoverable_pieces)) {
     v1::ChangeFiles change;
     *change.mutable_damaged() = object;
     if (const auto done = commit_(std::move(change)); !done) return done.failure();

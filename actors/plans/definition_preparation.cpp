@@ -27,7 +27,7 @@ constexpr std::size_t returned_document_bytes_max = 2 << 20;
 
 /// Validates a plan as the intake will.
 result<plan_commands> validate_request(const service_context& context, v1::CreatePlanRequest request) {
-  const expr::strict_quote_scope quotes{context.rules_level < core::level_21};
+  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
   const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   return prepare_plan(std::move(request), context.limits, nullptr);
 }

@@ -280,7 +280,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const service_context& node = *self->state.context;
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());
-                const expr::strict_quote_scope quotes{node.rules_level < core::level_21};
+                const expr::strict_quote_scope quotes{!has_feature(node.rules_level, core::feature::quote_by_value)};
                 const edition_scope of_cluster{node.rules_level >= core::level_20 ? edition::second : edition::first};
                 const auto& rerun = self->state.origin.rerun;
                 auto prepared = rerun ? result<plan_commands>{std::move(*rerun)}

@@ -25,7 +25,7 @@ result<plan_commands> prepare_new_version(const service_context& context, const 
     return carried.failure();
   *create.mutable_parent_spec() = earlier.draft.begin.parent_spec();
   create.mutable_parent_spec()->clear_labels();  // they would win over those of the document
-  const expr::strict_quote_scope quotes{context.rules_level < core::level_21};
+  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
   return prepare_plan(std::move(create), context.limits, &tables);
 }
 

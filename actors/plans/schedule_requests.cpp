@@ -98,7 +98,7 @@ std::vector<std::string> warn_of_work(const v1::ScheduleSpec& spec, const v1::Cr
 result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const service_context& context,
                                         const core::table_reader& tables, std::int64_t now_unix_ms,
                                         v1::SetSchedule& command) {
-  const expr::strict_quote_scope quotes{context.rules_level < core::level_21};
+  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
   const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   v1::ScheduleSpec& spec = *request.mutable_spec();
   *command.mutable_asked()->mutable_retry() = spec.task().retry();

@@ -32,7 +32,7 @@ result<void> prepare_child_plan(const service_context& context, v1::JournalRecor
                  "a called plan has at most " + std::to_string(called_steps_max) + " steps; use an array or sub-plans",
                  "call.plan.steps"};
   }
-  const expr::strict_quote_scope quotes{context.rules_level < core::level_21};
+  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
   const edition_scope of_journals{edition::second};
   auto prepared = prepare_plan(std::move(request), context.limits, context.store->read().get());
   if (!prepared) return prepared.failure();

@@ -40,7 +40,8 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::serve(v1::ReportTasksRequ
       command.set_reporting_worker_id(request.worker_id());
       command.mutable_report()->Swap(&report);
       if (!command.report().record().has_call()) continue;
-      if (context->rules_level >= core::level_21) command.set_by(askers(self, *context, request).of());
+      if (has_feature(context->rules_level, core::feature::call_attribution))
+        command.set_by(askers(self, *context, request).of());
       prepare_child(*context, command);
     }
   }

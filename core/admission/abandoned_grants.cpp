@@ -32,7 +32,7 @@ void release_selected(context& on, std::string_view prefix, const Predicate& has
 }  // namespace
 
 void abandon_grant(context& on, task_id id, const v1::TaskStatus& status, worker_id worker) {
-  if (!on.has_level_21() || !worker.is_set() || !status.has_grant()) return;
+  if (!on.has(feature::abandoned_grants) || !worker.is_set() || !status.has_grant()) return;
   const key at = abandoned_key(worker, id, status.attempt());
   if (on.tables.get(table::meta, at)) return;
   v1::TaskStatus row;

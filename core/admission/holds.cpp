@@ -58,7 +58,7 @@ std::vector<std::string> label_holds_of(const context& on, const v1::TaskSpec& s
 }  // namespace
 
 v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command) {
-  const auto what = on.has_level_21() && command.name() == restore_hold
+  const auto what = on.has(feature::restore_holds) && command.name() == restore_hold
                         ? result<hold_name>{hold_name{hold_kind::type, restore_hold, {}}}
                         : parse_hold_name(command.name(), on.state.limits);
   if (!what) return refuse(what.failure());

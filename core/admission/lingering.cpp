@@ -44,7 +44,7 @@ bool linger(context& on, task_id id, const v1::TaskStatus& status, worker_id wor
   row.set_leased_unix_ms(status.leased_unix_ms());
   row.set_due_unix_ms(due_after(on.now, on.state.limits.cancel_grace_ms));
   abandon_grant(on, id, status, worker);
-  if (status.has_grant() && !on.has_level_21()) *row.mutable_grant() = status.grant();
+  if (status.has_grant() && !on.has(feature::abandoned_grants)) *row.mutable_grant() = status.grant();
   count_grant(on.state, row, 1, /*is_lease=*/false);
   put_message(on, table::meta, lingering_key(id, row.attempt()), row);
   on.state.signatures.count_task(row.signature_id(), 1, on.state.counters);  // keeps the signature's number

@@ -168,7 +168,7 @@ std::vector<task_id> find_kept_out(const context& on, const limited_key& asked) 
 
 /// Whether the reservation keeps out work that a plan with units of the key waits for. That plan would never end.
 bool blocks_holder(const context& on, const limited_key& asked, const v1::Reservation& reservation) {
-  if (!on.has_level_21() || asked.has_room(reservation.units(), /*is_exempt=*/true)) return false;
+  if (!on.has(feature::holder_first) || asked.has_room(reservation.units(), /*is_exempt=*/true)) return false;
   const std::vector<task_id> kept_out = find_kept_out(on, asked);
   return std::any_of(kept_out.begin(), kept_out.end(), [&](task_id id) { return is_below_holder(on, id, asked.row); });
 }

@@ -61,7 +61,8 @@ stored_text describe_end(const context& on, const v1::TaskStatus& status, const 
     const stored_text cause = hive_text(on, *missing_output);
     return row.completed() + row.skipped() == row.count() ? cause : counts.followed_by("; ", cause);
   }
-  const auto index = on.has_level_21() ? find_item(on.tables, status.array_id(), item_kind::bad) : std::nullopt;
+  const auto index =
+      on.has(feature::item_failure_causes) ? find_item(on.tables, status.array_id(), item_kind::bad) : std::nullopt;
   const auto item = index ? load_status(on, task_id{status.array_id() + *index}) : std::nullopt;
   if (!item || (item->reason() != v1::REASON_SUB_PLAN_FAILED && item->reason() != v1::REASON_INTERNAL_ERROR))
     return counts;

@@ -109,7 +109,7 @@ item_source::item_source(context& on, const v1::TaskStatus& head)
     : on_(on), head_(head), array_(require_array(on, head.array_id())) {
   *common_.mutable_spec() = require_shared_spec(on, array_.id);
   // A nested array that an earlier level stored has no place, but its items count from now on.
-  if (head.has_family() || (on.has_level_21() && array_.row.are_items_queued()))
+  if (head.has_family() || (on.has(feature::family_throttling) && array_.row.are_items_queued()))
     family_ = find_family_place(on.tables, array_.row.task_id(), head);
   if (head.plan_id() == 0) return;
   step_ = require_plan_step(on, plan_id{head.plan_id()}, head.step_index());

@@ -7,6 +7,7 @@
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/records/timer_rows.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -119,9 +120,8 @@ void check_holds_follow_rows(const file_walk& on) {
 
 void check_uses(const file_walk& on) {
   const check_run& run = on.run;
-  constexpr std::uint64_t level_21 = 21;
-  const bool has_level_21 = read_u64(run.tables.get(table::meta, "rules_level").value_or(""), 0) >= level_21;
-  if (has_level_21 && !are_holds_incomplete(run.tables)) check_holds_follow_rows(on);
+  const bool rows_hold_files = has_feature(run.tables, feature::row_file_holds);
+  if (rows_hold_files && !are_holds_incomplete(run.tables)) check_holds_follow_rows(on);
   run.expect(!on.is_sweeping || on.has_timer(file_timer::hold_sweep, {}), "meta file_hold_sweep", "has no timer");
   on.for_each_row(table::file_tree_use, [&](std::string_view at, std::string_view) {
     const std::string subject = check_run::row_name(table::file_tree_use, at);
@@ -129,11 +129,11 @@ void check_uses(const file_walk& on) {
     const std::string_view tree = at.substr(0, hash_digits);
     const std::string_view owner = at.substr(hash_digits);
     run.expect(run.has(table::file_owner, joined(owner, tree)), subject, "is missing in table file_owner");
-    if (!has_level_21) check_level_20_use(run, tree, owner, subject);
+    if (!rows_hold_files) check_level_20_use(run, tree, owner, subject);
   });
   run.expect(run.tables.size(table::file_owner) == run.tables.size(table::file_tree_use), "table file_owner",
              "has rows that table file_tree_use lacks");
-  if (has_level_21) return;
+  if (rows_hold_files) return;
   run.for_each<v1::TaskResult>(table::task_result, [&](std::string_view at, const v1::TaskResult& left) {
     for (const v1::NamedFile& one : left.files()) {
       const std::string row = joined(result_owner_bytes(read_u64(at, 0)), one.file().tree());

@@ -90,7 +90,7 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
   link.set_count(record.key().count());
   link.set_generation(journal.name().generation);
   link.set_is_detached(call.is_detached());
-  if (on.has_level_21()) *link.mutable_called_by() = calling_worker_of(on, command);
+  if (on.has(feature::call_attribution)) *link.mutable_called_by() = calling_worker_of(on, command);
   store_status(on, journal.id, journal.status);
   auto child = start_child(on, {call.task(), plan, link, call.has_priority()});
   journal.status = load_status(on, journal.id).value();

@@ -101,7 +101,7 @@ void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
   v1::TaskSpec spec = require_spec_without_payload(on, journal.id);
   spec.set_payload(restarted.payload());
   if (!restarted.content_type().empty()) spec.set_content_type(restarted.content_type());
-  if (on.has_level_21()) drop_unnamed_files(spec);
+  if (on.has(feature::restart_drops_files)) drop_unnamed_files(spec);
   if (on.tables.get(table::task_spec, key{}.u64(journal.id.value))) {
     replace_spec(on, journal.id, spec);
   } else {

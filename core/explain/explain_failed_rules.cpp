@@ -4,11 +4,11 @@
 
 #include "core/records/failed_timers.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
 
-constexpr std::uint64_t recovery_level = 21;  // the first rules level that ends the owner of a failed timer
 constexpr int failed_timers_read_max = 1'000;
 constexpr int enclosing_tasks_max = 256;  // more than sub-plans can nest; damaged rows could form a cycle
 
@@ -23,8 +23,7 @@ bool is_within(const table_reader& tables, task_id inner, task_id outer) {
 }
 
 std::string advice_for_failed_timer(const table_reader& tables) {
-  if (read_u64(tables.get(table::meta, "rules_level").value_or(""), 0) >= recovery_level)
-    return "Cancel the task if it does not end by itself.";
+  if (has_feature(tables, feature::failure_recovery)) return "Cancel the task if it does not end by itself.";
   return "The timer fires again when the rules level is raised, which needs every member running the new version. "
          "hivectl cluster status shows the members that are down or not yet upgraded.";
 }

@@ -43,7 +43,7 @@ void add_item_output(v1::TreeListing& all, std::uint32_t index, const std::strin
 /// Reading counts against the row budget as one row, and one more for every KiB.
 void count_read(context& on, std::size_t bytes) {
   constexpr std::size_t row_bytes = 1'024;
-  if (!on.has_level_21()) return;
+  if (!on.has(feature::batched_gather)) return;
   for (std::size_t rows = 1 + bytes / row_bytes; rows > 0; --rows) on.state.undo.count_row();
 }
 
@@ -119,7 +119,7 @@ class output_gather {
   void collect(int which, std::uint32_t index, const v1::NamedFile& made) {
     v1::ArrayGather::Output& output = *state_.mutable_outputs(which);
     if (output.paths() > static_cast<std::uint32_t>(tree_paths_max)) return;
-    if (on_.has_level_21() && !find_declared_file(on_, made.file().tree(), {})) {
+    if (on_.has(feature::checked_files) && !find_declared_file(on_, made.file().tree(), {})) {
       if (!state_.has_missing()) {
         state_.mutable_missing()->set_item(index);
         *state_.mutable_missing()->mutable_output() = made;
@@ -135,7 +135,7 @@ class output_gather {
       output.set_bytes(output.bytes() + bytes);
       count_read(on_, bytes);
     }
-    if (on_.has_level_21() && output.bytes() > listing_bytes_max) give_up(output);
+    if (on_.has(feature::batched_gather) && output.bytes() > listing_bytes_max) give_up(output);
   }
 
   /// The output gets no file, like one with too many paths.
@@ -172,7 +172,7 @@ std::optional<error> describe_missing(const context& on, const v1::ArrayGather& 
 }  // namespace
 
 bool read_item_outputs(context& on, const v1::TaskStatus& status) {
-  if (!on.has_level_21() || !on.tables.get(table::meta, file_ledger_key)) return true;
+  if (!on.has(feature::batched_gather) || !on.tables.get(table::meta, file_ledger_key)) return true;
   output_gather gather{on, status};
   if (gather.has_read_all()) return true;
   do {
@@ -185,12 +185,12 @@ bool read_item_outputs(context& on, const v1::TaskStatus& status) {
 
 std::optional<error> find_missing_output(const context& on, const v1::TaskStatus& status) {
   v1::ArrayGather state;
-  if (on.has_level_21()) read_message(on.tables, table::array_item, gather_key(status.array_id()), state);
+  if (on.has(feature::checked_files)) read_message(on.tables, table::array_item, gather_key(status.array_id()), state);
   return describe_missing(on, state);
 }
 
 void forget_item_outputs(context& on, std::uint64_t array) {
-  if (!on.has_level_21()) return;
+  if (!on.has(feature::batched_gather)) return;
   const std::string prefix{gather_key(array).view()};
   for (const std::string& rest : keys_after(on.tables, table::array_item, prefix))
     on.tables.erase(table::array_item, prefix + rest);
@@ -199,7 +199,7 @@ void forget_item_outputs(context& on, std::uint64_t array) {
 void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status) {
   // A rerun has copied the gathered outputs. After an internal error, gathering may be the rule that throws.
   const bool is_skipped = status.reason() == v1::REASON_REUSED || status.reason() == v1::REASON_INTERNAL_ERROR;
-  if (on.has_level_21() && is_skipped) return forget_item_outputs(on, status.array_id());
+  if (on.has(feature::batched_gather) && is_skipped) return forget_item_outputs(on, status.array_id());
   output_gather gather{on, status};
   if (!gather.has_outputs()) return;
   while (!gather.has_read_all()) gather.read_next_item();

@@ -31,7 +31,7 @@ void drop_entry(context& on, const v1::CacheEntry& entry) {
   on.tables.erase(table::cache, cache_row_key(cache_row::entry, entry.key()));
   if (const std::string row = name_row(entry); on.tables.get(table::cache, row) == entry.key())
     on.tables.erase(table::cache, row);
-  if (!entry.result().files().empty() || on.has_level_21()) {
+  if (!entry.result().files().empty() || on.has(feature::row_file_holds)) {
     on.tables.erase(table::cache, age_row(entry));
     release_files(on, {cache_owner_bytes(entry.key())});
   }
@@ -50,7 +50,7 @@ bool is_kept_by_cache_alone(const context& on, const std::string& hash) {
 
 /// The trees that the stored entry holds.
 std::vector<std::string> trees_of(const context& on, const v1::CacheEntry& entry) {
-  if (on.has_level_21()) return keys_after(on.tables, table::file_owner, cache_owner_bytes(entry.key()));
+  if (on.has(feature::row_file_holds)) return keys_after(on.tables, table::file_owner, cache_owner_bytes(entry.key()));
   std::vector<std::string> trees;
   for (const v1::NamedFile& one : entry.result().files()) trees.push_back(one.file().tree());
   return trees;
@@ -150,7 +150,8 @@ bool evict_cache_until(context& on, std::uint64_t bytes_max) {
   if (used() <= bytes_max) return true;
   const auto rows = keys_after(on.tables, table::cache, cache_row_key(cache_row::by_age), entries_an_eviction_max);
   // An upload that will be refused anyway must not cost the cache.
-  if (on.has_level_21() && rows.size() < entries_an_eviction_max && !may_free(on, rows, used() - bytes_max))
+  if (on.has(feature::frugal_eviction) && rows.size() < entries_an_eviction_max &&
+      !may_free(on, rows, used() - bytes_max))
     return false;
   for (const std::string& row : rows) {
     const auto entry = read_cache_entry(on.tables, std::string_view{row}.substr(sizeof(std::uint64_t)));
@@ -180,7 +181,7 @@ std::string waiter_row(std::string_view cache_key, task_id id) {
 }
 
 void release_cache_key(context& on, task_id id, const v1::TaskStatus& status) {
-  if (on.has_level_21()) leave_key(on, id, status.cache().key());
+  if (on.has(feature::released_cache_keys)) leave_key(on, id, status.cache().key());
 }
 
 void note_cached_step_ended(context& on, task_id id, const v1::TaskStatus& status) {

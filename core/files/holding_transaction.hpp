@@ -39,7 +39,9 @@ class holding_transaction final : public table_transaction {
  private:
   using writer = void (table_transaction::*)(table, std::string_view, std::string_view);
 
-  [[nodiscard]] bool holds_files(table where) const { return is_holding_table(where) && below_.has_level_21(); }
+  [[nodiscard]] bool holds_files(table where) const {
+    return is_holding_table(where) && below_.has(feature::row_file_holds);
+  }
   void write(writer how, table where, std::string_view key, std::string_view value, bool is_new);
   /// Whether the row names a file before it is changed.
   bool names_files(table where, std::string_view key);

@@ -101,7 +101,8 @@ void arm_file_timer(context& on, std::int64_t due_unix_ms, file_timer kind, std:
 v1::FileRef put_tree(context& on, const v1::TreeListing& listing) {
   v1::FileRef file = reference_to(listing);
   // The caller may fail before it stores a value that names the tree.
-  if (write_tree(on, file, listing) && on.has_level_21()) arm_file_timer(on, on.now, file_timer::tree, file.tree());
+  if (write_tree(on, file, listing) && on.has(feature::row_file_holds))
+    arm_file_timer(on, on.now, file_timer::tree, file.tree());
   return file;
 }
 
@@ -161,7 +162,8 @@ v1::Outcome note_stored(context& on, const v1::ChangeFiles::Object& object) {
   auto piece = read_piece(on.tables, object.hash());
   const bool is_current = piece && piece->generation() == object.generation();
   // A restored cluster counts from a new random start, which may be below the generations of its older pieces.
-  if (!(is_current && on.has_level_21()) && object.generation() > read_file_ledger(on.tables).generations())
+  if (!(is_current && on.has(feature::restored_generations)) &&
+      object.generation() > read_file_ledger(on.tables).generations())
     return refuse(invalid("generation", "has not been handed out"));
   v1::Outcome outcome;
   if (!is_current) {  // its hold ended during the upload
@@ -182,7 +184,7 @@ v1::Outcome note_damaged(context& on, const v1::ChangeFiles::Object& object) {
   if (!piece || piece->generation() != object.generation() || !piece->is_stored()) return {};
   piece_edit edit{on};
   // From level 21 the object keeps its name and is not removed, because it may come back.
-  if (!on.has_level_21()) {
+  if (!on.has(feature::recoverable_pieces)) {
     edit.trash(object.hash(), piece->generation());
     piece->set_generation(edit.take_generation());
   }

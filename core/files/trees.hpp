@@ -20,7 +20,7 @@ void change_file_totals(context& on, const Change& change) {
 
 /// The limit for normalize_listing() at the current rules level.
 inline std::size_t listing_bytes_max_of(const context& on) {
-  return on.has_level_21() ? listing_bytes_max : level_20_listing_bytes_max;
+  return on.has(feature::large_listings) ? listing_bytes_max : level_20_listing_bytes_max;
 }
 
 /// For a tree or a cache key.

@@ -81,9 +81,13 @@ bool asks_for_limits(const v1::TaskSpec& spec) {
 std::uint32_t always(const v1::Command&) { return rules_level_min; }
 std::uint32_t since_19(const v1::Command&) { return level_19; }
 std::uint32_t since_20(const v1::Command&) { return level_20; }
-std::uint32_t since_21(const v1::Command&) { return level_21; }
+template <feature Feature>
+std::uint32_t since(const v1::Command&) {
+  return first_level_of(Feature);
+}
 std::uint32_t level_of_file_change(const v1::Command& command) {
-  return command.change_files().add_tree().ByteSizeLong() > level_20_listing_bytes_max ? level_21 : level_20;
+  const bool is_large = command.change_files().add_tree().ByteSizeLong() > level_20_listing_bytes_max;
+  return is_large ? first_level_of(feature::large_listings) : level_20;
 }
 
 bool needs_level_19(const v1::TaskSpec& spec) { return asks_for_limits(spec) || spec.has_fan_out(); }
@@ -226,7 +230,8 @@ constexpr std::array kinds{
     command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, since_19, is_new_work},
     command_kind{body::kDefinePlan, apply_part<&c::define_plan, apply_define_plan>, since_20, is_new_work},
     command_kind{body::kDeleteDefinition, apply_part<&c::delete_definition, apply_delete_definition>, since_20},
-    command_kind{body::kRememberCall, apply_part<&c::remember_call, apply_remember_call>, since_21, is_new_work},
+    command_kind{body::kRememberCall, apply_part<&c::remember_call, apply_remember_call>,
+                 since<feature::remembered_calls>, is_new_work},
 };
 
 const command_kind* find_kind(const v1::Command& command) {

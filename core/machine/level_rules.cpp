@@ -44,12 +44,10 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
                   "raise_rules.level");
   check_level(command.level());
   const bool had_level_20 = on.has_level_20();
-  const bool had_level_21 = on.has_level_21();
+  const auto gains = [&on, before = on.level()](feature one) { return on.has(one) && !has_feature(before, one); };
   on.state.meta.rules_level = command.level();
-  if (!had_level_21 && on.has_level_21()) {
-    apply_pending_event_skip(on);
-    start_hold_sweep(on);
-  }
+  if (gains(feature::event_number_skips)) apply_pending_event_skip(on);
+  if (gains(feature::row_file_holds)) start_hold_sweep(on);
   if (!had_level_20 && on.has_level_20()) raise_admission(on);
   for (auto& [id, worker] : on.state.workers) match_signatures(on.state, worker);  // what fits may follow other rules
   arm_failed_timers(on);

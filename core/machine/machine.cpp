@@ -153,7 +153,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   content_hash digest = meta.digest != 0 ? content_hash{meta.digest} : content_hash{};
   if (command.has_tick()) state_->events.flush(tables);  // retention reads the events
   noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, has_level_20);
-  const expr::strict_quote_scope quotes{meta.rules_level < level_21};
+  const expr::strict_quote_scope quotes{!has_feature(meta.rules_level, feature::quote_by_value)};
   const wording_scope wording{!has_level_20};
   const std::int64_t now = std::max(command.time_unix_ms(), state_->meta.applied_time);
   holding_transaction holding{{*state_, noted, out, now, command.by()}};
@@ -180,7 +180,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
     state_->counters.take_back();
     state_->meta = meta;
     state_->failed_at = state_->timer_at_work;
-    if (meta.rules_level < level_21) state_->task_at_work = {};
+    if (!has_feature(meta.rules_level, feature::failure_recovery)) state_->task_at_work = {};
     skip(command, *state_->failed_at, tables, out, state_->task_at_work);
     // The other caches are read anew. If that fails, no command can run, so the node stops as it would at its start.
     flush(tables);

@@ -22,9 +22,9 @@ constexpr std::uint64_t sequence_margin_ms = 24ULL * 3600 * 1000;
 static_assert(sequence_age_ms_max * ids_per_ms < 1ULL << id_sequence_bits);
 static_assert(sequence_age_ms_max * event_numbers_per_ms < 1ULL << 52U, "JSON numbers are exact only below 2^53");
 
-std::uint64_t stored_number(const table_reader& tables, std::string_view name, std::uint64_t if_absent = 1) {
+std::uint64_t stored_number(const table_reader& tables, std::string_view name) {
   const auto value = tables.get(table::meta, name);
-  return value ? read_u64(*value, 0) : if_absent;
+  return value ? read_u64(*value, 0) : 1;
 }
 
 std::uint64_t first_unused(std::uint64_t next, std::uint64_t per_ms, std::int64_t now_unix_ms) {
@@ -47,7 +47,7 @@ void skip_used_sequences(table_transaction& tables, std::int64_t now_unix_ms) {
   const event_span log{stored_number(tables, "first_event"), stored_number(tables, "next_event")};
   const std::uint64_t used_end = std::max(log.end, pending_event_skip(tables));
   const std::uint64_t next = first_unused(used_end, event_numbers_per_ms, now_unix_ms);
-  if (stored_number(tables, "rules_level", rules_level_min) < level_21) return store(pending_event_skip_key, next);
+  if (!has_feature(tables, feature::event_number_skips)) return store(pending_event_skip_key, next);
   const event_span skipped = skip_event_numbers(tables, log, next);
   store("first_event", skipped.first);
   store("next_event", skipped.end);

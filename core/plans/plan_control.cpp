@@ -20,7 +20,7 @@ v1::Outcome refuse_action(const plan_record& plan, const std::string& action) {
 
 v1::Outcome pause(context& on, plan_record& plan, const stored_text& message) {
   // A pause that came from the plan above becomes the sub-plan's own, so that it outlasts a resume of that plan.
-  const bool takes_over = plan.status.is_paused_by_parent() && on.has_level_21();
+  const bool takes_over = plan.status.is_paused_by_parent() && on.has(feature::own_sub_plan_pauses);
   if (plan.status.state() == v1::PLAN_STATE_PAUSED && !takes_over) return accept_plan(plan, true);
   if (!is_releasing(plan.status.state())) return refuse_action(plan, "paused");
   set_plan_state(on, plan, v1::PLAN_STATE_PAUSED);
@@ -299,8 +299,8 @@ v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {
   if (plan->spec.parent_step_id() != 0 && (is_cancel || action == v1::ControlPlan::ACTION_RETRY))
     return refuse(belongs_to_step(on, plan->id, is_cancel ? "canceled" : "retried"));
   // Below a paused plan, it goes on only with that one.
-  if (on.has_level_21() && plan->spec.parent_step_id() != 0 && action == v1::ControlPlan::ACTION_RESUME &&
-      plan->status.state() == v1::PLAN_STATE_PAUSED)
+  if (on.has(feature::own_sub_plan_pauses) && plan->spec.parent_step_id() != 0 &&
+      action == v1::ControlPlan::ACTION_RESUME && plan->status.state() == v1::PLAN_STATE_PAUSED)
     arm_timer(on, on.now, timer_kind::sub_plan, plan->spec.parent_step_id());
   return control_plan(on, *plan, action, user_text(command.message()));
 }

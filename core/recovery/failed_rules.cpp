@@ -169,7 +169,7 @@ void recover_steps(context& on, plan_id id, std::uint32_t first) {
 
 void note_failed_rule(context& on, const v1::Command& command, std::string_view timer, task_id task) {
   task_id failing;
-  if (on.has_level_21()) {
+  if (on.has(feature::failure_recovery)) {
     failing = timer.empty() ? recover_from_command(on, command, task) : recover_from_timer(on, timer, task);
   } else if (!timer.empty()) {
     set_timer_aside(on, timer);

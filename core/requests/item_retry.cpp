@@ -34,7 +34,7 @@ std::optional<error> check_step_may_reopen(const context& on, task_id id, const 
   const v1::PlanState state = plan->status.state();
   if (state == v1::PLAN_STATE_COMPLETED) {
     // Its step has taken the result, so nothing would wait for the sub-plan or cancel it.
-    if (on.has_level_21() && plan->spec.parent_step_id() != 0) {
+    if (on.has(feature::completed_sub_plans) && plan->spec.parent_step_id() != 0) {
       return cannot_retry("its sub-plan has completed: use hivectl plan rerun " +
                           to_string(plan_id{plan->spec.root_plan_id()}) + " --from STEP");
     }

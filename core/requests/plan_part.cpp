@@ -86,7 +86,7 @@ std::optional<error> check_step(const context& on, const arrival& to, std::uint3
   if (on.state.signatures.has_tasks(canonical)) return std::nullopt;
   names.new_signatures.insert(std::move(canonical));
   if (is_below_signatures_max(on, names.new_signatures.size())) return std::nullopt;
-  if (!on.has_level_21()) {
+  if (!on.has(feature::signature_budgets)) {
     return error{errc::resource_exhausted,
                  "there would be tasks of more than " + std::to_string(limits.signatures_max) +
                      " combinations of type, capabilities and worker selector",

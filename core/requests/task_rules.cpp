@@ -227,7 +227,7 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
   if (on.has_level_19() && spec.has_fan_out()) {
     expr::budget cost;
     auto listed = list_items(spec.fan_out(), cost);
-    if (on.has_level_21()) listed = with_readable_depth(std::move(listed));
+    if (on.has(feature::item_depth_limit)) listed = with_readable_depth(std::move(listed));
     if (!listed)
       return refuse(listed.failure().code, listed.failure().message, "spec.fan_out." + listed.failure().field);
     if (listed->count == 0)

@@ -108,7 +108,7 @@ struct context {
   /// At level 5, fields that came later have no effect: a program that does not know them still passes them on.
   [[nodiscard]] bool has_level_19() const { return level() >= level_19; }
   [[nodiscard]] bool has_level_20() const { return level() >= level_20; }
-  [[nodiscard]] bool has_level_21() const { return level() >= level_21; }
+  [[nodiscard]] bool has(feature wanted) const { return has_feature(level(), wanted); }
 };
 
 // ---- records --------------------------------------------------------------------------------

@@ -71,9 +71,9 @@ void set_plan_state(context& on, plan_record& plan, v1::PlanState to) {
   tell_sub_plans(on, plan);
   if (plan.status.state() == to) return;
   // A sub-plan that fails while a client has it paused remembers that, because its step may retry it.
-  const bool keeps_pause = on.has_level_21() && plan.spec.parent_step_id() != 0 && plan.status.is_paused() &&
-                           !plan.status.is_paused_by_parent() && to != v1::PLAN_STATE_RUNNING &&
-                           to != v1::PLAN_STATE_COMPLETED;
+  const bool keeps_pause = on.has(feature::own_sub_plan_pauses) && plan.spec.parent_step_id() != 0 &&
+                           plan.status.is_paused() && !plan.status.is_paused_by_parent() &&
+                           to != v1::PLAN_STATE_RUNNING && to != v1::PLAN_STATE_COMPLETED;
   plan.status.clear_is_paused_by_parent();
   const auto is_counted = [](v1::PlanState state) {
     return state != v1::PLAN_STATE_STAGED && state != v1::PLAN_STATE_UNSPECIFIED;
@@ -219,7 +219,7 @@ bool is_staged_step(const context& on, const v1::TaskStatus& status) {
 }
 
 ancestor_stop stop_above(const context& on, const plan_record& plan) {
-  if (!on.has_level_21() || plan.status.state() != v1::PLAN_STATE_RUNNING) return ancestor_stop::none;
+  if (!on.has(feature::ancestor_stops) || plan.status.state() != v1::PLAN_STATE_RUNNING) return ancestor_stop::none;
   if (plan.is_clear_above) return ancestor_stop::none;
   const ancestor_stop stop = stop_above_plan(on.tables, plan.id.value, plan.status);
   plan.is_clear_above = stop == ancestor_stop::none;

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 
+#include "core/tables/features.hpp"
+
 namespace hive::core {
 
 // All members of a cluster apply the same log, so a command must do the same to the tables of each. The rules therefore
@@ -12,12 +14,13 @@ namespace hive::core {
 //   5  plain tasks and plans; the level of new and converted data until it is raised
 //  19  step rules, arrays, limits, queues, schedules, bulk changes, webhooks and the digest
 //  20  text that hive words is marked (v1::Wording) and left out of the digest, revisions and error groups
-//  21  the rules of release 1.2.0
+//  21  release 1.2.0: see core/tables/features.hpp
 //
-// No release stored a level from 6 to 18, and their rules are gone: such data is refused.
+// Every released level is kept, because a member that was killed has its last writes only as commands in its log. Files
+// named *_19.cpp have code that only levels 5 and 19 use. No release stored a level from 6 to 18: such data is refused.
 //
-// There is one level per release. To change what a command writes, make the change depend on the level of the next
-// release, as with on.has_level_21(). tests/core/machine/rules_level_test.cpp fails if a released level changes.
+// There is one level per release. To change what a command writes, add a feature with the level of the next release,
+// and test it with on.has(feature::NAME). See "Changing a rule" in CONTRIBUTING.md.
 inline constexpr std::uint32_t rules_level_min = 5;
 inline constexpr std::uint32_t level_19 = 19;
 inline constexpr std::uint32_t level_20 = 20;

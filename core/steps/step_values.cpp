@@ -295,7 +295,7 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   if (filled) filled = fill_json(*made.mutable_include(), "include");
   if (!filled) return filled.failure();
   auto items = list_items(made, cost_, array_owner::step);
-  if (on_.has_level_21()) items = with_readable_depth(std::move(items));
+  if (on_.has(feature::item_depth_limit)) items = with_readable_depth(std::move(items));
   if (items) return items;
   const std::string& field = items.failure().field;
   const bool is_whole = field.empty() || field == "items";

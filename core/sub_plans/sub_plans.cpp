@@ -60,7 +60,7 @@ void end_attempt_with(context& on, task_id id, v1::TaskStatus& status, const pla
 
 /// Whether a cancel or a pause that has not reached the step yet keeps it from creating its sub-plan.
 bool meets_early_stop(context& on, task_id id, v1::TaskStatus& status, const plan_record& outer, bool is_staged) {
-  if (!on.has_level_21()) return false;
+  if (!on.has(feature::ancestor_stops)) return false;
   if (const v1::Array array = is_item(status) ? read_array(on.tables, status.array_id()) : v1::Array{};
       array.sweep() == v1::Array::SWEEP_CANCEL) {
     stop_sub_plan(on, id, status, array.ending().reason(), {});  // as the sweep is about to

@@ -118,7 +118,7 @@ bool stop_array(context& on, const v1::TaskStatus& status, const array_stop& sto
   }
   if (has_items_left(row)) return false;
   // An array that is gathering has run its items, and ends as if it had not been stopped so late.
-  const bool is_gathering = on.has_level_21() && on.tables.get(table::array_item, gather_key(array.id));
+  const bool is_gathering = on.has(feature::batched_gather) && on.tables.get(table::array_item, gather_key(array.id));
   return (!is_gathering || row.ending().reason() == v1::REASON_INTERNAL_ERROR) && has_read_outputs(on, status, row);
 }
 

@@ -62,7 +62,7 @@ std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due, s
   std::size_t popped = 0;
   for (const due_timer& timer : due) {
     if (popped >= count_max || is_tick_spent(on)) {
-      if (on.has_level_21()) store_lane_cursors(on, {});  // the rest takes turns
+      if (on.has(feature::timer_lanes)) store_lane_cursors(on, {});  // the rest takes turns
       break;
     }
     popped += fire_row(on, timer, count_max - popped);
@@ -153,7 +153,7 @@ class lane_tick {
 std::size_t fire_due(context& on, std::size_t count_max) {
   // Timers are collected or sorted first: what they arm for now waits for the next tick, so that a tick stays bounded.
   if (!on.has_level_20()) return fire_all(on, collect_due(on, count_max));
-  if (!on.has_level_21()) return fire_within_budget(on, collect_due(on, count_max), count_max);
+  if (!on.has(feature::timer_lanes)) return fire_within_budget(on, collect_due(on, count_max), count_max);
   if (!has_timer_backlog(on)) {
     const std::vector<due_timer> due = collect_due(on, count_max + 1);
     if (due.size() <= count_max) return fire_within_budget(on, due, count_max);

@@ -52,7 +52,7 @@ void on_queue_timeout(context& on, task_id id, v1::TaskStatus& status) {
   const auto since = waits_since(on, status, spec);
   // A hold can last for days, so a short timeout must not set the pace at which its end is looked for.
   constexpr std::int64_t held_check_ms_min = 1'000;
-  const std::int64_t wait_ms_min = !since && on.has_level_21() ? held_check_ms_min : 0;
+  const std::int64_t wait_ms_min = !since && on.has(feature::paced_hold_checks) ? held_check_ms_min : 0;
   const std::int64_t due = due_after(since.value_or(on.now), std::max(spec.timeouts().queue_ms(), wait_ms_min));
   if (!since || due > on.now) return arm_timer(on, due, timer_kind::queue_timeout, id.value);
   finish_task(

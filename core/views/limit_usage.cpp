@@ -8,6 +8,7 @@
 #include "core/records/lingering_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/tables/features.hpp"
 #include "core/views/usage_summary.hpp"
 
 namespace hive::core::views {
@@ -40,7 +41,7 @@ std::string colon_text(const std::string& text) { return text.empty() ? "" : ": 
 
 bool has_level_20(const table_reader& tables) {
   constexpr std::uint64_t level = 20;
-  return read_u64(tables.get(table::meta, "rules_level").value_or(""), 0) >= level;
+  return stored_level(tables) >= level;
 }
 
 std::vector<std::string> label_holds_of(const table_reader& tables, const v1::TaskSpec& spec) {

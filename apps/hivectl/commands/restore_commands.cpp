@@ -12,7 +12,8 @@ namespace {
 
 void add_pause(const restored_store& facts, std::vector<v1::Command>& commands) {
   // The hold needs this level, which also makes an older node refuse the folder instead of ignoring the pause.
-  if (facts.rules_level < core::level_21) commands.emplace_back().mutable_raise_rules()->set_level(core::level_21);
+  constexpr std::uint32_t level = first_level_of(core::feature::restore_holds);
+  if (facts.rules_level < level) commands.emplace_back().mutable_raise_rules()->set_level(level);
   v1::HoldTasks& hold = *commands.emplace_back().mutable_hold_tasks();
   hold.set_name(std::string{core::restore_hold});
   hold.set_is_held(true);

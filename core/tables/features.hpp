@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+
+#include "core/tables/keys.hpp"
+#include "core/tables/table.hpp"
+
+namespace hive::core {
+
+/// The changes to the rules since release 1.1.0. The value of each is the rules level from which it applies
+/// (core/state/rules_level.hpp), and never changes once that level is released.
+enum class feature : std::uint32_t {
+  abandoned_grants = 21,      // an attempt that loses its lease keeps its resources until it has stopped
+  ancestor_stops = 21,        // a cancel or pause holds nested work before its sweep gets there
+  batched_gather = 21,        // an array gathers its items' output files within the row budget
+  call_attribution = 21,      // a child records the worker whose call created it
+  checked_files = 21,         // declared inputs and outputs must name stored files
+  completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
+  event_number_skips = 21,    // a restore skips the event numbers that may have been used
+  failure_recovery = 21,      // a task whose rule throws ends with an internal error
+  family_throttling = 21,     // nested work is counted, and waits while too much of it is pending
+  frugal_eviction = 21,       // an upload that cannot fit evicts nothing from the cache
+  holder_first = 21,          // a reservation does not block work that a holder of its limit waits for
+  item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
+  item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error
+  large_listings = 21,        // a tree's listing may exceed level_20_listing_bytes_max
+  own_sub_plan_pauses = 21,   // a client's pause of a sub-plan is independent of the plan above it
+  paced_hold_checks = 21,     // the queue timeout of a held task is rechecked at most once a second
+  quote_by_value = 21,        // quote() judges each value, instead of refusing an unsafe place
+  recoverable_pieces = 21,    // a lost piece keeps its object's name, because the object may come back
+  released_cache_keys = 21,   // an item that loses its place lets others compute its cache key
+  remembered_calls = 21,      // a repeated call gets its first answer
+  restart_drops_files = 21,   // a restarted function drops the files that its new payload does not name
+  restore_holds = 21,         // one hold pauses a whole restored cluster
+  restored_generations = 21,  // a current piece may have a higher generation than a restored cluster's count
+  row_file_holds = 21,        // a row holds the files that it names, without the help of a rule
+  signature_budgets = 21,     // signatures are charged to their owners, instead of sharing one limit
+  start_gate = 21,            // an offer checks nested work for ancestor stops and throttling
+  timer_lanes = 21,           // the owners of overdue timers take turns
+};
+
+constexpr std::uint32_t first_level_of(feature one) { return static_cast<std::uint32_t>(one); }
+constexpr bool has_feature(std::uint64_t level, feature wanted) { return level >= first_level_of(wanted); }
+
+/// The rules level of the tables, or 0 if it was never raised. Costs one read; rules use context::level().
+inline std::uint64_t stored_level(const table_reader& tables) {
+  return read_u64(tables.get(table::meta, "rules_level").value_or(""), 0);
+}
+
+inline bool has_feature(const table_reader& tables, feature wanted) {
+  return has_feature(stored_level(tables), wanted);
+}
+
+}  // namespace hive::core
