@@ -54,15 +54,6 @@ std::uint32_t most_asked(const context& on, const limit_uses& held, const v1::Li
 
 }  // namespace
 
-void leave_out_held(const context& on, const limit_uses& held, limit_uses& asked) {
-  if (on.has_level_20()) return;
-  const auto is_held = [&](const v1::LimitUse& use) {
-    return std::any_of(held.begin(), held.end(),
-                       [&](const v1::LimitUse& one) { return one.name() == use.name() && one.key() == use.key(); });
-  };
-  asked.erase(std::remove_if(asked.begin(), asked.end(), is_held), asked.end());
-}
-
 bool cover_step(const context& on, limit_uses& held, const v1::TaskSpec& step) {
   bool is_raised = false;
   for (v1::LimitUse& use : held) {

@@ -27,18 +27,6 @@ std::uint64_t own_turn(const limited_key& queue, std::uint64_t held) {
   return queue.use + held * advance_us / queue.bounds.weight;
 }
 
-/// True if the clock has changed.
-bool advance_clock(const context& on, limited_key& queue, share_clock& clock) {
-  const std::uint64_t own = own_turn(queue, queue.used - 1);
-  if (on.has_level_20()) {
-    note_start(on, queue, own, clock);
-    return true;
-  }
-  const std::uint64_t start = std::max(clock.use, own);
-  queue.use += start - own;
-  return std::exchange(clock.use, start) != start;
-}
-
 }  // namespace
 
 std::uint64_t turn_of_queue(const limit_table& limits, const limited_key& queue) {
@@ -50,7 +38,13 @@ void begin_turn(context& on, limited_key& queue) {
   if (!limits.has_weights()) return;
   auto& shares = limits.shares();
   if (queue.used == 1) shares.rested.erase({queue.use, queue.row});
-  const bool has_advanced = advance_clock(on, queue, shares.clock);
+  const std::uint64_t own = own_turn(queue, queue.used - 1);
+  bool has_advanced = true;
+  if (on.has_level_20()) {
+    note_start(on, queue, own, shares.clock);
+  } else {
+    has_advanced = note_start_at_level_19(queue, own, shares.clock);
+  }
   store_share(on, queue);
   if (!has_advanced) return;
   store_clock(on, clock_row, shares.clock);

@@ -23,6 +23,8 @@ inline bool is_passed_over(const limited_key& one, std::uint64_t turn, const sha
 void catch_up(const context& on, limited_key& one, const share_clock& clock);
 /// Records a start of `one`, whose turn is `turn` without that task.
 void note_start(const context& on, limited_key& one, std::uint64_t turn, share_clock& clock);
+/// The same for a queue below level 20. Returns whether the clock has changed.
+bool note_start_at_level_19(limited_key& queue, std::uint64_t turn, share_clock& clock);
 /// Adds the time of an attempt that ends now to the use of `one`. `turn`: with that attempt's advance. Also for
 /// level 19.
 void note_end(const context& on, limited_key& one, std::uint64_t turn, const share_clock& clock,

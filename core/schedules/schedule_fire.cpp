@@ -26,20 +26,13 @@ constexpr std::size_t canceled_max = 100;
 
 /// Each time has a trace of its own, if the schedule was made to be traced.
 void begin_trace(const context& on, const v1::ScheduledTime& time, v1::ScheduledWork& work) {
-  auto renew = [&, id = std::string{}](v1::TaskSpec& spec) mutable {
-    auto context = parse_trace_parent(spec.trace_parent());
-    if (!context) return;
-    if (on.has_level_20()) {
-      // No two firings begin at the same task id.
-      const std::string trace = derive_trace_id(on.state.meta.next_task, static_cast<std::uint64_t>(on.now));
-      spec.set_trace_parent(to_trace_parent({trace, root_marker_of(trace)}));
-      spec.clear_trace_state();
-      return;
-    }
-    context->is_sampled = true;  // level 19 always writes the flags 01
-    if (id.empty()) id = derive_trace_id(time.schedule_id(), static_cast<std::uint64_t>(on.now ^ time.fire_unix_ms()));
-    context->trace_id = id;
-    spec.set_trace_parent(to_trace_parent(*context));
+  const auto renew = [&](v1::TaskSpec& spec) {
+    if (!on.has_level_20()) return renew_trace_at_level_19(time, on.now, spec);
+    if (!parse_trace_parent(spec.trace_parent())) return;
+    // No two firings begin at the same task id.
+    const std::string trace = derive_trace_id(on.state.meta.next_task, static_cast<std::uint64_t>(on.now));
+    spec.set_trace_parent(to_trace_parent({trace, root_marker_of(trace)}));
+    spec.clear_trace_state();
   };
   if (work.has_task()) return renew(*work.mutable_task());
   renew(*work.mutable_create_plan()->mutable_begin()->mutable_parent_spec());

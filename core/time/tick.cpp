@@ -70,18 +70,6 @@ std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due, s
   return popped;
 }
 
-/// The same below level 20, where only the work of expressions is bounded.
-std::size_t fire_all(context& on, const std::vector<due_timer>& due) {
-  for (const due_timer& timer : due) on.tables.erase(table::timer, timer.row);
-  std::size_t fired = 0;
-  for (; fired < due.size() && on.work_done < tick_work_max; ++fired) {
-    on.state.timer_at_work = due[fired].row;
-    fire_timer(on, due[fired]);
-  }
-  for (std::size_t i = fired; i < due.size(); ++i) on.tables.put(table::timer, due[i].row, due[i].value);
-  return fired;
-}
-
 /// A tick under load, from level 21. The lanes of each class take turns. Deadlines go first with half of the budget,
 /// then background work, and then deadlines again with what is left.
 class lane_tick {
@@ -152,7 +140,7 @@ class lane_tick {
 
 std::size_t fire_due(context& on, std::size_t count_max) {
   // Timers are collected or sorted first: what they arm for now waits for the next tick, so that a tick stays bounded.
-  if (!on.has_level_20()) return fire_all(on, collect_due(on, count_max));
+  if (!on.has_level_20()) return fire_at_level_19(on, collect_due(on, count_max));
   if (!on.has(feature::timer_lanes)) return fire_within_budget(on, collect_due(on, count_max), count_max);
   if (!has_timer_backlog(on)) {
     const std::vector<due_timer> due = collect_due(on, count_max + 1);

@@ -158,8 +158,8 @@ void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskR
   put_result(on, id, status, failed.result(), failed.content_type());
   put_result_files(on, id, status, failed.files());
   status.set_workers_lost(0);
-  if (failed.hold_limits_ms() > 0 && on.has_level_19()) hold_limits_of(on, status, failed);
-  if (failed.has_error() && on.has_level_20()) *status.mutable_error() = kept_error(failed.error(), status.attempt());
+  if (failed.hold_limits_ms() > 0) hold_limits_of(on, status, failed);
+  if (failed.has_error()) *status.mutable_error() = kept_error(failed.error(), status.attempt());
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
   if (end_by_exit_rule(on, id, status, failed.result())) return;
   if (failed.is_time_over() && status.has_timeouts()) {
@@ -170,7 +170,7 @@ void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskR
   fail_attempt(
       on, id, status,
       {v1::REASON_HANDLER_ERROR, user_text(failed.message()), may_retry(on, id, status, failed.is_retryable())},
-      on.has_level_20() ? failed.retry_after_ms() : 0);
+      failed.retry_after_ms());
 }
 
 /// The end of an attempt of a function that was asked to stop. False if the report counts as it would otherwise.
@@ -193,7 +193,7 @@ bool end_undoing(context& on, task_id id, v1::TaskStatus& status, const v1::Task
 }
 
 void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
-  if (report.has_usage() && on.has_level_20()) {
+  if (report.has_usage()) {
     status.mutable_usage()->set_peak_memory_bytes(report.usage().peak_memory_bytes());
     status.mutable_usage()->set_cpu_ms(report.usage().cpu_ms());
   }
@@ -248,11 +248,11 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   const task_id id{report.task_id()};
   if (const auto failure = check_report(report, on.state.limits)) return refuse(*failure);
   const std::int64_t hold_ms = report.failed().hold_limits_ms();
-  if (on.has_level_19() && (hold_ms < 0 || hold_ms > hold_by_worker_ms_max))
+  if (hold_ms < 0 || hold_ms > hold_by_worker_ms_max)
     return refuse(errc::invalid_argument, "must be 0 to " + std::to_string(hold_by_worker_ms_max),
                   "failed.hold_limits_ms");
   const std::int64_t retry_after_ms = report.failed().retry_after_ms();
-  if (on.has_level_20() && (retry_after_ms < 0 || retry_after_ms > retry_after_ms_max))
+  if (retry_after_ms < 0 || retry_after_ms > retry_after_ms_max)
     return refuse(out_of_range("failed.retry_after_ms", retry_after_ms, 0, retry_after_ms_max));
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
   auto found = load_visible_status(on, id);
