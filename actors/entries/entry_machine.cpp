@@ -6,6 +6,7 @@
 #include "config/logging.hpp"
 #include "core/state/assignment_size.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/tables/assertion.hpp"
 #include "hive/v1/replication.pb.h"
 
 #include <spdlog/spdlog.h>
@@ -74,6 +75,7 @@ v1::Outcome entry_machine::execute(const v1::Command& command, core::table_trans
 }
 
 void entry_machine::finish(core::table_transaction& tables, entry_result& entry) {
+  HIVE_ASSERT_AT(machine_.rules_level(), is_loaded_);  // else the caches have changes that were given up
   machine_.flush(tables);
   entry.state = summarize(tables);
   entry.usage = machine_.take_usage_changes();
@@ -108,6 +110,7 @@ void entry_machine::apply(std::uint64_t index, std::string_view payload, core::t
     }
     entry.effects.assignments.clear();  // the node that made the entry has the sessions
   }
+  HIVE_ASSERT_AT(machine_.rules_level(), failed == failed_rules.end());  // every failed command was skipped
   finish(tables, entry);
   add(std::move(entry));
 }

@@ -11,10 +11,12 @@ array_record require_array(const context& on, std::uint64_t id) {
   array.id = id;
   array.row = read_array(on.tables, id);
   array.offered = offered_items(array.row);
+  array.read_at = on.state.undo.mark();
   return array;
 }
 
 void store_array(context& on, array_record& array) {
+  HIVE_ASSERT(on, is_unchanged(on, array.read_at, table::array, array_key(array.id)));
   const v1::Array& row = array.row;
   const std::uint32_t offered = offered_items(row);
   const task_id id{row.task_id()};
@@ -33,6 +35,7 @@ void store_array(context& on, array_record& array) {
   if (row.are_items_queued() ? startable_items(row) != 0 : has_waking_item(on.tables, array.id, row))
     arm_timer(on, on.now, timer_kind::array_sweep, array.id);
   put_message(on, table::array, array_key(array.id), row);
+  array.read_at = on.state.undo.mark();
 }
 
 }  // namespace hive::core

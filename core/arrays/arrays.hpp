@@ -56,7 +56,7 @@ struct started_item {
 };
 
 /// Starts the items of one array for one command. What they have in common is read once, and the array's record is
-/// written once: until store() no other rule may be asked about this array.
+/// written once. Until then no other rule may change this array, which store() asserts.
 class item_source {
  public:
   item_source(context& on, const v1::TaskStatus& array);

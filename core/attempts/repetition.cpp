@@ -50,7 +50,7 @@ void pause_step(context& on, task_id id, v1::TaskStatus& status, std::int64_t pa
     return;
   }
   plan_record plan = require_plan(on, status);
-  leave_place(plan, status);
+  leave_place(on, plan, status);
   store_status(on, id, status);
   settle(on, plan);
   store_plan(on, plan);

@@ -59,7 +59,7 @@ void store_suspended(const open_journal& journal) {
     return;
   }
   plan_record plan = load_plan(on, plan_id{journal.status.plan_id()}).value();
-  leave_place(plan, journal.status);
+  leave_place(on, plan, journal.status);
   store_status(on, journal.id, journal.status);
   settle(on, plan);
   store_plan(on, plan);

@@ -49,7 +49,7 @@ void count_missing_piece(context& on, std::string_view piece, bool is_missing) {
   for (const std::string& hash : keys_after(on.tables, table::file_piece_use, piece)) {
     auto tree = read_tree(on.tables, hash);
     if (!tree) throw broken_invariant{"a piece is used by tree " + hash + ", which does not exist"};
-    tree->set_pieces_missing(is_missing ? tree->pieces_missing() + 1 : tree->pieces_missing() - 1);
+    tree->set_pieces_missing(is_missing ? tree->pieces_missing() + 1 : one_less(on, tree->pieces_missing()));
     put_message(on, table::file_tree, hash, *tree);
     if (is_missing) drop_entries_with_tree(on, hash);
   }

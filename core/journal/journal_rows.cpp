@@ -163,7 +163,7 @@ bool is_awaited(const open_journal& journal, const v1::JournalKey& entry) {
 
 void count_arrival(const open_journal& journal) {
   if (!is_suspended(journal.status)) return;  // another entry of this command has woken it
-  journal.summary().set_needed(journal.summary().needed() - 1);
+  journal.summary().set_needed(one_less(journal.on, journal.summary().needed()));
   if (journal.summary().needed() == 0) wake(journal);
 }
 

@@ -123,7 +123,7 @@ void move_signal_up(const open_journal& journal, const v1::JournalEntry& signal)
       journal.on.tables.erase(table::journal_index, index_row(journal.name(), journal_part::untaken, signal.key()));
   if (is_untaken) {
     v1::JournalStatus& summary = journal.summary();
-    summary.set_untaken_signals(summary.untaken_signals() - 1);
+    summary.set_untaken_signals(one_less(journal.on, summary.untaken_signals()));
     summary.set_untaken_bytes(summary.untaken_bytes() - signal.value().size());
   }
   erase_entry(journal, signal);
@@ -143,7 +143,7 @@ void mark_taken(const open_journal& journal, const v1::JournalKey& last) {
                v1::JournalKey one = unpack_key(at);
                if (one.name() != last.name() || one.count() > last.count()) return false;
                taken.push_back(std::move(one));
-               summary.set_untaken_signals(summary.untaken_signals() - 1);
+               summary.set_untaken_signals(one_less(journal.on, summary.untaken_signals()));
                summary.set_untaken_bytes(summary.untaken_bytes() - read_u64(value, 4));
                return true;
              });

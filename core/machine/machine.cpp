@@ -143,6 +143,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   const meta_values meta = state_->meta;
   state_->undo.clear();
   state_->undo.reset_rows();
+  state_->moved = {};
   state_->timer_at_work.clear();
   state_->task_at_work = {};
   state_->failed_at.reset();
@@ -161,6 +162,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   on.has_small_budget = command.has_small_budget();
   try {
     v1::Outcome outcome = apply_command(on, command);
+    HIVE_ASSERT(on, state_->moved.are_all_stored());
     state_->undo.finish(tables);
     state_->store_events(meta, out, tables, is_digested ? &digest : nullptr);
     if (state_->undo.rows() != 0) state_->meta.digest = is_digested ? digest.value() : 0;

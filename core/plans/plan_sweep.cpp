@@ -116,7 +116,7 @@ void finish_step(context& on, plan_record& plan, std::uint32_t index, std::deque
   arm_if_unarmed(on, id, status);
   if (const auto due = plan.status.finally_due_unix_ms(); due != 0)
     arm_timer(on, due, timer_kind::total_timeout, id.value);
-  status.set_unmet_needs(status.unmet_needs() - 1);
+  status.set_unmet_needs(one_less(on, status.unmet_needs()));
   if (status.unmet_needs() > 0) return store_status(on, id, status);
   decide_step(on, plan, index, status, ended);
 }
@@ -147,7 +147,7 @@ bool is_set_back(const context& on, const plan_record& plan, const v1::PlanStep&
 /// `is_for_items`: the step is a completed array, of which only the failed items run again.
 void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status, bool is_for_items) {
   count_final_step(on, plan, status, true);
-  leave_place(plan, status);
+  leave_place(on, plan, status);
   // What went well runs again as a whole, and so does `finally`; else those items do that have not ended well.
   if (is_for_items) {
     mark_reopened(on, status);

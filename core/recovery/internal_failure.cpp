@@ -38,7 +38,8 @@ void fail_plan_in_order(context& on, plan_id id, const ending& how) {
 void fail_plan_record(context& on, plan_id id, const ending& how) {
   auto status = views::read_plan_status(on.tables, id.value);
   if (!status || is_final(status->state())) return;
-  plan_record plan{id, views::read_plan(on.tables, id.value).value_or(v1::PlanSpec{}), *std::move(status)};
+  plan_record plan{id, views::read_plan(on.tables, id.value).value_or(v1::PlanSpec{}), *std::move(status),
+                   on.state.undo.mark()};
   set_plan_state(on, plan, v1::PLAN_STATE_FAILED);
   plan.status.set_reason(how.reason);
   set_reason_text(plan.status, how.text);

@@ -102,10 +102,10 @@ void put_item_back(context& on, task_id id, v1::TaskStatus& item, bool is_array_
   on.tables.put(table::array_item, item_key(array.id, item_kind::set_aside, index), {});
   row.set_set_aside(row.set_aside() + 1);
   if (item.state() == v1::TASK_STATE_CANCELED) {
-    row.set_canceled(row.canceled() - 1);
+    row.set_canceled(one_less(on, row.canceled()));
   } else {
-    row.set_failed(row.failed() - 1);
-    if (item.allows_failure()) row.set_failures_allowed(row.failures_allowed() - 1);
+    row.set_failed(one_less(on, row.failed()));
+    if (item.allows_failure()) row.set_failures_allowed(one_less(on, row.failures_allowed()));
   }
   if (!is_array_open) row.set_is_held_up(true);
   store_array(on, array);

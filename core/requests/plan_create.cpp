@@ -154,6 +154,7 @@ result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command
 result<plan_record> check_begin(const context& on, const v1::BeginPlan& command) {
   if (auto wrong = check_head(command, on.state.limits)) return *wrong;
   plan_record plan;
+  plan.read_at = on.state.undo.mark();
   if (command.parent_task_id() == 0) {
     auto spec = parent_spec(on, command);
     if (!spec) return spec.failure();

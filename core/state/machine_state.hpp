@@ -12,8 +12,10 @@
 #include "core/records/signature_table.hpp"
 #include "core/records/stored_text.hpp"
 #include "core/state/effects.hpp"
+#include "core/state/moved_tasks.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/state/task_state.hpp"
+#include "core/tables/assertion.hpp"
 #include "core/tables/counter_table.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
@@ -83,6 +85,7 @@ struct machine_state {
   std::optional<std::int64_t> next_schedule;  // first row of table::schedule_due, -1 for none; not set: read it anew
   std::string scratch;                        // for serializing, to keep its capacity
   undo_log undo;                              // of the command under way
+  moved_tasks moved;                          // by the command under way
   std::string timer_at_work;                  // its row, while a tick fires it
   task_id task_at_work;                       // see core/state/task_at_work.hpp
   row_caches* rows = nullptr;                 // owned by the machine
@@ -111,10 +114,18 @@ struct context {
   [[nodiscard]] bool has(feature wanted) const { return has_feature(level(), wanted); }
 };
 
+/// `count` - 1. Asserts that the count does not wrap around.
+inline std::uint32_t one_less(const context& on, std::uint32_t count, const char* file = __builtin_FILE(),
+                              int line = __builtin_LINE()) {
+  if (count == 0) fail_assertion(on.level(), "count > 0", file, line);
+  return count - 1;
+}
+
 // ---- records --------------------------------------------------------------------------------
 // Reading throws table_error data_loss if a record cannot be parsed.
 
 std::optional<v1::TaskStatus> load_status(const context& on, task_id id);
+/// Asserts that `status` has not missed a change of state.
 void store_status(context& on, task_id id, const v1::TaskStatus& status);
 /// The same for a task that has none yet.
 void insert_status(context& on, task_id id, const v1::TaskStatus& status);
@@ -122,6 +133,11 @@ void insert_status(context& on, task_id id, const v1::TaskStatus& status);
 v1::TaskSpec require_spec(const context& on, task_id id);
 v1::TaskSpec require_spec_without_payload(const context& on, task_id id);
 std::optional<v1::TaskResult> load_result(const context& on, task_id id);
+
+/// Whether a row is as it was at `mark`, a value of undo_log::mark(). Reads the row only if it was written since.
+inline bool is_unchanged(const context& on, std::size_t mark, table where, std::string_view at) {
+  return on.state.undo.is_unchanged(mark, on.tables, where, at);
+}
 
 /// Any message, serialized through the scratch buffer.
 void put_message(context& on, table where, std::string_view at, const google::protobuf::MessageLite& message);

@@ -1,7 +1,6 @@
 #include "core/state/plan_record.hpp"
 
 #include <array>
-#include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +18,7 @@ constexpr std::int64_t ancestor_check_ms = 250;
 std::optional<plan_record> load_plan(const context& on, plan_id id) {
   plan_record plan;
   plan.id = id;
+  plan.read_at = on.state.undo.mark();
   plan.work_counted = on.work_done;
   if (!read_message(on.tables, table::plan_status, plan_key(id), plan.status)) return std::nullopt;
   if (!read_message(on.tables, table::plan, plan_key(id), plan.spec)) {
@@ -27,8 +27,11 @@ std::optional<plan_record> load_plan(const context& on, plan_id id) {
   return plan;
 }
 
-void store_plan(context& on, const plan_record& plan) {
-  put_message(on, table::plan_status, plan_key(plan.id), plan.status);
+void store_plan(context& on, plan_record& plan) {
+  const key row = plan_key(plan.id);
+  HIVE_ASSERT(on, is_unchanged(on, plan.read_at, table::plan_status, row));
+  put_message(on, table::plan_status, row, plan.status);
+  plan.read_at = on.state.undo.mark();
 }
 
 std::string to_string(v1::PlanState state) {
@@ -150,6 +153,8 @@ void note_last_failure(const context& on, plan_record& plan, const v1::TaskStatu
 void count_final_step(context& on, plan_record& plan, const v1::TaskStatus& step, bool is_revived) {
   const std::uint32_t one = is_revived ? static_cast<std::uint32_t>(-1) : 1;  // unsigned arithmetic wraps back
   v1::PlanStatus& status = plan.status;
+  HIVE_ASSERT(on, is_revived ? status.steps_final() > 0 : status.steps_final() < plan.spec.step_count());
+  HIVE_ASSERT(on, is_revived || !step.has_place() || status.steps_under_way() > 0);
   status.set_steps_final(status.steps_final() + one);
   if (step.has_place()) status.set_steps_under_way(status.steps_under_way() - one);
   if (status.has_rules()) {
@@ -178,7 +183,7 @@ void count_final_step(context& on, plan_record& plan, const v1::TaskStatus& step
       status.set_steps_skipped(status.steps_skipped() + one);
       break;
     default:
-      throw std::logic_error("a step that is not final was counted as final");
+      throw broken_invariant{"a step that is not final was counted as final"};
   }
 }
 

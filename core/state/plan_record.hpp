@@ -12,8 +12,8 @@
 
 /// Internal to core: the stored record of a plan, and what follows from it without changing any task.
 ///
-/// Every entry point loads one plan_record, changes it, and stores it once. In between, nothing may be called that
-/// loads and stores the same plan by itself: use end_step in place of finish_task and on_step_ended.
+/// A rule loads a plan_record, changes it and stores it. In between, it must not call a rule that stores the same plan,
+/// which store_plan() asserts. Use end_step in place of finish_task and on_step_ended.
 namespace hive::core {
 
 /// Arms the timer that compares a step with its sub-plan, or purges a sub-plan that its step has dropped.
@@ -31,6 +31,7 @@ struct plan_record {
   v1::PlanSpec spec;
   v1::PlanStatus status;
   // Of the command under way; not stored.
+  std::size_t read_at = 0;  // undo_log::mark() when `status` was last read or stored
   std::optional<plan_strike> strike = {};
   std::uint64_t work_counted = 0;       // of context::work_done, as rows of releases and sweeps
   mutable bool is_clear_above = false;  // stop_above() has found no cancel or pause on its way
@@ -39,7 +40,7 @@ struct plan_record {
 /// nullopt if there is none; broken_invariant if one of its rows is missing.
 std::optional<plan_record> load_plan(const context& on, plan_id id);
 /// Writes the status row; the spec never changes once the plan is visible.
-void store_plan(context& on, const plan_record& plan);
+void store_plan(context& on, plan_record& plan);
 
 constexpr bool is_final(v1::PlanState state) {
   return state == v1::PLAN_STATE_COMPLETED || state == v1::PLAN_STATE_FAILED || state == v1::PLAN_STATE_CANCELED;

@@ -12,6 +12,7 @@ namespace hive::core {
 enum class feature : std::uint32_t {
   abandoned_grants = 21,      // an attempt that loses its lease keeps its resources until it has stopped
   ancestor_stops = 21,        // a cancel or pause holds nested work before its sweep gets there
+  assertions = 21,            // a failed HIVE_ASSERT fails its command
   batched_gather = 21,        // an array gathers its items' output files within the row budget
   call_attribution = 21,      // a child records the worker whose call created it
   checked_files = 21,         // declared inputs and outputs must name stored files

@@ -28,6 +28,12 @@ void memory_tables::put(table where, std::string_view key, std::string_view valu
   at(where).insert_or_assign(std::string{key}, std::string{value});
 }
 
+void memory_tables::insert(table where, std::string_view key, std::string_view value) {
+  if (at(where).emplace(key, value).second) return;
+  throw broken_invariant{"a row was inserted twice in table " +
+                         std::string{table_names[static_cast<std::size_t>(where)]}};
+}
+
 bool memory_tables::erase(table where, std::string_view key) {
   const auto entry = at(where).find(key);
   if (entry == at(where).end()) return false;

@@ -24,6 +24,8 @@ class memory_tables final : public table_transaction {
   void scan_back(table where, std::string_view before, const scan_visitor& visit) const override;
   [[nodiscard]] std::uint64_t size(table where) const override;
   void put(table where, std::string_view key, std::string_view value) override;
+  /// Throws broken_invariant if the key is there: on disk, the old row would come back after an erase.
+  void insert(table where, std::string_view key, std::string_view value) override;
   bool erase(table where, std::string_view key) override;
 
   friend bool operator==(const memory_tables& left, const memory_tables& right) {

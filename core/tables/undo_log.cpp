@@ -1,5 +1,6 @@
 #include "core/tables/undo_log.hpp"
 
+#include <span>
 #include <utility>
 
 namespace hive::core {
@@ -50,6 +51,16 @@ void undo_log::remember(table where, std::string_view key, std::string_view valu
 std::array<undo_log::row, 2>* undo_log::memory_of(table where) {
   if (where == table::task_status) return &task_status_;
   return where == table::plan_status ? &plan_status_ : nullptr;
+}
+
+bool undo_log::is_unchanged(std::size_t mark, const table_reader& tables, table where, std::string_view key) const {
+  const std::string_view bytes{bytes_};
+  for (const change& one : std::span{changes_}.subspan(mark)) {
+    if (one.where != where || bytes.substr(one.begin, one.key_bytes) != key) continue;
+    const auto now = tables.get(where, key);
+    return one.was_there ? now == bytes.substr(one.begin + one.key_bytes, one.value_bytes) : !now;
+  }
+  return true;
 }
 
 void undo_log::take_back(table_transaction& tables) {

@@ -25,6 +25,11 @@ class undo_log {
   /// A task's or plan's status that was read. The last two are kept: a rule that changes one has read it, so that
   /// note() need not.
   void remember(table where, std::string_view key, std::string_view value);
+  /// The present point in the log, for is_unchanged().
+  [[nodiscard]] std::size_t mark() const { return changes_.size(); }
+  /// Whether the row has the value that it had at `mark`. Reads it only if it was written since.
+  [[nodiscard]] bool is_unchanged(std::size_t mark, const table_reader& tables, table where,
+                                  std::string_view key) const;
   /// Puts everything back, newest change first, and is clear.
   void take_back(table_transaction& tables);
 

@@ -43,6 +43,7 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
                const array_policy& policy) {
   const v1::FanOut& fan_out = spec.fan_out();
   array_record array;
+  array.read_at = on.state.undo.mark();
   array.id = take_task_ids(on, std::max<std::uint32_t>(1, items.count)).value;
   v1::Array& row = array.row;
   row.set_task_id(id.value);
@@ -171,7 +172,7 @@ void set_has_place(context& on, array_record& array, task_id id, bool has_place)
   } else {
     on.tables.put(table::array_item, row, {});
   }
-  array.row.set_without_place(has_place ? array.row.without_place() - 1 : array.row.without_place() + 1);
+  array.row.set_without_place(has_place ? one_less(on, array.row.without_place()) : array.row.without_place() + 1);
 }
 
 key item_row(const array_record& array, item_kind kind, task_id id) {
@@ -181,7 +182,7 @@ key item_row(const array_record& array, item_kind kind, task_id id) {
 void resume_item_without_place(context& on, task_id id, const v1::TaskStatus& status) {
   array_record array = require_array(on, status.array_id());
   if (!on.tables.erase(table::array_item, item_row(array, item_kind::set_aside, id))) return;
-  array.row.set_set_aside(array.row.set_aside() - 1);
+  array.row.set_set_aside(one_less(on, array.row.set_aside()));
   on.tables.put(table::array_item, item_row(array, item_kind::under_way, id), {});
   array.row.set_under_way(array.row.under_way() + 1);
   set_has_place(on, array, id, false);

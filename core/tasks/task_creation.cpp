@@ -224,6 +224,7 @@ v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, st
   status.set_created_seq(created.value);
   if (status.state() == v1::TASK_STATE_QUEUED) emit_task(on, "task.queued", id, status);
   if (status.state() == v1::TASK_STATE_RUNNING) emit_task(on, "task.started", id, status);  // an array
+  on.state.moved.note_stored(id);
   append_message(on, table::task_status, row, status);
   return status;
 }

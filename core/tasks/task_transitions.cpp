@@ -1,7 +1,5 @@
 #include "core/tasks/task_transitions.hpp"
 
-#include <cassert>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -109,9 +107,8 @@ void keep_last_attempt(const context& on, v1::TaskStatus& status) {
 void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to, v1::Reason reason,
                 const stored_text& text) {
   const v1::TaskState from = status.state();
-  if (!is_allowed(from, to)) {
-    throw std::logic_error(to_string(id) + ": " + forbidden_transition(from, to).message);
-  }
+  if (!is_allowed(from, to)) throw broken_invariant{to_string(id) + ": " + forbidden_transition(from, to).message};
+  HIVE_ASSERT(on, to != v1::TASK_STATE_LEASED);  // only take_lease() takes the units of its limits
   if (status.reason() == v1::REASON_WAITS_FOR_SIGNAL) leave_signal_wait(on, id, status);
   const worker_id worker{status.worker_id()};
   const bool keeps_lease = is_held(from) && is_held(to);  // leased -> running: its row stays as it is
@@ -140,6 +137,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
     rerun.set_since_unix_ms(on.now);
   }
   status.set_state(to);
+  on.state.moved.note_moved(id, to);
   status.set_reason(reason);
   set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
   status.set_due_unix_ms(0);
@@ -205,6 +203,7 @@ void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reas
 }
 
 void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how) {
+  HIVE_ASSERT(on, is_final(how.state));
   const bool was_held = is_held(status.state());
   if (how.is_revoked && was_held) abandon_attempt(on, id, status, how.reason);
   transition(on, id, status, how.state, how.reason, how.text);
@@ -246,19 +245,21 @@ void finish_task(context& on, task_id id, v1::TaskStatus& status, const ending& 
 
 void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worker, v1::TaskState to,
                 v1::Reason reason) {
-  assert((status.state() == v1::TASK_STATE_QUEUED || is_item(status)) && is_held(to));
+  const bool is_new = status.state() == v1::TASK_STATE_UNSPECIFIED;  // items are leased when they are made
+  HIVE_ASSERT(on, is_new ? is_item(status) : status.state() == v1::TASK_STATE_QUEUED);
+  HIVE_ASSERT(on, to == (worker.is_set() ? v1::TASK_STATE_LEASED : v1::TASK_STATE_RUNNING));
   if (status.journal().is_waking()) sign_for_lease(on, id, status);
   take_units(on, status);              // first, so that its key of fairness always has a task
   if (status.journal().is_waking()) {  // it has paid for its start already
     refund_rate(on, status);
     if (to == v1::TASK_STATE_RUNNING) status.mutable_journal()->clear_is_waking();
   }
-  const bool is_new = status.state() == v1::TASK_STATE_UNSPECIFIED;  // items are leased when they are made
   if (!is_new) {
     erase_index(on, id, status);
     count_task(on, status, -1);
   }
   status.set_state(to);
+  on.state.moved.note_moved(id, to);
   status.set_reason(reason);
   set_reason_text(status, {});
   status.set_worker_id(worker.value);
@@ -293,6 +294,7 @@ void begin_anew(context& on, task_id id, v1::TaskStatus& status) {
 
 void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_pausing,
                  bool is_counted) {
+  HIVE_ASSERT(on, is_held(status.state()));
   if (is_counted) status.set_returns(status.returns() + 1);
   const std::uint32_t returns_max = on.state.limits.returns_max;
   if (is_counted && returns_max != 0 && status.returns() >= returns_max) {
@@ -316,6 +318,7 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
 
 void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt_failure& how,
                   std::int64_t retry_after_ms) {
+  HIVE_ASSERT(on, is_held(status.state()));
   status.set_failures(status.failures() + 1);
   status.set_returns(0);
   if (status.cancel_requested()) {
@@ -354,6 +357,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
 
 void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                     std::int64_t grace_ms) {
+  HIVE_ASSERT(on, is_held(status.state()));
   if (status.cancel_requested()) return;
   if (status.has_sub_plan()) return stop_sub_plan(on, id, status, reason, text);
   if (status.is_array()) {
@@ -376,6 +380,8 @@ void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
 }
 
 void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_counted) {
+  HIVE_ASSERT(on, !is_held(status.state()));  // its units and its worker's slot would never be freed
+  HIVE_ASSERT(on, on.state.signatures.at(status.signature_id()).tasks->value > 0);
   const key row = key{}.u64(id.value);
   erase_index(on, id, status);
   if (is_counted) count_task(on, status, -1);
@@ -410,11 +416,13 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   on.tables.erase(table::task_spec, row);
   on.tables.erase(table::task_payload, row);
   on.tables.erase(table::task_status, row);
+  on.state.moved.note_erased(id);
   on.state.signatures.count_task(status.signature_id(), -1, on.state.counters);
   release_signature_charge(on, id);
 }
 
 void start_task(context& on, task_id id, v1::TaskStatus& status) {
+  HIVE_ASSERT(on, status.state() == v1::TASK_STATE_LEASED);
   const std::int64_t due = status.due_unix_ms();
   const stored_text text = reason_text_of(status);
   transition(on, id, status, v1::TASK_STATE_RUNNING, is_stopping(status) ? status.reason() : v1::REASON_EXECUTING,

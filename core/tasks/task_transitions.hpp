@@ -9,7 +9,7 @@
 /// Internal to core: changes of a task's state.
 ///
 /// Each function changes `status` in place. Those marked [stores] have written it when they return; the others leave
-/// that to the caller.
+/// that to the caller. A command fails if it leaves a new state unstored, or overwrites it with a stale status.
 namespace hive::core {
 
 /// [stores] -> a final state: times, the state's event (task.completed, ...), retention timer unless it is a
@@ -45,7 +45,7 @@ void keep_last_attempt(const context& on, v1::TaskStatus& status);
 
 /// Moves index rows and counters from the present state to `to`, sets state, reason and text (cut to its
 /// limit), clears the due time. A held task that is let go puts its worker into effects.freed_slots; worker_id
-/// is kept in final states (who ran it last) and cleared in all others. Throws std::logic_error if the table
+/// is kept in final states (who ran it last) and cleared in all others. Throws broken_invariant if the table
 /// (core/state/task_state.cpp) forbids it: a broken rule must not reach the disk. No event, no timer.
 void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to, v1::Reason reason,
                 const stored_text& text = {});

@@ -256,6 +256,16 @@ TEST_CASE_METHOD(entry_fixture,
   }
 }
 
+TEST_CASE_METHOD(entry_fixture,
+                 "a follower finishes no entry on stale caches, or with a verdict that it cannot follow") {
+  v1::CommandBatch batch;
+  *batch.add_commands() = create_command();
+  SECTION("its caches were given up") { follower.unload(); }
+  SECTION("the verdict names no command") { batch.mutable_verdict()->add_failed_rules()->set_command(1); }
+  CHECK_THROWS_AS(follow(payload_of(batch)), core::broken_invariant);
+  CHECK(follower.applied().empty());
+}
+
 TEST_CASE("a session whose connection is gone does not come back with a cycle that fails at once") {
   entry_fixture alone{commitment::with_cycle};
   alone.write_alone(alone.register_command(), false);

@@ -36,7 +36,10 @@ v1::Outcome simulated_node::apply_on_both(const v1::Command& command, core::effe
   leader_.flush(tables_);
   core::effects ignored;
   if (const auto& timer = leader_.failed_at()) {
-    if (leader_.rules_level() >= core::level_21) throw check_failure{"a rule threw: " + outcome.status().message()};
+    // The rules of level 20 have known faults, but none of them breaks an assertion.
+    const std::string& why = outcome.status().message();
+    if (leader_.rules_level() >= core::level_21 || why.find("assertion failed") != std::string::npos)
+      throw check_failure{"a rule threw: " + why};
     follower_.skip(command, *timer, follower_tables_, ignored);
     log_.count("rule failed at level 20");
   } else if (follower_.apply(command, follower_tables_, ignored).status().code() != outcome.status().code()) {
