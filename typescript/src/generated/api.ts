@@ -3044,6 +3044,8 @@ export interface components {
              * @example task-0000000000001
              */
             parent_task_id?: string;
+            /** @description Only tasks with a label whose value contains this text of up to 256 bytes, ignoring ASCII case. A bulk change refuses this filter. */
+            label_contains?: string;
         };
         /** @description The number of tasks that match a filter. */
         TaskCounts: {
@@ -4950,6 +4952,23 @@ export interface components {
             /** @description A repeated request with this key returns the first plan. */
             idempotency_key?: string;
         };
+        /**
+         * @description The topic of a warning.
+         *
+         *     - `document`: A likely mistake that the plan's document shows by itself.
+         *     - `resources`: No known worker offers the requested resources.
+         *     - `schedule_times`: The schedule will not run at all times that one might expect.
+         *     - `schedule_broken`: A schedule cannot start the new version of its definition.
+         * @enum {string}
+         */
+        WarningCodeKind: "document" | "resources" | "schedule_times" | "schedule_broken";
+        /** @description What a warning is about. Programs should decide by this, because a release may reword the warning. */
+        WarningCode: {
+            /** @description The topic. */
+            kind?: components["schemas"]["WarningCodeKind"];
+            /** @description For `schedule_broken`: the schedule's name. */
+            schedule?: string;
+        };
         /** @description The submitted plan. */
         CreatePlanResponse: {
             /**
@@ -4971,6 +4990,8 @@ export interface components {
             is_replay: boolean;
             /** @description Likely mistakes in the plan, which was accepted nevertheless. */
             warnings: string[];
+            /** @description One for each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         /** @description Reads a plan, and optionally a page of its steps. */
         GetPlanStatusRequest: {
@@ -5254,6 +5275,11 @@ export interface components {
             critical_path_omitted: number;
             /** @description Changes whenever the status changes. Pass it as `expected_revision`. */
             revision: string;
+            /**
+             * @description The step whose failure failed the plan, if there is one. Not set in lists.
+             * @example task-0000000000001
+             */
+            failed_step_task_id?: string;
         };
         /** @description A summary of one step of a plan. */
         StepView: {
@@ -5865,6 +5891,8 @@ export interface components {
             next: components["schemas"]["ScheduleTime"][];
             /** @description Warnings, such as about local times in the next year that do not exist, or resources that no known worker offers. */
             notes: string[];
+            /** @description One for each note, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         /** @description Reads a schedule. */
         GetScheduleRequest: {
@@ -6106,6 +6134,8 @@ export interface components {
             is_unchanged: boolean;
             /** @description Likely mistakes in the plan, and schedules whose arguments no longer fit. */
             warnings: string[];
+            /** @description One for each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         /** @description Reads one version of a definition. */
         GetDefinitionRequest: {
@@ -8040,6 +8070,8 @@ export type PlanParameter = components['schemas']['PlanParameter'];
 export type NamedPlan = components['schemas']['NamedPlan'];
 export type PlanDocument = components['schemas']['PlanDocument'];
 export type CreatePlanRequest = components['schemas']['CreatePlanRequest'];
+export type WarningCodeKind = components['schemas']['WarningCodeKind'];
+export type WarningCode = components['schemas']['WarningCode'];
 export type CreatePlanResponse = components['schemas']['CreatePlanResponse'];
 export type GetPlanStatusRequest = components['schemas']['GetPlanStatusRequest'];
 export type PlanSpec = components['schemas']['PlanSpec'];
@@ -8339,7 +8371,7 @@ export interface operations {
                 waits_for_approval?: boolean;
                 /** @description Only the children of this task. */
                 parent_task_id?: string;
-                /** @description Only tasks with a label whose value contains this text, ignoring ASCII case. */
+                /** @description Only tasks with a label whose value contains this text of up to 256 bytes, ignoring ASCII case. A bulk change refuses this filter. */
                 label_contains?: string;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
