@@ -287,6 +287,7 @@ std::optional<field> find_step_key(const map_reader& step, const std::string& pa
   if (auto renamed = find_named(step, renamed_step_fields, path)) return renamed;
   std::istringstream parts{path};
   for (std::string part; std::getline(parts, part, '.');) {
+    if (part == "name") continue;  // every step has this key, and many inner fields have this name
     if (auto found = step.find(part.substr(0, part.find('[')))) return found;
   }
   return std::nullopt;
