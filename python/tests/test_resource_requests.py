@@ -224,3 +224,10 @@ def test_a_python_worker_ends_by_itself_and_leaves_what_outlasts_its_lifetime(no
     short = node.client.create_task("double", {"number": 2})
     Worker(url=node.url, tasks=[double], idle_exit=1, lifetime=3600).run()
     assert [node.client.get_task(one).state for one in (long, short)] == ["queued", "completed"]
+
+
+def test_explain_shows_the_templates_of_every_map_that_selects_workers(node, tmp_path):
+    maps = "worker_labels: {zone: '${{ 1 }}'}, prefer: {disk: '${{ 2 }}'}, resources: {fpgas: '${{ 3 }}'}"
+    plan = submit(node, tmp_path, f"steps: [{{name: a, type: t, {maps}}}]").split()[0]
+    shown = node.client.explain_step(plan, "a").expressions
+    assert {one["field"]: one["value"] for one in shown} == {"worker_labels": "1", "prefer": "2", "resources": "3"}
