@@ -1,9 +1,23 @@
 # Unity builds: the sources of one folder are compiled as one file, so that they share the cost of headers and templates.
-# File-local names must therefore be unique within a folder, except in tests (see WriteTestBatch.cmake).
+# A batch costs about two seconds before its first line, so small folders share one (hive_batch).
+# File-local names must therefore be unique within a batch, except in tests (see WriteTestBatch.cmake).
 # -DHIVE_UNITY=OFF compiles every source by itself, which also gives editors a compile command for each.
 #
 # CMake's own UNITY_BUILD writes absolute paths into the batch files, and ccache could not reuse them in another checkout.
-option(HIVE_UNITY "Compile the sources of each folder as one file" ON)
+option(HIVE_UNITY "Compile the sources in batches" ON)
+
+# hive_batch(SUB_FOLDER FOLDER...): these folders share one batch, named after the first. Call it before hive_sources.
+# Keep a batch below about 20 s, because every change to one of its files compiles all of them.
+function(hive_batch first)
+  foreach(folder IN LISTS ARGV)
+    cmake_path(SET pattern NORMALIZE ${folder}/*.cpp)
+    file(GLOB sources ${pattern})
+    if(NOT sources)
+      message(FATAL_ERROR "hive_batch: there are no sources in ${CMAKE_CURRENT_SOURCE_DIR}/${folder}")
+    endif()
+    set_source_files_properties(${sources} PROPERTIES HIVE_BATCH ${first})
+  endforeach()
+endfunction()
 
 # hive_sources(TARGET SOURCE...): adds sources to a target. Generated sources, and those with the property
 # SKIP_UNITY_BUILD_INCLUSION, are compiled by themselves.
@@ -17,8 +31,13 @@ function(hive_sources target)
       target_sources(${target} PRIVATE ${source})
       continue()
     endif()
-    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    get_source_file_property(shared_batch ${source} HIVE_BATCH)
     cmake_path(GET source PARENT_PATH folder)
+    if(shared_batch)
+      set(folder ${CMAKE_CURRENT_SOURCE_DIR}/${shared_batch})
+    endif()
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
     string(REPLACE "/" "." folder ${folder})
     list(APPEND folders ${folder})
     list(APPEND sources_of_${folder} ${source})

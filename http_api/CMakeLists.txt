@@ -19,6 +19,7 @@ add_custom_command(OUTPUT ${descriptors}.cpp BYPRODUCTS ${descriptors}.pb
                    DEPENDS ${proto_sources} ${embed_descriptors} VERBATIM COMMENT "Embedding the comments of hive.v1")
 
 file(GLOB gateway_sources CONFIGURE_DEPENDS *.cpp */*.cpp)
+hive_batch(events pages workers .)
 hive_library(gateway PRECOMPILED actors SOURCES ${gateway_sources} ${CMAKE_CURRENT_BINARY_DIR}/page_files.cpp
   ${descriptors}.cpp
   LINKS hive::http hive::dashboard hive::client hive::schema hive::gate hive::config PRIVATE_LINKS hive::messages)

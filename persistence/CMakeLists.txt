@@ -1,4 +1,5 @@
 # hive::persistence: core's tables on disk (docs/internals/storage.md).
+hive_batch(recent .)
 hive_library(persistence PRECOMPILED rules
              SOURCES store.cpp replaceable_store.cpp folder.cpp
                      lmdb/lmdb_file.cpp lmdb/lmdb_tables.cpp lmdb/lmdb_failure.cpp lmdb/file_check.cpp
