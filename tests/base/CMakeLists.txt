@@ -1,1 +1,2 @@
-hive_test(base_tests SOURCES adaptive_poll_test.cpp duration_test.cpp ids_test.cpp errc_test.cpp json_scanner_test.cpp nearest_name_test.cpp packed_plan_test.cpp released_words_test.cpp time_text_test.cpp trace_context_test.cpp typed_input_test.cpp utf8_test.cpp LINKS hive::base)
+file(GLOB test_files CONFIGURE_DEPENDS *_test.cpp)
+hive_test(base_tests SOURCES ${test_files} LINKS hive::base)
