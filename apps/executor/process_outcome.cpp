@@ -108,7 +108,10 @@ step_input make_input(const std::string& step_name, const std::string& bytes, co
   if (text != root.end() && text->is_string()) return {step_name, text->get<std::string>(), is_truncated};
   const auto encoded = root.find("stdout_base64");
   if (encoded == root.end() || !encoded->is_string()) return {step_name, bytes, false};
-  return {step_name, from_base64(encoded->get<std::string>()).value_or(""), is_truncated};
+  auto letters = encoded->get<std::string>();
+  std::erase_if(letters, [](char letter) { return letter == '\n' || letter == '\r'; });  // many encoders wrap lines
+  const auto decoded = from_base64(letters);
+  return decoded ? step_input{step_name, *decoded, is_truncated} : step_input{step_name, bytes, false};
 }
 
 }  // namespace hive::executor

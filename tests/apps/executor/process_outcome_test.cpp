@@ -17,6 +17,12 @@ TEST_CASE("binary output comes back from a result byte for byte") {
   }
 }
 
+TEST_CASE("base64 output from another client may have line breaks") {
+  CHECK(make_input("s", R"({"stdout_base64": "QUJD\r\nREU=\n"})", process_result_type).bytes == "ABCDE");
+  const std::string damaged = R"({"stdout_base64": "QU*D"})";
+  CHECK(make_input("s", damaged, process_result_type).bytes == damaged);
+}
+
 TEST_CASE("text output stands in the result as text") {
   process_outcome outcome;
   outcome.exit_code = 3;
