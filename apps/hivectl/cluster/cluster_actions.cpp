@@ -11,6 +11,7 @@
 #include "apps/hivectl/cluster/cluster_recovery.hpp"
 #include "apps/hivectl/cluster/cluster_status.hpp"
 #include "base/duration.hpp"
+#include "base/text.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -99,7 +100,7 @@ result<found_leader> find_leader(session& context, steady_clock::time_point dead
       // It may be the one that is to be added, at the address of one that was a member: the others know more.
       if (others.empty() && !std::exchange(has_asked_all, true)) {
         others = endpoints_of_others(*status);
-        for (auto& given : split_endpoints(context.endpoint)) others.push_back(std::move(given));
+        for (const std::string_view given : split(context.endpoint, ',')) others.emplace_back(given);
       }
       if (others.empty()) return last;
       node = others.back();

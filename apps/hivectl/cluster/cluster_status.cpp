@@ -1,8 +1,8 @@
 #include "apps/hivectl/cluster/cluster_status.hpp"
 
-#include <sstream>
 #include <utility>
 
+#include "base/text.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
@@ -63,7 +63,8 @@ result<v1::ClusterStatusResponse> ask_leader_first(session& context) {
   auto first = (*connection)->cluster_status();
   if (!first || first->role() == "leader" || first->role() == "standalone") return first;
   // One that waits to be added does not know of a leader, but another endpoint may.
-  std::vector<std::string> others = split_endpoints(context.endpoint);
+  const auto given = split(context.endpoint, ',');
+  std::vector<std::string> others(given.begin(), given.end());
   if (others.size() == 1 && first->role() != "waiting") others.clear();
   if (!first->leader_endpoint().empty()) others = {first->leader_endpoint()};
   for (const auto& node : others) {
@@ -95,13 +96,6 @@ table member_table(const v1::ClusterStatusResponse& status) {
 }  // namespace
 
 std::string id_text(std::uint64_t node_id) { return "node " + std::to_string(node_id); }
-
-std::vector<std::string> split_endpoints(const std::string& all) {
-  std::vector<std::string> made;
-  std::istringstream text(all);
-  for (std::string one; std::getline(text, one, ',');) made.push_back(one);
-  return made;
-}
 
 int show_cluster_status(session& context) {
   const auto status = ask_leader_first(context);

@@ -14,8 +14,6 @@ inline constexpr milliseconds named_patience{1'500};
 
 /// "node 3".
 std::string id_text(std::uint64_t node_id);
-/// Of "a:1,b:2", each.
-std::vector<std::string> split_endpoints(const std::string& all);
 
 /// hivectl cluster status.
 int show_cluster_status(session& context);
