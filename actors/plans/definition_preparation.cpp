@@ -42,14 +42,6 @@ result<plan_commands> validate_and_link(const service_context& context, v1::Crea
   return linked ? std::move(commands) : result<plan_commands>{linked.failure()};
 }
 
-template <class Steps, class Response>
-void add_request_warnings(const service_context& context, const v1::BeginPlan& begin, const Steps& steps,
-                          Response& response) {
-  const auto tables = context.store->read();
-  for (std::string& line : core::request_warnings{*tables}.of_plan(begin, steps, context.limits))
-    response.add_warnings(std::move(line));
-}
-
 /// Refuses a definition that runs its own newest version. A longer cycle shows when the definition is started.
 result<void> check_not_own_sub_plan(const v1::DefinePlan& command) {
   for (const v1::PreparedPlan& plan : command.create_plan().begin().documents().plans()) {
@@ -141,7 +133,8 @@ result<prepared_submission<v1::SubmitPlanFileResponse>> prepare_plan_file(const 
   if (request.skip_arguments()) make_parameters_optional(*plan.mutable_document());
   const auto valid = (request.skip_arguments() ? validate_request : validate_and_link)(context, std::move(plan));
   if (!valid) return valid.failure();
-  add_request_warnings(context, valid->begin, valid->steps, prepared.response);
+  core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,
+                             *prepared.response.mutable_warnings());
   return prepared;
 }
 
@@ -168,8 +161,9 @@ result<prepared_submission<v1::RunDefinitionResponse>> prepare_run(const service
   }
   const auto valid = validate_and_link(context, std::move(plan));
   if (!valid) return valid.failure();
-  prepared.response.mutable_warnings()->Assign(valid->warnings.begin(), valid->warnings.end());
-  add_request_warnings(context, valid->begin, valid->steps, prepared.response);
+  *prepared.response.mutable_warnings() = valid->warnings;
+  core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,
+                             *prepared.response.mutable_warnings());
   return prepared;
 }
 
@@ -198,7 +192,8 @@ result<prepared_definition> prepare_definition(const service_context& context, c
   v1::DefinePlanResponse& response = prepared.response;
   for (std::string& line : plan_files::find_warnings(*read)) response.add_warnings(std::move(line));
   add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_DOCUMENT);
-  add_request_warnings(context, command.create_plan().begin(), command.create_plan().steps(), response);
+  core::add_request_warnings(*context.store->read(), command.create_plan().begin(), command.create_plan().steps(),
+                             context.limits, *response.mutable_warnings());
   add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_RESOURCES);
   const auto tables = context.store->read();
   warn_of_schedules(context, *tables, command, response);

@@ -49,7 +49,7 @@ void finish(intake_pointer self, bool is_replay) {
   response.set_first_step_task_id(stored->plan().spec().first_step_task_id());
   response.set_step_count(stored->plan().spec().step_count());
   response.set_is_replay(is_replay);
-  for (const std::string& line : self->state.commands.warnings) response.add_warnings(line);
+  *response.mutable_warnings() = self->state.commands.warnings;
   add_warning_codes(response, self->state.document_warnings, v1::WarningCode::KIND_DOCUMENT);
   add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_RESOURCES);
   self->state.promise.deliver(std::move(response));
@@ -59,9 +59,7 @@ void finish(intake_pointer self, bool is_replay) {
 void warn_of_requests(const service_context& node, plan_commands& plan) {
   const auto has_request = [](const v1::PlannedStep& one) { return asks_for_resources(one.task()); };
   if (plan.begin.documents().plans().empty() && std::ranges::none_of(plan.steps, has_request)) return;
-  const auto tables = node.store->read();
-  for (std::string& line : core::request_warnings{*tables}.of_plan(plan.begin, plan.steps, node.limits))
-    plan.warnings.push_back(std::move(line));
+  core::add_request_warnings(*node.store->read(), plan.begin, plan.steps, node.limits, plan.warnings);
 }
 
 // One command at a time is under way for a plan, so its commands need no share of the admission limits beyond the one
@@ -231,10 +229,10 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
     const v1::RetryPolicy retry = step.task().retry();
     if (core::takes_queue_defaults(step)) core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
   }
-  prepared.warnings = core::find_gate_warnings(asked);
+  for (std::string& line : core::find_gate_warnings(asked)) prepared.warnings.Add(std::move(line));
   const auto step_at = [&](std::size_t i) -> const v1::PlanStepSpec& { return asked.steps(static_cast<int>(i)); };
   for (std::string& line : core::find_code_warnings(asked, static_cast<std::size_t>(asked.steps_size()), step_at))
-    prepared.warnings.push_back(std::move(line));
+    prepared.warnings.Add(std::move(line));
   const google::protobuf::RepeatedPtrField<v1::LimitUse> held = asked.limits();
   auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);
   if (!validated) return validated.failure();
@@ -291,7 +289,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 }
                 self->state.commands = std::move(*prepared);
                 set_origin(self->state.origin, self->state.commands.begin);
-                self->state.document_warnings = static_cast<int>(self->state.commands.warnings.size());
+                self->state.document_warnings = self->state.commands.warnings.size();
                 if (!rerun) warn_of_requests(node, self->state.commands);
                 self->state.promise = self->make_response_promise<v1::CreatePlanResponse>();
                 if (self->state.context->is_stopping) {  // checking a large plan takes a while

@@ -31,7 +31,7 @@ using plan_intake_actor = caf::typed_actor<caf::replies_to<boxed_plan_request>::
 struct plan_commands {
   v1::BeginPlan begin;
   std::vector<v1::PlannedStep> steps;
-  std::vector<std::string> warnings;  // for the client
+  google::protobuf::RepeatedPtrField<std::string> warnings;  // for the client
 };
 
 /// Checks the request and turns it into commands. The parent's spec gets title "plan NAME" and type "plan" where it

@@ -62,9 +62,8 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
   auto response = core::choose_reuse(*tables, *earlier, request, draft, context.limits);
   if (!response) return response.failure();
   prepared_rerun prepared{{}, *std::move(response)};
-  prepared.response.mutable_warnings()->Add(commands->warnings.begin(), commands->warnings.end());
-  for (std::string& line : core::request_warnings{*tables}.of_plan(draft.begin, draft.steps, context.limits))
-    prepared.response.add_warnings(std::move(line));
+  prepared.response.mutable_warnings()->MergeFrom(commands->warnings);
+  core::add_request_warnings(*tables, draft.begin, draft.steps, context.limits, *prepared.response.mutable_warnings());
   if (request.dry_run()) return prepared;
   draft.begin.set_idempotency_key(request.idempotency_key());
   if (!request.idempotency_key().empty()) draft.begin.set_content_hash(hash_of_rerun(request));

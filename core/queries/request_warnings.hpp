@@ -67,4 +67,11 @@ class request_warnings {
   std::vector<std::string> lines_;
 };
 
+/// Appends the warnings of request_warnings::of_plan() to those of a response.
+template <class Steps>
+void add_request_warnings(const table_reader& tables, const v1::BeginPlan& begin, const Steps& steps,
+                          const core_limits& limits, google::protobuf::RepeatedPtrField<std::string>& warnings) {
+  for (std::string& line : request_warnings{tables}.of_plan(begin, steps, limits)) warnings.Add(std::move(line));
+}
+
 }  // namespace hive::core
