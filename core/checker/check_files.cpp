@@ -21,13 +21,6 @@ struct file_walk {
   [[nodiscard]] bool has_timer(file_timer kind, std::string_view hash) const {
     return timers.contains(static_cast<char>(kind) + std::string{hash});
   }
-  template <class Visitor>
-  void for_each_row(table where, const Visitor& visit) const {
-    run.tables.scan(where, "", [&](std::string_view at, std::string_view value) {
-      visit(at, value);
-      return !run.is_full();
-    });
-  }
 };
 
 void collect_file_timers(file_walk& on) {
@@ -98,7 +91,7 @@ void check_level_20_use(const check_run& run, std::string_view tree, std::string
 void check_holds_follow_rows(const file_walk& on) {
   const check_run& run = on.run;
   for (const table where : holding_tables) {
-    on.for_each_row(where, [&](std::string_view at, std::string_view row) {
+    on.run.for_each_row(where, [&](std::string_view at, std::string_view row) {
       for (const std::string& tree : files_named_by(where, at, row)) {
         if (!run.has(table::file_owner, joined(owner_of_row(where, at), tree)))
           run.violate(check_run::row_name(where, at) + ": does not hold file " + tree + ", which it names");
@@ -107,7 +100,7 @@ void check_holds_follow_rows(const file_walk& on) {
   }
   std::string owner;
   tree_set named;
-  on.for_each_row(table::file_owner, [&](std::string_view at, std::string_view) {
+  on.run.for_each_row(table::file_owner, [&](std::string_view at, std::string_view) {
     const std::string_view next = at.substr(0, at.size() - std::min(at.size(), hash_digits));
     if (next != owner) {
       owner = next;
@@ -123,7 +116,7 @@ void check_uses(const file_walk& on) {
   const bool rows_hold_files = has_feature(run.tables, feature::row_file_holds);
   if (rows_hold_files && !are_holds_incomplete(run.tables)) check_holds_follow_rows(on);
   run.expect(!on.is_sweeping || on.has_timer(file_timer::hold_sweep, {}), "meta file_hold_sweep", "has no timer");
-  on.for_each_row(table::file_tree_use, [&](std::string_view at, std::string_view) {
+  on.run.for_each_row(table::file_tree_use, [&](std::string_view at, std::string_view) {
     const std::string subject = check_run::row_name(table::file_tree_use, at);
     if (at.size() <= hash_digits) return run.violate(subject + ": names no owner");
     const std::string_view tree = at.substr(0, hash_digits);
@@ -195,7 +188,8 @@ void check_files(check_run& run) {
   check_pieces(on);
   check_trees(on);
   check_uses(on);
-  on.for_each_row(table::cache, [&](std::string_view at, std::string_view value) { check_cache_row(on, at, value); });
+  on.run.for_each_row(table::cache,
+                      [&](std::string_view at, std::string_view value) { check_cache_row(on, at, value); });
   if (run.is_full()) return;
   const v1::FileStoreStatus totals = read_file_ledger(run.tables).totals();
   run.expect(totals.bytes() == on.counted.bytes() && totals.pieces() == on.counted.pieces() &&

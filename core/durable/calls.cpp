@@ -1,10 +1,10 @@
 #include "core/durable/calls.hpp"
 
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/views/array_views.hpp"
@@ -46,13 +46,9 @@ result<v1::CreatePlan> plan_of_call(context& on, const v1::JournalRecord::Call& 
   wanted.set_name(std::string{name});
   wanted.set_arguments(call.arguments());
   if (name.size() != text.size()) {
-    const std::string_view digits = text.substr(name.size() + 1);
-    const char* const end = digits.data() + digits.size();
-    std::uint32_t version = 0;
-    const auto parsed = std::from_chars(digits.data(), end, version);
-    if (parsed.ec != std::errc{} || parsed.ptr != end)
-      return error{errc::invalid_argument, "must be NAME or NAME@VERSION", "call.definition"};
-    wanted.set_version(version);
+    const auto version = parse_number<std::uint32_t>(text.substr(name.size() + 1));
+    if (!version) return error{errc::invalid_argument, "must be NAME or NAME@VERSION", "call.definition"};
+    wanted.set_version(*version);
   }
   auto plan = plan_of_definition(on, wanted);
   if (plan) plan->mutable_begin()->mutable_parent_spec()->MergeFrom(call.task());

@@ -7,6 +7,7 @@
 #include "core/files/file_uses.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/state/machine_state.hpp"
+#include "core/tables/forwarding_reader.hpp"
 
 namespace hive::core {
 
@@ -15,21 +16,12 @@ void set_holds(context& on, std::string_view owner, const tree_set& trees);
 
 /// The tables as the rules see them. From rules level 21, writing or erasing a row of a holding table also updates the
 /// row's holds (core/records/hold_rows.hpp), so no rule has to think of the files in the values that it stores.
-class holding_transaction final : public table_transaction {
+class holding_transaction final : public forwarding_reader<holding_transaction, table_transaction> {
  public:
   /// `below` has the tables to write to.
   explicit holding_transaction(const context& below) : below_(below) {}
 
-  [[nodiscard]] std::optional<std::string_view> get(table where, std::string_view key) const override {
-    return below_.tables.get(where, key);
-  }
-  void scan(table where, std::string_view from, const scan_visitor& visit) const override {
-    below_.tables.scan(where, from, visit);
-  }
-  void scan_back(table where, std::string_view before, const scan_visitor& visit) const override {
-    below_.tables.scan_back(where, before, visit);
-  }
-  [[nodiscard]] std::uint64_t size(table where) const override { return below_.tables.size(where); }
+  [[nodiscard]] const table_reader& source() const { return below_.tables; }
   void put(table where, std::string_view key, std::string_view value) override;
   void insert(table where, std::string_view key, std::string_view value) override;
   void append(table where, std::string_view key, std::string_view value) override;
