@@ -190,13 +190,6 @@ std::uint64_t subscription_table::acknowledged(std::uint64_t subscription_id) co
   return entry == subscriptions_.end() ? 0 : entry->second.acknowledged;
 }
 
-std::vector<std::uint64_t> subscription_table::ids() const {
-  std::vector<std::uint64_t> all;
-  all.reserve(subscriptions_.size());
-  for (const auto& [id, entry] : subscriptions_) all.push_back(id);
-  return all;
-}
-
 std::uint64_t subscription_table::lag_max() const {
   std::uint64_t lag = 0;
   for (const auto& [id, entry] : subscriptions_) lag = std::max(lag, head_ - std::min(head_, entry.acknowledged));

@@ -82,7 +82,6 @@ class subscription_table {
   [[nodiscard]] bool contains(std::uint64_t subscription_id) const {
     return subscriptions_.count(subscription_id) != 0;
   }
-  [[nodiscard]] std::vector<std::uint64_t> ids() const;
   [[nodiscard]] std::size_t size() const { return subscriptions_.size(); }
   [[nodiscard]] std::uint64_t head() const { return head_; }
   /// Events between the slowest subscriber's acknowledged cursor and the head.

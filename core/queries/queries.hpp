@@ -120,7 +120,4 @@ struct worker_liveness {
 result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id id, std::int64_t now_unix_ms,
                                              const std::function<worker_liveness(worker_id)>& liveness);
 
-/// Would this worker be able to take a task of this signature (types, capabilities, labels)?
-bool is_match(const v1::Signature& signature, const v1::WorkerSpec& worker);
-
 }  // namespace hive::core

@@ -107,23 +107,6 @@ result<v1::ListWorkersResponse> list_workers(const table_reader& tables, const v
   return response;
 }
 
-bool is_match(const v1::Signature& signature, const v1::WorkerSpec& worker) {
-  const auto& types = worker.task_types();
-  if (!types.empty() && std::find(types.begin(), types.end(), signature.type()) == types.end()) return false;
-  for (const auto& capability : signature.required_capabilities()) {
-    const auto& offered = worker.capabilities();
-    if (std::find(offered.begin(), offered.end(), capability) == offered.end()) return false;
-  }
-  for (const auto& wanted : signature.worker_selector()) {
-    const auto& labels = worker.labels();
-    const bool is_there = std::any_of(labels.begin(), labels.end(), [&](const v1::Label& label) {
-      return label.key() == wanted.key() && label.value() == wanted.value();
-    });
-    if (!is_there) return false;
-  }
-  return true;
-}
-
 v1::StatusResponse summarize(const table_reader& tables) {
   v1::StatusResponse response;
   counts_by_type by_type;

@@ -120,10 +120,6 @@ void answer_json(const http::exchange_ptr& exchange, const nlohmann::ordered_jso
   exchange->answer(json_answer(value, status));
 }
 
-void answer_json(const http::exchange_ptr& exchange, const google::protobuf::Message& message, unsigned status) {
-  exchange->answer({status, "application/json", schema::to_json_text(message) + "\n", {}});
-}
-
 api::api(std::shared_ptr<channel> node, std::shared_ptr<channel> own, json_pool_ptr pool, request_limits limits)
     : node_(std::move(node)), own_(std::move(own)), pool_(std::move(pool)), limits_(limits) {
   for (const auto& one : schema::operations()) {

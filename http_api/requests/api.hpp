@@ -78,9 +78,6 @@ class api : public std::enable_shared_from_this<api> {
 void refuse(const http::exchange_ptr& exchange, const error& failure);
 /// The whole answer that JSON is.
 http::answer json_answer(const nlohmann::ordered_json& value, unsigned status = 200);
-/// Answers with a message in JSON.
-void answer_json(const http::exchange_ptr& exchange, const google::protobuf::Message& message, unsigned status = 200);
-/// Any JSON.
 void answer_json(const http::exchange_ptr& exchange, const nlohmann::ordered_json& value, unsigned status = 200);
 
 }  // namespace hive::gateway

@@ -10,7 +10,6 @@
 namespace hive::gateway {
 namespace {
 
-using google::protobuf::Message;
 
 /// That the answer to something was lost is said as its timeout where that is the cause.
 error in_time(error failure, std::chrono::steady_clock::time_point deadline) {
@@ -69,13 +68,6 @@ void call_operation(const std::shared_ptr<channel>& owner, const schema::operati
   one.request_timeout = timeout.count() == 0 && is_patient ? total : timeout;
   one.was_answer_lost = std::make_shared<std::atomic<bool>>(false);
   send(owner, std::move(one), !what.rules.item().empty(), std::move(done));
-}
-
-void call_operation(const std::shared_ptr<channel>& owner, const schema::operation& what, const Message& request,
-                    std::chrono::milliseconds timeout, response_callback done) {
-  message_ptr copy(request.New());
-  copy->CopyFrom(request);
-  call_operation(owner, what, std::move(copy), timeout, std::move(done));
 }
 
 }  // namespace hive::gateway

@@ -17,9 +17,5 @@ using response_callback = std::function<void(result<message_ptr>)>;
 /// `done` must not block. `is_abandoned`: as in channel::call.
 void call_operation(const std::shared_ptr<channel>& owner, const schema::operation& what, message_ptr request,
                     std::chrono::milliseconds timeout, response_callback done, std::function<bool()> is_abandoned = {});
-/// The same with a copy of the request.
-void call_operation(const std::shared_ptr<channel>& owner, const schema::operation& what,
-                    const google::protobuf::Message& request, std::chrono::milliseconds timeout,
-                    response_callback done);
 
 }  // namespace hive::gateway
