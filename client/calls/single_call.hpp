@@ -36,16 +36,16 @@ void send_single_call(channel& owner, std::unique_ptr<google::protobuf::Message>
 template <class Request, class Pick>
 auto ask_for(channel& owner, Request request, Pick pick, repeat may_repeat = repeat_of(*Request::descriptor()),
              milliseconds timeout = {}) {
-  using response_type = response_to<Request>;
+  using reply = response_to<Request>;
   struct promised final : call_outcome {
     explicit promised(Pick given) : take(given) {}
     void on_response(google::protobuf::Message& response) override {
-      promise.set_value(take(static_cast<response_type&>(response)));
+      promise.set_value(take(static_cast<reply&>(response)));
     }
     void on_failure(const error& failure) override { promise.set_value(failure); }
 
     Pick take;
-    std::promise<result<std::invoke_result_t<Pick, response_type&>>> promise;
+    std::promise<result<std::invoke_result_t<Pick, reply&>>> promise;
   };
   // Pointers to the base classes: a smart pointer for each derived type is slow to compile.
   std::unique_ptr<call_outcome> outcome(new promised(pick));
