@@ -135,7 +135,7 @@ class Cluster:
             if done.returncode not in unavailable or time.monotonic() > deadline or not self.running:
                 raise CheckError(f"hivectl {' '.join(arguments)}: status {done.returncode}: {done.stderr}{done.stdout}")
             time.sleep(0.1)
-        return json.loads(done.stdout)
+        return json.loads(done.stdout or "null")  # `file get` prints nothing
 
     def log_of(self, name: int | str) -> str:
         return (self.folder / f"{name}.log").read_text(encoding="utf-8", errors="replace")

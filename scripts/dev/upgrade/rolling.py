@@ -5,6 +5,7 @@ import time
 from typing import Any
 
 from .cluster import NODES, PATIENCE_S, CheckError, Cluster, report
+from .files import check_file_operations
 from .load import Load
 from .releases import ROOT, Release, export
 from .suspended import SuspendedWork, start_python_worker
@@ -84,10 +85,11 @@ def roll_mixed(cluster: Cluster, load: Load, release: Release) -> None:
     for node in (first, second):
         replace(cluster, node, is_killed=node == second)
         wait_caught_up(cluster, node)
-        hand_over(cluster, node)
-        run_load(cluster, load, "a new node leads")
-        hand_over(cluster, third)
-        run_load(cluster, load, "an old node leads")
+        for leader, situation in ((node, "a new node leads"), (third, "an old node leads")):
+            hand_over(cluster, leader)
+            run_load(cluster, load, situation)
+            if release.has_journals_and_files:
+                check_file_operations(cluster, situation)
         if (level := status(cluster)["rules_level"]) != release.rules_level:
             raise CheckError(f"the rules have level {level} while an old node is a member")
     replace(cluster, third, is_killed=True)

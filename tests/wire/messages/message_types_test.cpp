@@ -7,6 +7,7 @@
 #include <caf/binary_serializer.hpp>
 #include <caf/exit_reason.hpp>
 #include <caf/message.hpp>
+#include <caf/message_builder.hpp>
 #include <caf/sec.hpp>
 #include <catch2/catch.hpp>
 
@@ -95,12 +96,26 @@ TEST_CASE_METHOD(system_fixture, "a typed and a packed message are the same to h
   CHECK(bytes == bytes_of(system, packed));
   CHECK_THAT(std::string(bytes.begin(), bytes.end()), Catch::Contains("hive.v1.PingRequest"));
   CHECK(packed.type_token() == typed.type_token());
+  // Neither uses CAF's own code for the content. A message_builder does, like released programs.
+  const auto built = caf::message_builder{}.append(ping).to_message();
+  CHECK(bytes == bytes_of(system, built));
+  CHECK(built.type_token() == typed.type_token());
   for (const auto& message : {packed, through_bytes(system, typed)}) {
     REQUIRE(message.match_elements<v1::PingRequest>());
     CHECK_FALSE(message.match_elements<v1::PingResponse>());
     CHECK(message.get_as<v1::PingRequest>(0).nonce() == 7);
   }
   CHECK(unpack_message(typed)->SerializeAsString() == ping.SerializeAsString());
+}
+
+TEST_CASE("changing a shared message leaves its other holders with the original") {
+  v1::PingRequest ping;
+  ping.set_nonce(7);
+  const auto original = caf::make_message(ping);
+  auto changed = original;
+  changed.get_mutable_as<v1::PingRequest>(0).set_nonce(8);
+  CHECK(original.get_as<v1::PingRequest>(0).nonce() == 7);
+  CHECK(changed.get_as<v1::PingRequest>(0).nonce() == 8);
 }
 
 TEST_CASE("only one message of a wire type is packed or unpacked") {
