@@ -12,4 +12,7 @@ foreach(name IN ITEMS greeter submit_and_wait word_count_worker)
   add_executable(${name} ${name}.cpp)
   target_compile_features(${name} PRIVATE cxx_std_20)
   target_link_libraries(${name} PRIVATE hive::client)
+  if(COMMAND hive_precompiled)  # only in hive's own tree
+    hive_precompiled(${name})
+  endif()
 endforeach()

@@ -6,11 +6,15 @@ target_compile_definitions(hive_test_model PRIVATE HIVE_COMMAND_GRAMMAR="${CMAKE
 file(GLOB example_tests CONFIGURE_DEPENDS */*_test.cpp)
 list(FILTER example_tests EXCLUDE REGEX "/core/(expr|cron)/[^/]+$")
 # Tests with models that run very many times are optimised; the others compile faster without.
-set(property_pattern "(random|property|array|cost|fairness|limits|level)[^/]*$")
+set(property_pattern "(random|property|task_array|cost|rules_level)[^/]*$")
 set(property_tests ${example_tests})
 list(FILTER property_tests INCLUDE REGEX ${property_pattern})
 list(FILTER example_tests EXCLUDE REGEX ${property_pattern})
 
+hive_batch(admission calls plans queries records)
+hive_batch(arrays bulk checker definitions explain journal rows tasks time)
+hive_batch(attempts machine schedules sharing tables)
+hive_batch(files plan_validation recovery resources scenarios state steps validation views webhooks workers)
 add_library(core_example_tests OBJECT)
 hive_sources(core_example_tests ${example_tests} scenarios/scenario.cpp)
 target_link_libraries(core_example_tests PRIVATE hive_test_model hive_catch)

@@ -37,7 +37,7 @@ target_compile_definitions(
          HIVE_SOURCE_FOLDER="${PROJECT_SOURCE_DIR}")
 add_dependencies(hive_test_node hived hivectl hive-worker hive_test_worker hive_test_clock)
 
-foreach(folder IN ITEMS cluster faults http plans programs work)
+foreach(folder IN ITEMS cluster work plans http programs faults)
   file(GLOB test_files CONFIGURE_DEPENDS ${folder}/*_test.cpp)
   if(folder STREQUAL cluster)
     list(APPEND test_files cluster/chaos.cpp cluster/durable_load.cpp cluster/judge.cpp cluster/limit_load.cpp

@@ -1,4 +1,4 @@
-hive_test(expr_tests PRECOMPILED property_tests
+hive_test(expr_tests
           SOURCES bounds_test.cpp conformance_test.cpp documentation_test.cpp evaluation_test.cpp exact_values_test.cpp
                   expression_test.cpp json_scanners_test.cpp json_template_test.cpp
                   json_test.cpp property_test.cpp reference_evaluator.cpp regex_test.cpp text_template_test.cpp
