@@ -11,7 +11,7 @@ constexpr std::uint64_t erased_mark = 128;
 }  // namespace
 
 std::optional<std::string_view> noted_transaction::get(table where, std::string_view key) const {
-  if (is_bulky(where) && changes_.is_erased(where, key)) return std::nullopt;
+  if (awaits_erasure(where, key)) return std::nullopt;
   const auto value = inner_.get(where, key);
   if (value) changes_.remember(where, key, *value);
   if (!value && where == table::idempotency) free_key_.emplace().bytes(key);
@@ -35,24 +35,25 @@ void noted_transaction::scan_back(table where, std::string_view before, const sc
 void noted_transaction::put(table where, std::string_view key, std::string_view value) {
   if (is_plain_index(where) || (where == table::idempotency && free_key_ && free_key_->view() == key))
     return insert(where, key, value);
+  if (awaits_erasure(where, key)) return replace(where, key, value);
   if (is_put_once(where)) {
     changes_.note_new(where, key);
   } else {
     changes_.note(inner_, where, key);
   }
-  if (is_bulky(where)) changes_.keep(where, key);
   digest_put(where, key, value);
   inner_.put(where, key, value);
 }
 
 void noted_transaction::insert(table where, std::string_view key, std::string_view value) {
+  if (awaits_erasure(where, key)) return replace(where, key, value);
   changes_.note_new(where, key);
-  if (is_bulky(where)) changes_.keep(where, key);
   digest_put(where, key, value);
   inner_.insert(where, key, value);
 }
 
 void noted_transaction::append(table where, std::string_view key, std::string_view value) {
+  if (awaits_erasure(where, key)) return replace(where, key, value);
   changes_.note_new(where, key);
   digest_put(where, key, value);
   inner_.append(where, key, value);

@@ -31,6 +31,10 @@ class noted_transaction final : public table_transaction {
   bool erase(table where, std::string_view key) override;
 
  private:
+  /// Whether the rules have erased this row while the store still has it. Writing such a row replaces the old one.
+  [[nodiscard]] bool awaits_erasure(table where, std::string_view key) const {
+    return is_bulky(where) && changes_.is_erased(where, key);
+  }
   void digest_put(table where, std::string_view key, std::string_view value);
   void digest_erase(table where, std::string_view key);
 
