@@ -340,10 +340,12 @@ TEST_CASE("no piece counts as lost until an empty or foreign store is adopted") 
 
   node.store->objects[store_mark_name] = "of the cluster before the restore";
   CHECK(node.read() == "unavailable");
-  CHECK(node.files->serve(v1::CheckFilesRequest{})->missing_size() == 1);
+  v1::CheckFilesRequest check;
+  CHECK(node.files->serve(check)->missing_size() == 1);
   CHECK(node.is_whole());
 
-  REQUIRE(node.files->serve(v1::AdoptFileStoreRequest{}));
+  v1::AdoptFileStoreRequest adopt;
+  REQUIRE(node.files->serve(adopt));
   CHECK(node.read() == "data_loss");
   CHECK_FALSE(node.is_whole());
   CHECK(node.context->file_store_trouble.get().empty());
@@ -360,7 +362,8 @@ TEST_CASE("a quick check finds a piece of the wrong size, and only a full check 
   CHECK(node.files->serve(quick)->missing_size() == 0);
   node.store->objects[node.name()] = "changed";
   CHECK(node.files->serve(quick)->missing_size() == 0);
-  CHECK(node.files->serve(v1::CheckFilesRequest{})->missing_size() == 1);
+  v1::CheckFilesRequest check;
+  CHECK(node.files->serve(check)->missing_size() == 1);
 }
 
 TEST_CASE("an announcement of several commands is held whole or not at all") {
