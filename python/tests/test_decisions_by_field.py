@@ -67,3 +67,11 @@ def test_a_bulk_change_refuses_label_contains(hive_server):
     refusal = ask(hive_server, "POST", "/bulk-changes", change).json()
     assert refusal["code"] == "invalid_argument"
     assert refusal["field"].endswith("filter.label_contains")
+
+
+def test_the_cause_of_a_failed_sub_plan_item_is_given_once(hive_server):
+    inner = "{steps: [{name: stop, end_plan: failed, message: out of paper}]}"
+    run = hive_server.client.submit_plan_file("print.yaml", text=f"steps: [{{name: a, foreach: [1], plan: {inner}}}]")
+    with pytest.raises(TaskFailedError) as failure:
+        run.result(20)
+    assert str(failure.value).count("out of paper") == 1

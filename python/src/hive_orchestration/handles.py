@@ -115,7 +115,8 @@ class Handle(Generic[T]):
             return value
         told = f"{task.title or task.task_type} ({task.id}): {task.message or task.reason}"
         if item := task.get("failed_item"):
-            told += f"; {item.id}: {item.message}"
+            is_quoted = item.message and task.message.endswith(item.message)  # the node names a failed sub-plan's cause
+            told += f" ({item.id})" if is_quoted else f"; {item.id}: {item.message}"
         raise (TaskFailedError if task.state == "failed" else TaskCanceledError)(told, task)
 
 
