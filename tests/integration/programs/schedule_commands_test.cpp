@@ -211,7 +211,10 @@ TEST_CASE("a schedule is paused, resumed, triggered for the past, and deleted") 
       "more than 1000 runs"));
   CHECK(has(ctl(server, {"schedule", "delete", "s"}).output, "its tasks and plans are kept"));
   ctl(server, {"schedule", "delete", "s"}, 12);
-  CHECK(ask(server, {"task", "list"})["tasks"].size() == 5);
+  // The schedule also fires by itself if a minute ends during the test.
+  const json tasks = ask(server, {"task", "list"})["tasks"];
+  const auto is_backfilled = [](const json& task) { return has(task.at("spec").at("made_for").dump(), "2026-01-"); };
+  CHECK(std::count_if(tasks.begin(), tasks.end(), is_backfilled) == 5);
 }
 
 TEST_CASE("schedule next tells times without a node") {
