@@ -10,7 +10,6 @@
 namespace hive::gateway {
 namespace {
 
-
 /// That the answer to something was lost is said as its timeout where that is the cause.
 error in_time(error failure, std::chrono::steady_clock::time_point deadline) {
   const bool is_over = std::chrono::steady_clock::now() >= deadline;
