@@ -73,9 +73,13 @@ class [[nodiscard]] result {
   }
 
   void destroy() {
-    if (content_ == content::value) value_.~T();
-    if (content_ == content::failure) failure_.~error();
+    const content held = content_;
     content_ = content::nothing;
+    if (held == content::value) {
+      value_.~T();
+    } else if (held == content::failure) {
+      failure_.~error();
+    }
   }
 
   union {
