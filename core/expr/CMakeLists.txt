@@ -1,6 +1,5 @@
 # hive::expr: the language of conditions and templates in plans, evaluated the same on every machine.
 hive_batch(functions notation regex)
-hive_batch(language shell)
 hive_library(expr PRECOMPILED rules SOURCES budget.cpp evaluator.cpp expression.cpp json.cpp json_template.cpp
   process_template.cpp spelling.cpp text_template.cpp value.cpp
   functions/edit_functions.cpp functions/functions.cpp functions/operators.cpp functions/text_functions.cpp
