@@ -5276,7 +5276,7 @@ export interface components {
             /** @description Changes whenever the status changes. Pass it as `expected_revision`. */
             revision: string;
             /**
-             * @description The step whose failure failed the plan, if there is one. Not set in lists.
+             * @description The step whose failure stopped the plan early. Not set in lists.
              * @example task-0000000000001
              */
             failed_step_task_id?: string;
