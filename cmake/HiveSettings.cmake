@@ -30,6 +30,8 @@ endif()
 # Nobody replaces our functions when a program is loaded; gcc would not inline those of a library for fear of it.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-fno-semantic-interposition)
+  # GCC stops inlining when a source has grown by 40%, which a batch of many files reaches too early.
+  add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=inline-unit-growth=80>)
 endif()
 
 if(HIVE_SANITIZE)
