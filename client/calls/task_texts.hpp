@@ -94,7 +94,8 @@ inline bool has_only_utf8(const v1::TaskSpec& one) {
          (!one.has_cache() || has_only_utf8(one.cache())) &&
          has_only_utf8(one.resources()) &&
          has_only_utf8(one.resource_variants()) &&
-         has_only_utf8(one.prefer());
+         has_only_utf8(one.prefer()) &&
+         has_only_utf8(one.type_module());
 }
 
 template <class Item>

@@ -13,6 +13,7 @@ enum class feature : std::uint32_t {
   abandoned_grants = 21,      // an attempt that loses its lease keeps its resources until it has stopped
   ancestor_stops = 21,        // a cancel or pause holds nested work before its sweep gets there
   assertions = 21,            // a failed HIVE_ASSERT fails its command
+  attempts_left = 21,         // a worker is told how many more attempts may fail
   batched_gather = 21,        // an array gathers its items' output files within the row budget
   call_attribution = 21,      // a child records the worker whose call created it
   checked_files = 21,         // declared inputs and outputs must name stored files
@@ -38,6 +39,7 @@ enum class feature : std::uint32_t {
   signature_budgets = 21,     // signatures are charged to their owners, instead of sharing one limit
   start_gate = 21,            // an offer checks nested work for ancestor stops and throttling
   timer_lanes = 21,           // the owners of overdue timers take turns
+  type_modules = 21,          // a task keeps the module of the function that its caller meant
 };
 
 constexpr std::uint32_t first_level_of(feature one) { return static_cast<std::uint32_t>(one); }

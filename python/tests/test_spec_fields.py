@@ -24,6 +24,8 @@ SET_BY_THE_NODE = ("plan_id", "step_index", "made_for", "required_worker_id", "p
 SPELLINGS = ("fan_out.range_digits", "fan_out.number_spellings")
 # These need stored files, or a plan: see test_files.py, test_file_values.py and test_step_cache.py.
 OF_FILES = ("files.", "input_files.", "outputs.", "cache.")
+# Only a call of a task function sets this: see test_type_modules.py.
+OF_FUNCTIONS = ("type_module",)
 # A step shares these with its plan, which takes them when it is submitted.
 OF_THE_PLAN = ("idempotency_key", "unique")
 
@@ -162,7 +164,8 @@ def flattened(value, prefix=""):
 
 def test_the_cases_have_every_field_of_the_schema():
     fields = fields_of("TaskSpec", re.sub(r"//.*", "", PROTO.read_text()))
-    settable = {field for field in fields if not field.startswith(SET_BY_THE_NODE + SPELLINGS + OF_FILES)}
+    left_out = SET_BY_THE_NODE + SPELLINGS + OF_FILES + OF_FUNCTIONS
+    settable = {field for field in fields if not field.startswith(left_out)}
     assert {"type", *(field for case in CASES.values() for field in flattened(case[0]))} == settable
 
 

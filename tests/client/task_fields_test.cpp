@@ -81,7 +81,8 @@ TEST_CASE("a text of a task that is not UTF-8 is named by its field") {
 
 TEST_CASE("a field of a task that an earlier release would ignore needs a rules level") {
   constexpr int last_number_of_release_1_0 = 31;
-  const std::set<std::string> harmless{"trace_state", "required_worker_id", "preferred_worker_id"};
+  // A node drops type_module below its level, instead of refusing the task.
+  const std::set<std::string> harmless{"trace_state", "required_worker_id", "preferred_worker_id", "type_module"};
   const auto& type = *v1::TaskSpec::descriptor();
   const auto& reflection = *v1::TaskSpec::GetReflection();
   for (int i = 0; i < type.field_count(); ++i) {
