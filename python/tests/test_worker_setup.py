@@ -29,7 +29,6 @@ from hive_orchestration import (
     set_client,
     task,
     wait_all,
-    worker_engine,
 )
 
 # Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
@@ -132,8 +131,7 @@ def test_a_worker_leaves_out_what_an_older_node_refuses(caplog):
     assert caplog.text.count("refuses tracebacks and retry_after") == 1
 
 
-def test_a_worker_sends_details_again_once_the_cluster_is_upgraded(monkeypatch):
-    monkeypatch.setattr(worker_engine, "_OMIT_DETAILS_SECONDS", 0.0)
+def test_a_worker_sends_details_again_once_the_cluster_is_upgraded():
     assignments = [{"task_id": f"task-{number}", "attempt": 1, "spec": {"type": "fails"}} for number in (1, 2)]
     accepted, is_draining = [], threading.Event()
 

@@ -20,12 +20,13 @@ from .exchange import encode
 from .handles import Handle
 from .specs import Spec
 from .tasks import TaskFunction
+from .worker_reports import Report
 from .worker_run import CANCELED, Run
 
 _ATTEMPTS = 3  # the node's default
 _numbers = itertools.count(1)
 
-Attempts = Generator[Run, bytes, Task]
+Attempts = Generator[Run, Report, Task]
 """Yields each attempt to run, is sent its report, and returns the ended task."""
 
 
@@ -39,7 +40,7 @@ class _EagerRun(Run):
     def log(self, text: str, stream: str = "stdout") -> None:
         Context.log(self, text, stream)
 
-    def failed(self, failure: BaseException) -> bytes:
+    def failed(self, failure: BaseException) -> Report:
         if isinstance(failure, KeyboardInterrupt):
             raise failure
         return super().failed(failure)
@@ -151,7 +152,7 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
             assignment["journal"] = page
         run = _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])
         run.link = link
-        report = json.loads((yield run))
+        report = json.loads((yield run).encode(run.name))
         if "restarted" in report:
             link.restart()
             sent = encode({**spec, "payload": None, **report["restarted"]})

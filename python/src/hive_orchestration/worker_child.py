@@ -31,6 +31,7 @@ from .tasks import TaskFunction
 from .worker_failures import sendable, traceback_of
 from .worker_hooks import Hooks
 from .worker_options import WorkerOptions
+from .worker_reports import Report
 from .worker_run import Run
 
 READY, BROKEN, LOG, PROGRESS, END, JOURNAL = range(6)
@@ -137,7 +138,8 @@ class Child:
             if "grant" in assignment:
                 confinement, meter = None if is_for_one_task else Confinement(run.resources), Meter()
                 os.environ[MARK_VARIABLE] = assignment["process_mark"]
-                report = meter.add_to(self._execute(run))
+                report = self._execute(run)
+                report.usage = meter.usage()
                 os.environ.pop(MARK_VARIABLE, None)
                 if confinement is not None:
                     if run.was_stopped(report):
@@ -150,11 +152,11 @@ class Child:
             flush_streams()  # a later task may get this process killed
             with self._sending:
                 run.has_ended = True
-                self._parent.send_bytes(marshal.dumps((END, report, is_last)))
+                self._parent.send_bytes(marshal.dumps((END, report.pack(), is_last)))
             if run.link is not None:
                 run.link.close()
 
-    def _execute(self, run: Run) -> bytes:
+    def _execute(self, run: Run) -> Report:
         if run.function.is_async:
             return asyncio.run_coroutine_threadsafe(run.execute_async(), self._loop()).result()
         return run.execute()

@@ -21,11 +21,12 @@ from .resources.held_shares import HeldShares
 from .tasks import TaskFunction
 from .tracing import continuing_trace, has_opentelemetry
 from .worker_capture import capturing, capturing_all_threads, start_capture, stop_capture
+from .worker_failures import DETAILS
 from .worker_hooks import Around, Hooks
 from .worker_options import WorkerOptions
-from .worker_outbox import Batch, Outbox, Report
+from .worker_outbox import Batch, Outbox, Queued
 from .worker_processes import Processes
-from .worker_reports import name_of
+from .worker_reports import Report, name_of
 from .worker_run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
 from .worker_session import Registration
 from .worker_slots import Slots
@@ -42,10 +43,10 @@ _LOOK_SECONDS = 0.05
 _ON_LOOP_SECONDS = 0.002  # how long an event loop waits for an answer, before it leaves that to the reporting thread
 _OVERTIME_SECONDS = 1.0  # the node ends a task whose time is over; so does the worker, if it cannot hear the node
 _STOP_SECONDS = 5.0
-_OMIT_DETAILS_SECONDS = 60.0  # the rules level can rise at any time, without a new session
 _UNHURRIED_SECONDS = min(365 * 86_400.0, threading.TIMEOUT_MAX / 2)  # for the tasks of a worker that retires
 _UNCONNECTED_IDLE_SECONDS = 30.0  # a slow start or a failover must not look like a lack of work
 _NOT_OURS = ("failed_precondition", "not_found")  # another worker has the task, or it has ended
+_STARTED = Report("started", {})
 _RESULT_REFUSED = ("invalid_argument", "resource_exhausted")
 
 
@@ -76,7 +77,7 @@ class Engine:
         self._hooks = Hooks(list(hooks.start), list(hooks.stop), around + hooks.around)
         self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
         self._outbox = Outbox()
-        self._omits_details_until = 0.0  # of failures, which a cluster below rules level 20 refuses
+        self._has_omitted_details = False
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._released: Set[str] = set()  # what has left _held since the current claim was sent
         self._sending = threading.Lock()  # one batch of reports at a time, so that they stay in order
@@ -163,7 +164,7 @@ class Engine:
     def _put_question(self, run: Run, report: bytes) -> Future[Dict[str, Any]]:
         answer: Future[Dict[str, Any]] = Future()
         answer.set_running_or_notify_cancel()  # the report is sent even if its caller stops waiting
-        self._outbox.put_quietly(Report(run, "ask", report, answer))
+        self._outbox.put_quietly(Queued(run, "ask", report, answer))
         return answer
 
     def _retire(self) -> None:
@@ -284,7 +285,7 @@ class Engine:
             if "unreadable" in assignment:
                 self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
             elif assignment.get("must_confirm_start"):
-                self._outbox.put(run, "confirm", run.report("started", {}))
+                self._outbox.put(run, "confirm", _STARTED.encode(run.name))
             else:
                 ready.append(run)
         self._slots.add(ready, keep)
@@ -293,12 +294,12 @@ class Engine:
             self._outbox.poke(_START_SECONDS)  # to look after them
         return news > 0
 
-    def _ended(self, run: Run, report: bytes, is_idle: bool = False) -> None:
+    def _ended(self, run: Run, report: Report, is_idle: bool = False) -> None:
         """On the thread that ran it. ``is_idle``: that thread's slot has no next task."""
         run.has_ended = True
         if run.is_lost:  # a restored node can lease the same attempt number again, and must not get this outcome
-            report = run.report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
-        self._outbox.put_quietly(Report(run, "end", report))
+            report = Report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
+        self._outbox.put_quietly(Queued(run, "end", report.encode(run.name), None, report))
         if is_idle:
             self._send_here(lambda: self._send_reports(keep=1))
         else:
@@ -374,7 +375,7 @@ class Engine:
         while begun and now - begun[0].began_at >= _START_SECONDS:
             run = begun.popleft()
             if not run.has_ended:
-                self._outbox.put(run, "started", run.report("started", {}))
+                self._outbox.put(run, "started", _STARTED.encode(run.name))
         late = self._slots.take_waiting(_IN_LINE_SECONDS)
         if late:
             self._slots.pace.slow_down()
@@ -397,7 +398,7 @@ class Engine:
 
     def _give_back(self, runs: Sequence[Run], why: str) -> None:
         for run in runs:
-            self._ended(run, run.report("returned", {"why": why, "is_untouched": True}))
+            self._ended(run, Report("returned", {"why": why, "is_untouched": True}))
 
     def _take_batch(self, wait: float) -> Optional[Batch]:
         """The next request, if there are reports, and a session within ``wait`` seconds."""
@@ -409,8 +410,6 @@ class Engine:
             self._outbox.put_back(reports)
             return None
         frees_slot = not self.is_ending and any(report.kind == "end" for report in reports)
-        if time.monotonic() < self._omits_details_until:
-            reports = [report._replace(text=report.run.without_details(report.text)) for report in reports]
         prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
         request = session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
         return Batch(reports, session, request, time.monotonic())
@@ -462,27 +461,26 @@ class Engine:
             report.answer.set_result(item)
 
     def _omit_details(self, refusal: Mapping[str, Any]) -> None:
-        now = time.monotonic()
-        if now >= self._omits_details_until:
+        if not self._has_omitted_details:
             _log.warning(
                 "the node refuses tracebacks and retry_after, which need rules level 20, so failures are reported"
                 " without them name=%s: %s",
                 self._name,
                 refusal.get("message"),
             )
-            self._omits_details_until = now + _OMIT_DETAILS_SECONDS
+            self._has_omitted_details = True
 
-    def _heed_answer(self, report: Report, refusal: Optional[Mapping[str, Any]]) -> None:
-        run = report.run
-        if report.kind == "end" and refusal and refusal.get("code") in _RESULT_REFUSED:
-            if run.without_details(report.text) != report.text:
+    def _heed_answer(self, report: Queued, refusal: Optional[Mapping[str, Any]]) -> None:
+        run, end = report.run, report.end
+        if end is not None and refusal and refusal.get("code") in _RESULT_REFUSED:
+            if any(name in end.body for name in DETAILS):
                 self._omit_details(refusal)
-                self._outbox.put(run, "end", run.without_details(report.text))
+                end.body = {name: value for name, value in end.body.items() if name not in DETAILS}
+                self._outbox.put_quietly(report._replace(text=end.encode(run.name)))
                 return
-            message = f"the node rejected the result: {refusal.get('message')}"
-            _log.warning("a task failed %s: %s", run.describe(), message)
-            self._outbox.put(run, "last", run.report("failed", {"message": message, "is_retryable": False}))
-        elif report.kind in ("end", "last") or (report.kind == "confirm" and refusal):
+            failed = run.refused(f"the node rejected the result: {refusal.get('message')}")
+            self._outbox.put(run, "end", failed.encode(run.name))
+        elif report.kind == "end" or (report.kind == "confirm" and refusal):
             self._released.add(run.name)
             self._held.pop(run.name, None)
         elif report.kind == "confirm":

@@ -12,6 +12,7 @@ from typing import Any, Deque, Dict, List, NamedTuple, Optional
 from .blocking import Opened
 from .errors import UnavailableError
 from .exchange import Request
+from .worker_reports import Report
 from .worker_run import Run
 from .worker_session import Session
 
@@ -22,20 +23,21 @@ _LOG_BYTES_MAX = 4 * 1024 * 1024
 _LOG_WAIT_SECONDS = 0.1
 
 
-class Report(NamedTuple):
-    """``kind``: started, confirm (a start that must be acknowledged before the task runs), progress, log, end, last (an
-    end in place of one that was refused), and ask (``answer`` receives the node's answer)."""
+class Queued(NamedTuple):
+    """An encoded report. ``kind``: started, confirm (a start that must be acknowledged before the task runs), progress,
+    log, end (``end`` is the report as a value), and ask (``answer`` receives the node's answer)."""
 
     run: Run
     kind: str
     text: bytes
     answer: Optional[Future[Dict[str, Any]]] = None
+    end: Optional[Report] = None
 
 
 class Batch(NamedTuple):
     """Reports in one request. ``sent``: its connection, if it is already on its way."""
 
-    reports: List[Report]
+    reports: List[Queued]
     session: Session
     request: Request
     made_at: float
@@ -47,7 +49,7 @@ class Outbox:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()  # of the next three
-        self._reports: Deque[Report] = deque()
+        self._reports: Deque[Queued] = deque()
         self._log_bytes = 0
         self._progress: Dict[str, bytes] = {}  # by Run.name: the newest, which goes in place of the one that waits
         self._wake = threading.Event()
@@ -73,10 +75,10 @@ class Outbox:
                     return
             elif kind == "log":
                 self._log_bytes += len(text)
-            self._reports.append(Report(run, kind, text))
+            self._reports.append(Queued(run, kind, text))
         self.hand_over()
 
-    def put_quietly(self, report: Report) -> None:
+    def put_quietly(self, report: Queued) -> None:
         """Adds a report and wakes nobody: the caller sends it, or calls :meth:`hand_over`."""
         self._reports.append(report)
         if self._is_closed:
@@ -110,9 +112,9 @@ class Outbox:
         self._wakes_at = math.inf
         self._wake.clear()
 
-    def take_batch(self) -> List[Report]:
+    def take_batch(self) -> List[Queued]:
         """What goes into one request, in order."""
-        batch: List[Report] = []
+        batch: List[Queued] = []
         size = asks = 0
         most = 1 if self._singly else _BATCH_MAX
         self._singly = max(self._singly - 1, 0)
@@ -128,7 +130,7 @@ class Outbox:
                 batch.append(report)
         return batch
 
-    def put_back(self, batch: List[Report]) -> None:
+    def put_back(self, batch: List[Queued]) -> None:
         """Of a request that did not arrive, or whose answer was lost."""
         with self._lock:
             for report in reversed(batch):
@@ -142,7 +144,7 @@ class Outbox:
         if self._is_closed:
             self.close()
 
-    def put_back_singly(self, batch: List[Report]) -> None:
+    def put_back_singly(self, batch: List[Queued]) -> None:
         """The same, and each of them goes alone next time."""
         self.put_back(batch)
         self._singly = len(batch)

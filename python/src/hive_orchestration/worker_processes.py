@@ -21,7 +21,6 @@ from .errors import HiveError, InternalError
 from .forks import renew_in_children
 from .resources import shares_of
 from .resources.cgroups import MemoryGroup, MemoryGroups
-from .resources.confinement import with_peak_memory
 from .resources.descendants import Descendants
 from .resources.lingering import Lingering
 from .tasks import TaskFunction
@@ -29,6 +28,7 @@ from .worker_child import BROKEN, END, JOURNAL, LOG, PROGRESS, Child
 from .worker_forker import Forker, kill_group
 from .worker_hooks import Hooks
 from .worker_options import WorkerOptions
+from .worker_reports import Report
 from .worker_run import Run
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -170,11 +170,11 @@ class Processes:
             self._forker.close()
             raise
 
-    def call(self, run: Run) -> bytes:
+    def call(self, run: Run) -> Report:
         """Run a task in a child, and return the report of its end. One call per slot at a time."""
         return self._call(run, may_resend=True)
 
-    def _call(self, run: Run, *, may_resend: bool) -> bytes:
+    def _call(self, run: Run, *, may_resend: bool) -> Report:
         mark = os.urandom(16).hex() if run.has_grant else ""
         try:
             assignment = dict(run.complete_assignment())
@@ -188,7 +188,7 @@ class Processes:
             return self._call_reused(run, message, may_resend=may_resend)
         shares = shares_of(assignment)
         if conflict := self._lingering.find_conflict(shares):
-            return run.report("returned", {"why": conflict, "is_workers_cause": True})
+            return Report("returned", {"why": conflict, "is_workers_cause": True})
         group = self._groups.create(int(shares["memory"].amount)) if self._groups and "memory" in shares else None
         # A process cannot change its GPUs once it has used one, and keeps their memory until it exits.
         if group is None and "gpus" not in shares:
@@ -199,7 +199,7 @@ class Processes:
             if group is not None:
                 group.remove()
 
-    def _call_reused(self, run: Run, message: _TaskMessage, *, may_resend: bool) -> bytes:
+    def _call_reused(self, run: Run, message: _TaskMessage, *, may_resend: bool) -> Report:
         try:
             process = self._send(run, message)
         except (_StartError, OSError, EOFError) as failure:
@@ -221,7 +221,7 @@ class Processes:
             self._idle.append(process)
         return report
 
-    def _call_alone(self, run: Run, message: _TaskMessage, grant: Any, group: Optional[MemoryGroup]) -> bytes:
+    def _call_alone(self, run: Run, message: _TaskMessage, grant: Any, group: Optional[MemoryGroup]) -> Report:
         """Run a task in a child of its own, which has ended when this returns."""
         try:
             process = _Process(self._forker, grant, group)
@@ -229,7 +229,7 @@ class Processes:
             return self._give_back(run, failure)
         with self._lock:
             self._busy[run] = process
-        report, broken = b"", None
+        report, broken = None, None
         try:
             process.wait_ready()
             if not run.stop_reason:
@@ -244,8 +244,9 @@ class Processes:
             process.descendants = None  # a task that ends by itself may leave a daemon behind
         code = self._end(process, run, _STOP_HOOKS_SECONDS if report else 0.0)
         if report:
-            peak_bytes = group.peak_bytes() if group else 0
-            return with_peak_memory(report, peak_bytes) if peak_bytes else report
+            if report.usage and group and (peak_bytes := group.peak_bytes()):
+                report.usage["peak_memory_bytes"] = peak_bytes
+            return report
         if was_killed or run.stop_reason:
             return run.stopped()
         if broken is not None:
@@ -321,7 +322,7 @@ class Processes:
             return None
         return process
 
-    def _follow(self, run: Run, process: _Process) -> bytes:
+    def _follow(self, run: Run, process: _Process) -> Report:
         relay: Optional[Relay] = None
         try:
             while True:
@@ -329,7 +330,7 @@ class Processes:
                 if kind == END:
                     if details[1]:
                         process.is_spent = True
-                    return bytes(details[0])
+                    return Report.unpack(details[0])
                 if kind == LOG:
                     run.log(*details)
                 elif kind == PROGRESS:
@@ -351,14 +352,14 @@ class Processes:
             self._killed.discard(run)
         return was_killed
 
-    def _give_back(self, run: Run, failure: Exception) -> bytes:
+    def _give_back(self, run: Run, failure: Exception) -> Report:
         if run.stop_reason:
             return run.stopped()
         _log.error("a worker process did not start: %s", str(failure) or "it died")
         if self._forker.has_died:
             self._fail(InternalError(str(failure)))
         time.sleep(_BROKEN_PAUSE_SECONDS)
-        return run.report("returned", {"why": "the worker could not start a process", "is_workers_cause": True})
+        return Report("returned", {"why": "the worker could not start a process", "is_workers_cause": True})
 
 
 def _warn_of_threads() -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import json
 import logging
 import os
 import threading
@@ -19,9 +18,9 @@ from .durable.link import Link, NodeLink, Services
 from .durable.values import failed_number
 from .errors import InvalidArgumentError
 from .files.attempt import AttemptFiles
-from .worker_failures import DETAILS, failure_report, sendable, traceback_of
+from .worker_failures import failure_report, sendable, traceback_of
 from .worker_hooks import Around, OnLoop
-from .worker_reports import name_of, report_text
+from .worker_reports import Report, name_of, to_json
 
 if TYPE_CHECKING:
     from .durable.front import Front
@@ -112,7 +111,7 @@ class Run(Context):
         self._log_bytes = 0
         self._log_lock = threading.Lock()
 
-    def execute(self) -> bytes:
+    def execute(self) -> Report:
         """Runs a plain function and returns the report of its end. Does not raise."""
         self.thread_id = threading.get_ident()
         try:
@@ -137,10 +136,10 @@ class Run(Context):
         if self._has_files(report):
             report = self._with_files(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
-            os._exit(0 if self._is_kind(report, b"completed") else 1)
+            os._exit(0 if report.kind == "completed" else 1)
         return report
 
-    async def execute_async(self) -> bytes:
+    async def execute_async(self) -> Report:
         """The same for an async function."""
         self.task = asyncio.current_task()
         try:
@@ -181,24 +180,27 @@ class Run(Context):
         if files := self.attempt_files():
             files.stage_inputs()
 
-    def _has_files(self, report: bytes) -> bool:
-        return (self._files is not None or b'"$file"' in report) and self._tell is not None
+    def _has_files(self, report: Report) -> bool:
+        return (self._files is not None or b'"$file"' in report.result) and self._tell is not None
 
-    def _with_files(self, report: bytes) -> bytes:
+    def _with_files(self, report: Report) -> Report:
         """Adds the attempt's files to its last report, and removes its folder. Does not raise."""
         try:
-            files = self.attempt_files()
-            return files.with_files(report) if files else report
-        except BaseException as failure:
-            report = self.failed(failure)
-            with suppress(Exception):
-                report = self._files.with_files(report) if self._files else report
+            if files := self.attempt_files():
+                files.add_to(report)
             return report
+        except BaseException as failure:
+            failed = self.failed(failure)
+            failed.journal = report.journal
+            with suppress(Exception):
+                if self._files is not None:
+                    self._files.add_to(failed)
+            return failed
         finally:
             if self._files is not None:
                 self._files.close()
 
-    def _last_report(self, value: Any, failure: Optional[BaseException]) -> bytes:
+    def _last_report(self, value: Any, failure: Optional[BaseException]) -> Report:
         if self._durable is None:
             return self._completed(value) if failure is None else self.failed(failure)
         journal = self._durable.journal
@@ -209,13 +211,14 @@ class Run(Context):
         elif kind == "stopped" or (not kind and journal.ledger.canceled_number and isinstance(failure, _STOPS)):
             report = self.stopped()
         elif kind:
-            report = self._failed(body) if kind == "failed" else self.report(kind, body)
+            report = self._failed(body) if kind == "failed" else Report(kind, body)
         elif failure is None:
             report = self._completed(value)
         else:
             report, number = self.failed(failure), failed_number(failure, with_causes=True)
         journal.stop()  # for threads and tasks that the function has left behind
-        return journal.with_note(report, is_last=True, failed_number=number)
+        report.journal = journal.last_note(number)
+        return report
 
     def node_link(self) -> NodeLink:
         """The way from this attempt to its journal."""
@@ -305,9 +308,9 @@ class Run(Context):
             return self._assignment
         return {**self._assignment, "run_limit_ms": max((self._ends_at - time.monotonic()) * 1000, 1)}
 
-    def _completed(self, value: Any) -> bytes:
+    def _completed(self, value: Any) -> Report:
         if value is None:
-            return self.stopped() if self._is_canceled and self._has_seen_stop() else self.report("completed", {})
+            return self.stopped() if self._is_canceled and self._has_seen_stop() else Report("completed", {})
         if isinstance(value, Coroutine):
             value.close()
             return self.refused("the function returned a coroutine: declare it as async def, or await what it calls")
@@ -316,25 +319,25 @@ class Run(Context):
         except InvalidArgumentError as failure:  # whatever retry_on says
             return self.refused(f"the result does not fit its annotation: {failure}")
         if isinstance(value, (bytes, bytearray)):
-            encoded = {"base64": base64.b64encode(value).decode()}
-            return self.report("completed", {"result": encoded, "content_type": "application/octet-stream"})
+            encoded = to_json({"base64": base64.b64encode(value).decode()})
+            return Report("completed", {"content_type": "application/octet-stream"}, encoded)
         try:
-            return self.report("completed", {"result": value})
+            return Report("completed", {}, to_json(value))
         except (TypeError, ValueError, RecursionError) as failure:
             return self.refused(f"the result cannot be serialized as JSON: {failure}")
 
-    def refused(self, message: str) -> bytes:
+    def refused(self, message: str) -> Report:
         """The report of a failure that another attempt would repeat."""
         return self._failed({"message": sendable(message), "is_retryable": False})
 
-    def failed(self, failure: BaseException) -> bytes:
+    def failed(self, failure: BaseException) -> Report:
         """The report of an end by ``failure``; its traceback goes into the task's log. Does not raise."""
         try:
             return self._report_of(failure)
         except BaseException:  # an exception class can override anything
-            return self.report("failed", {"message": sendable(type(failure).__name__), "is_retryable": True})
+            return Report("failed", {"message": sendable(type(failure).__name__), "is_retryable": True})
 
-    def _report_of(self, failure: BaseException) -> bytes:
+    def _report_of(self, failure: BaseException) -> Report:
         if self._is_canceled and isinstance(failure, _STOPS):
             return self.stopped()
         text = traceback_of(failure)
@@ -346,46 +349,32 @@ class Run(Context):
         is_retryable = None if isinstance(failure, TaskError) else self._is_retryable(failure)
         return self._failed(failure_report(failure, text, is_retryable), None if is_expected else failure)
 
-    def _failed(self, body: Mapping[str, Any], failure: Optional[BaseException] = None) -> bytes:
+    def _failed(self, body: Mapping[str, Any], failure: Optional[BaseException] = None) -> Report:
         _log.warning("a task failed %s: %s", self.describe(), body["message"], exc_info=failure)
-        return self.report("failed", body)
+        return Report("failed", body)
 
-    def stopped(self) -> bytes:
+    def stopped(self) -> Report:
         """The report of a function that ended because it was asked to."""
         if self.stop_reason == TIMED_OUT:
             message = "the task exceeded its run timeout"
             return self._failed({"message": message, "is_retryable": True, "is_time_over": True})
         if self.stop_reason == SHUT_DOWN:
-            return self.report("returned", {"why": "the worker stopped", "is_workers_cause": True})
-        return self.report("canceled", {})
+            return Report("returned", {"why": "the worker stopped", "is_workers_cause": True})
+        return Report("canceled", {})
 
-    def was_stopped(self, report: bytes) -> bool:
+    def was_stopped(self, report: Report) -> bool:
         """Whether a cancel, a timeout or a shutdown cut the function short. ``report`` is its last one."""
         if self.stop_reason:
-            return not self._is_kind(report, b"completed")
-        return self._is_kind(report, b"canceled")  # a durable function learns of a cancel from its journal
+            return report.kind != "completed"
+        return report.kind == "canceled"  # a durable function learns of a cancel from its journal
 
-    def crashed(self, message: str) -> bytes:
+    def crashed(self, message: str) -> Report:
         """The report of a function whose process died."""
         return self._failed({"message": message, "is_retryable": True})
 
     def describe(self) -> str:
         """The task, for the worker's log."""
         return f"task={self.task_id} type={self.task_type} attempt={self.attempt}"
-
-    def without_details(self, report: bytes) -> bytes:
-        """The report as a node below rules level 20 accepts it."""
-        if not self._is_kind(report, b"failed"):
-            return report
-        body = json.loads(report)["failed"]
-        return self.report("failed", {name: value for name, value in body.items() if name not in DETAILS})
-
-    def _is_kind(self, report: bytes, kind: bytes) -> bool:
-        return report.startswith(kind, len(self.name) + len('{,"'))
-
-    def report(self, kind: str, body: Mapping[str, Any]) -> bytes:
-        """A report as JSON. Raises TypeError or ValueError for what JSON cannot hold."""
-        return report_text(self.name, kind, body)
 
     def leave_worker(self) -> None:
         """In a forked process nobody tells the node anything: logs go to stderr."""
@@ -402,7 +391,7 @@ class Run(Context):
     def progress_report(self, fraction: float, message: str) -> bytes:
         """The report of :meth:`progress`."""
         ppm = round(min(max(fraction, 0.0), 1.0) * 1_000_000)
-        return self.report("progress", {"ppm": ppm, "message": sendable(message)})
+        return Report("progress", {"ppm": ppm, "message": sendable(message)}).encode(self.name)
 
     def log(self, text: str, stream: str = "stdout") -> None:
         if self._tell is None:
@@ -414,7 +403,7 @@ class Run(Context):
             with self._log_lock:  # pieces leave in the order of their offsets, whichever threads log them
                 body: Dict[str, Any] = {"stream": stream, "data": piece, "offset": self._log_bytes, "has_offset": True}
                 self._log_bytes += len(piece.encode())
-                self._tell(self, "log", self.report("log", body))
+                self._tell(self, "log", Report("log", body).encode(self.name))
 
 
 def _pieces(text: str) -> List[str]:

@@ -309,7 +309,7 @@ class Registration:
             probe_seconds = self._probe(connections, url, patience) if self.can_move else 0.0
             if self._lifetime_ms:  # the node counts from the registration
                 self._spec["lifetime_ms"] = max(1, self._lifetime_ms - int(self.age * 1000))
-            body = encode(self._spec)[:-1] + b',"running":' + held_text(self._held()).encode() + b"}"
+            body = encode({**self._spec, "running": json.loads(held_text(self._held()))})
             reply = connections.send_to(url, Request("POST", f"{API}/sessions", body), _ANSWER_SECONDS)
             session = Session(connections, url, reply.json())
         except BaseException:

@@ -23,6 +23,7 @@ from .loop_thread import LoopThread
 from .resources.held_shares import PATIENCE_SECONDS, HeldShares
 from .resources.thread_jobs import ThreadJobs
 from .worker_processes import Processes
+from .worker_reports import Report
 from .worker_run import CANCELED, Run
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -63,7 +64,7 @@ class Slots:
     def __init__(
         self,
         count: int,
-        ended: Callable[[Run, bytes, bool], None],
+        ended: Callable[[Run, Report, bool], None],
         ahead_max: int,
         processes: Optional[Processes],
         shares: HeldShares,
@@ -209,7 +210,7 @@ class Slots:
         else:
             self._start(following)
 
-    def _call_with_shares(self, run: Run, call: Callable[[Run], bytes]) -> bytes:
+    def _call_with_shares(self, run: Run, call: Callable[[Run], Report]) -> Report:
         shares = run.resources
         while not self._shares.take(shares):
             if report := _give_up_waiting(run):
@@ -220,7 +221,7 @@ class Slots:
         finally:
             self._shares.release(shares)
 
-    async def _execute_with_shares(self, run: Run) -> bytes:
+    async def _execute_with_shares(self, run: Run) -> Report:
         shares = run.resources
         while not self._shares.take(shares):
             if report := _give_up_waiting(run):
@@ -243,7 +244,7 @@ class Slots:
         run.began_at = time.monotonic()
         self.begun.append(run)
 
-    def _note_end(self, run: Run, report: bytes, *, may_block: bool) -> None:
+    def _note_end(self, run: Run, report: Report, *, may_block: bool) -> None:
         self.pace.note(time.monotonic() - run.began_at)
         self._ended(run, report, may_block and not self._line)
 
@@ -256,11 +257,11 @@ class Slots:
             return self._loop_thread.loop
 
 
-def _give_up_waiting(run: Run) -> bytes:
-    """The last report of a task that is to wait no longer for its shares; otherwise empty."""
+def _give_up_waiting(run: Run) -> Optional[Report]:
+    """The last report of a task that is to wait no longer for its shares; otherwise None."""
     if run.stop_reason:
         return run.stopped()
     if time.monotonic() - run.began_at < PATIENCE_SECONDS:
-        return b""
+        return None
     why = "an attempt that did not stop still uses its resources"
-    return run.report("returned", {"why": why, "is_workers_cause": True})
+    return Report("returned", {"why": why, "is_workers_cause": True})

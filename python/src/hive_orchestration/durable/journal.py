@@ -12,9 +12,8 @@ from typing import TYPE_CHECKING, Any, Callable
 
 from ..context import TaskError
 from ..errors import HiveError
-from ..exchange import encode
 from ..files.renewal import renew_for_journal
-from ..worker_reports import name_of, report_text
+from ..worker_reports import Report, name_of
 from .entries import CALL, SIGNAL, STEP, TIMEOUT, Key, check_name
 from .ledger import Ledger
 from .link import NOT_OURS, Item, Link, answer_of, in_background, refusal_of
@@ -309,9 +308,11 @@ class Journal:
 
     # ---- records; these take the lock
 
-    def report(self, record: Mapping[str, Any]) -> bytes:
+    def report(self, record: Mapping[str, Any], note: Mapping[str, Any] | None = None) -> bytes:
         """A record as a report. Raises TypeError, ValueError or RecursionError for what JSON cannot hold."""
-        return report_text(self._name, "record", record)
+        report = Report("record", record)
+        report.journal = note
+        return report.encode(self._name)
 
     def send(self, work: Work, body: Mapping[str, Any], *, is_quiet: bool = False, blocks: bool = False) -> None:
         """Records the opening or the end of busy work. Raises as :meth:`report`; the work stays busy then."""
@@ -321,12 +322,16 @@ class Journal:
             record["is_quiet"] = True
         else:
             record["known_number"] = self.ledger.known_number
-        report = self.report(record)
+        with self.lock:
+            taken = self.waits.signals_taken.items()
+            untold = {name: count for name, count in taken if self._told_signals.get(name) != count} if taken else None
+        report = self.report(record, _note(untold) if untold else None)
         if "value" in body.get("step", ()):
             renew_for_journal(self.context, report)
         with self.lock:
             self._loud_records += not is_quiet
-            report = self.with_note(report, is_last=False)
+            if untold:
+                self._told_signals.update(untold)
         if not blocks:
             self._ask_soon(work, report, is_quiet)
             return
@@ -336,14 +341,11 @@ class Journal:
             item = refusal_of(failure)
         self._answered(work, report, item, is_quiet)
 
-    def with_note(self, report: bytes, *, is_last: bool, failed_number: int = 0) -> bytes:
-        """Adds the signals that the function has taken to a report."""
-        taken = self.waits.signals_taken
-        if not failed_number and (not taken or (taken == self._told_signals and not is_last)):
-            return report
-        told, self._told_signals = {} if is_last else self._told_signals, dict(taken)
-        keys = [Key(SIGNAL, name, count).json() for name, count in taken.items() if told.get(name) != count]
-        return report[:-1] + b',"journal":%b}' % encode({"taken_signals": keys, "failed_number": failed_number})
+    def last_note(self, failed_number: int) -> Mapping[str, Any] | None:
+        """The JournalNote for the attempt's last report, if there is anything to note."""
+        with self.lock:
+            taken = self.waits.signals_taken
+            return _note(taken, failed_number) if taken or failed_number else None
 
     def release(self, work: Work | None) -> None:
         """Busy work has ended."""
@@ -373,6 +375,7 @@ class Journal:
             return
         with self.lock:
             self._loud_records -= not is_quiet
+            self._told_signals.clear()  # the node has ignored the record's note too
         instead = work.after_refusal(message) if work is not None and code == "invalid_argument" else None
         if work is not None and instead is not None:
             self.send(work, instead)
@@ -430,6 +433,12 @@ class Journal:
             if not is_polling:
                 return
             time.sleep(_POLL_PAUSE_SECONDS)
+
+
+def _note(taken: Mapping[str, int], failed_number: int = 0) -> Mapping[str, Any]:
+    """A JournalNote, from the number of signals that the function has taken of each name."""
+    keys = [Key(SIGNAL, name, count).json() for name, count in taken.items()]
+    return {"taken_signals": keys, "failed_number": failed_number}
 
 
 def _kind_text(kind: str) -> str:

@@ -11,6 +11,7 @@ from typing import Any, Callable, Protocol
 
 from ..errors import HiveError
 from ..exchange import QueryValue, Request, Steps, get, in_path, once
+from ..worker_reports import Report
 from .entries import Key
 
 Item = Mapping[str, Any]
@@ -115,7 +116,7 @@ class NodeLink:
             elif item.get("journal", {}).get("is_cancel_pending"):
                 undo(item["journal"].get("last_number", 0))
 
-        self.ask_soon(self._run.report("record", {"known_number": _NUMBER_MAX})).add_done_callback(heed)
+        self.ask_soon(Report("record", {"known_number": _NUMBER_MAX}).encode(self._run.name)).add_done_callback(heed)
 
 
 def page_request(task_id: str, query: Mapping[str, QueryValue]) -> Request:

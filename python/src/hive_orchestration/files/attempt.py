@@ -13,6 +13,7 @@ from typing import Any
 from ..context import Context, TaskError
 from ..errors import HiveError, NotFoundError, PermissionDeniedError
 from ..settings import Settings
+from ..worker_reports import Report, to_json
 from .piece_cache import PieceCache
 from .references import file_refs_in
 from .renewal import Upload, due_in, is_watched, renew, upload_and_watch
@@ -50,25 +51,21 @@ class AttemptFiles:
                 except HiveError as failure:
                     raise TaskError(f"input '{one['path']}': {failure}", is_retryable=False) from None
 
-    def with_files(self, report: bytes) -> bytes:
-        """The last report of the attempt, with its stored outputs and the files that its result names.
+    def add_to(self, report: Report) -> None:
+        """Stores the outputs, and lists them in the attempt's last report, with the files that its result names.
 
         Raises TaskError if an output of a completed attempt is missing or unfit, or if a File in its result is gone.
         """
-        fields = json.loads(report)
-        body = fields.get("completed", fields.get("failed"))
-        if body is None:
-            return report
-        named = [{"file": file} for file in self._without_data(file_refs_in(body.get("result")))]
-        files = self._store_outputs(has_completed="completed" in fields) + named
+        if report.kind not in ("completed", "failed"):
+            return
+        has_completed = report.kind == "completed"
+        named = file_refs_in(json.loads(report.result)) if b'"$file"' in report.result else []
+        files = self._store_outputs(has_completed=has_completed) + [{"file": one} for one in self._without_data(named)]
         if not files:
-            return report
-        listed = json.dumps(files).encode()
-        if "completed" in fields:
-            self._renew(listed)
-        # The body is the report's first object. A note about the journal may follow it.
-        start = report.index(b"{", 1) + 1
-        return b'%s"files":%s%s%s' % (report[:start], listed, b"," if body else b"", report[start:])
+            return
+        if has_completed:
+            self._renew(to_json(files))
+        report.body = {**report.body, "files": files}
 
     def _without_data(self, files: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Leaves out what only looks like a file, because the node refuses a listed file that it lacks."""

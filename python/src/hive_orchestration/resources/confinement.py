@@ -59,18 +59,11 @@ class Meter:
             control.write(b"5")
         _, self._children_peak, self._seconds = _usage()
 
-    def add_to(self, report: bytes) -> bytes:
-        """The attempt's last report, with the usage."""
+    def usage(self) -> dict[str, int]:
+        """The ResourceUsage so far."""
         own_peak, children_peak, seconds = _usage()
         peak = max(own_peak, children_peak if children_peak > self._children_peak else 0)
-        cpu_ms = round((seconds - self._seconds) * 1000)
-        return b'%s,"usage":{"peak_memory_bytes":%d,"cpu_ms":%d}}' % (report[:-1], peak, cpu_ms)
-
-
-def with_peak_memory(report: bytes, peak_bytes: int) -> bytes:
-    """Replaces the figure in a report of :meth:`Meter.add_to`."""
-    before, mark, after = report.rpartition(b',"usage":{"peak_memory_bytes":')
-    return b"%s%s%d%s" % (before, mark, peak_bytes, after.lstrip(b"0123456789")) if mark else report
+        return {"peak_memory_bytes": peak, "cpu_ms": round((seconds - self._seconds) * 1000)}
 
 
 def peak_memory_bytes() -> int:
