@@ -30,9 +30,9 @@ from hive_orchestration import (
     get_worker,
     unregister_worker,
 )
-from hive_orchestration.exchange import change, once
-from hive_orchestration.settings import read_settings
+from hive_orchestration.messages.exchange import change, once
 from hive_orchestration.testing import Server, find_program
+from hive_orchestration.transport.settings import read_settings
 
 SECONDS = 10.0
 

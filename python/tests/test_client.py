@@ -97,7 +97,7 @@ def test_an_interrupted_create_does_not_stop_the_others(hive_server: Server, mon
                 raise KeyboardInterrupt
             return super().acquire(blocking=False)
 
-    monkeypatch.setattr("hive_orchestration.creating.threading.Semaphore", Interrupted)
+    monkeypatch.setattr("hive_orchestration.client.creating.threading.Semaphore", Interrupted)
     outcomes: List[str] = []
 
     def create() -> None:
@@ -254,7 +254,7 @@ def test_a_forgotten_await_is_named() -> None:
 def test_a_call_that_waits_for_a_node_says_so(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hive_orchestration.retries._WARN_AFTER", 0.1)
+    monkeypatch.setattr("hive_orchestration.transport.retries._WARN_AFTER", 0.1)
     client = Client("http://127.0.0.1:1", timeout=0.8)
     with pytest.raises(UnavailableError):
         client.get_task(UNKNOWN)

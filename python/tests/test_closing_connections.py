@@ -12,8 +12,9 @@ import pytest
 from fake_node import FakeNode
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, Worker, task, worker_engine
-from hive_orchestration.http_connection import HttpConnection
+from hive_orchestration import Client, Worker, task
+from hive_orchestration.transport.http_connection import HttpConnection
+from hive_orchestration.worker import engine as worker_engine
 
 SESSION = {"session_id": "s1", "grace_ms": 60_000}
 TASK = {"task_id": "task-0000000000001", "attempt": 1, "spec": {"type": "work"}}

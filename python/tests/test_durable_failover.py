@@ -10,7 +10,7 @@ from cluster import Cluster
 from waiting_for import SECONDS
 
 from hive_orchestration import Client, Worker
-from hive_orchestration.worker_session import Session
+from hive_orchestration.worker.session import Session
 
 
 def freeze(node):

@@ -18,7 +18,7 @@ from hive_orchestration import (
     TaskError,
     TaskFailedError,
 )
-from hive_orchestration.worker_session import Session
+from hive_orchestration.worker.session import Session
 
 # ruff: noqa: F811 - the fixture is imported
 

@@ -10,7 +10,7 @@ from typing import Any, List, Tuple
 import pytest
 from fake_node import FakeNode, run_program
 
-from hive_orchestration.handles import Handle
+from hive_orchestration.client.handles import Handle
 from hive_orchestration.testing import Server
 
 SECONDS = 10.0

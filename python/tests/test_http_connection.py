@@ -9,7 +9,7 @@ from typing import Iterator, List, Tuple
 import pytest
 
 from hive_orchestration import Client, HiveError
-from hive_orchestration.http_connection import HttpConnection, HttpError
+from hive_orchestration.transport.http_connection import HttpConnection, HttpError
 
 HEAD = b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n"
 

@@ -17,19 +17,19 @@ from hive_orchestration import (
     UnavailableError,
     WorkflowEvent,
 )
+from hive_orchestration.authoring.signatures import Signature
+from hive_orchestration.authoring.tasks import TaskFunction
+from hive_orchestration.client.plan_document import plan_document
 from hive_orchestration.errors import FailedPreconditionError, HiveError, ResourceExhaustedError, error_of
-from hive_orchestration.event_models import published
-from hive_orchestration.event_stream import EventParser
-from hive_orchestration.exchange import change, get
-from hive_orchestration.plan_document import plan_document
-from hive_orchestration.records import Awaited, Id, Record
-from hive_orchestration.retries import Nodes, NotReachedError, Tries
-from hive_orchestration.settings import read_settings
-from hive_orchestration.signatures import Signature
-from hive_orchestration.states import states_of, status_of
-from hive_orchestration.tasks import TaskFunction
-from hive_orchestration.worker_outbox import Outbox
-from hive_orchestration.worker_run import Run
+from hive_orchestration.messages.event_models import published
+from hive_orchestration.messages.exchange import change, get
+from hive_orchestration.messages.records import Awaited, Id, Record
+from hive_orchestration.messages.states import states_of, status_of
+from hive_orchestration.transport.event_stream import EventParser
+from hive_orchestration.transport.retries import Nodes, NotReachedError, Tries
+from hive_orchestration.transport.settings import read_settings
+from hive_orchestration.worker.outbox import Outbox
+from hive_orchestration.worker.run import Run
 
 ANSWER = {
     "id": "task-0000000000001",

@@ -13,7 +13,7 @@ from hive_orchestration import (
     Worker,
     get_client,
 )
-from hive_orchestration.handles import Handle
+from hive_orchestration.client.handles import Handle
 from hive_orchestration.testing import Server
 
 SECONDS = 10.0

@@ -17,7 +17,7 @@ from hive_orchestration import (
     operations,
     task,
 )
-from hive_orchestration.exchange import change
+from hive_orchestration.messages.exchange import change
 from hive_orchestration.operations import plans, tasks, workers
 
 SECONDS = 20

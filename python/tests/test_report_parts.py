@@ -9,7 +9,7 @@ from durable_scene import in_all_modes, scene  # noqa: F401 - a fixture
 from waiting_for import SECONDS
 
 from hive_orchestration import File
-from hive_orchestration.worker_reports import Report, name_of, to_json
+from hive_orchestration.reports.encoding import Report, name_of, to_json
 
 
 class Name(str, enum.Enum):

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hive_orchestration.exchange import change, get
+from hive_orchestration.messages.exchange import change, get
 from hive_orchestration.testing import find_program
 
 PROTO = Path(__file__).parents[2] / "proto/hive/v1/task.proto"

@@ -5,7 +5,7 @@ from datetime import date, datetime, timezone
 import pytest
 
 from hive_orchestration import InvalidArgumentError, PlanBuilder, Worker, create_task, get_client, get_task, task
-from hive_orchestration.exchange import get
+from hive_orchestration.messages.exchange import get
 
 SECONDS = 20
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"

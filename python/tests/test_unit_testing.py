@@ -8,7 +8,8 @@ from datetime import date
 
 import pytest
 
-from hive_orchestration import Context, TaskFailedError, current_context, task, tasks, wait_all
+from hive_orchestration import Context, TaskFailedError, current_context, task, wait_all
+from hive_orchestration.authoring import tasks
 from hive_orchestration.testing import eager, find_program
 
 

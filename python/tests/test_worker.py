@@ -20,8 +20,8 @@ from hive_orchestration import (
     get_async_event_bus,
     get_client,
 )
+from hive_orchestration.client.handles import Handle
 from hive_orchestration.errors import InvalidArgumentError, TaskCanceledError
-from hive_orchestration.handles import Handle
 from hive_orchestration.testing import Server
 
 SECONDS = 10.0

@@ -276,7 +276,7 @@ def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeou
             assert ask(node, "POST", "/sessions", {"name": "w"}).json()["session_id"]
             waiting = [start("gpu", gpus=0.5), start("memory", memory="513MiB")]
             eventually(lambda: all(client.get_task(one).state == "running" for one in waiting), "both have arrived")
-            monkeypatch.setattr("hive_orchestration.worker_slots.PATIENCE_SECONDS", 0)
+            monkeypatch.setattr("hive_orchestration.worker.slots.PATIENCE_SECONDS", 0)
             eventually(lambda: "still uses its resources" in hivectl(node, "task", "get", waiting[0]), "it goes back")
             assert order == ["beside"]
             may_end.set()

@@ -8,7 +8,7 @@ export type { WaitOptions } from "./client/waiter.js";
 export type { Started, Winner } from "./durable/calls.js";
 export type { ArrayCounts, ChildArray, ChildOptions, ChildPlan } from "./durable/children.js";
 export type { Approval } from "./durable/entries.js";
-export type { Duration } from "./duration.js";
+export type { Duration } from "./base/duration.js";
 export {
   type ErrorCode,
   HiveError,
@@ -16,16 +16,16 @@ export {
   TaskCanceledError,
   TaskFailedError,
   TaskStoppedError,
-} from "./errors.js";
+} from "./base/errors.js";
 export type { Files } from "./files/transfer.js";
 /** The HTTP API's messages, generated from its OpenAPI document. */
 export type * as Api from "./generated/api.js";
 export type { RequestOptions } from "./http/connection.js";
 export type { ClientOptions, Logger, TlsOptions } from "./http/settings.js";
-export type { Amounts, ArrayOptions, Items, RetryOptions, TaskOptions } from "./options.js";
-export { type Handler, type Target, type TaskConfig, type TaskFunction, type TaskRef, task } from "./task.js";
-export type { FileRef, Schema, Stored } from "./values.js";
+export type { Amounts, ArrayOptions, Items, RetryOptions, TaskOptions } from "./base/options.js";
+export { type Handler, type Target, type TaskConfig, type TaskFunction, type TaskRef, task } from "./authoring/task.js";
+export type { FileRef, Schema, Stored } from "./base/values.js";
 export type { Around } from "./worker/attempt.js";
-export type { Context, Share } from "./worker/context.js";
-export { TaskError, type TaskErrorOptions } from "./worker/failures.js";
+export type { Context, Share } from "./authoring/context.js";
+export { TaskError, type TaskErrorOptions } from "./reports/failures.js";
 export { Worker, type WorkerOptions } from "./worker/worker.js";

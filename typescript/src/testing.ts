@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "./client/client.js";
-import { HiveError } from "./errors.js";
+import { HiveError } from "./base/errors.js";
 
 const READY_MS = 20_000;
 const END_MS = 10_000;

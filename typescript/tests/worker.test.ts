@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { Client, TaskError, TaskStoppedError, task, Worker } from "hive-orchestration";
 import { expect, test, vi } from "vitest";
-import type { Outbox, Report } from "../src/worker/outbox.js";
-import { Reporter } from "../src/worker/reporter.js";
+import type { Outbox, Report } from "../src/reports/outbox.js";
+import { Reporter } from "../src/reports/reporter.js";
 import { gate, ownNode, reaches, sharedNode, work } from "./scene.js";
 
 const { client, warnings } = await sharedNode();

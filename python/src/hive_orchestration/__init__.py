@@ -12,45 +12,15 @@ The nodes are those of ``HIVE_URL`` (default ``http://127.0.0.1:7119``), the tok
 import logging
 from typing import TYPE_CHECKING, Any
 
-from .answers import (
-    Dependencies,
-    Explanation,
-    Plan,
-    Schedule,
-    ScheduleFiring,
-    Step,
-    Task,
-    TaskChange,
-    TaskCounts,
-    Token,
-    WorkerChange,
-    WorkerInfo,
-)
+from .authoring.executor import HiveExecutor
+from .authoring.file import File
+from .authoring.plan_builder import PlanBuilder
+from .authoring.tasks import TaskFunction, task
+from .base.moved_modules import keep_old_paths
 from .client import Client, OrchestrationClient, get_client, set_client
-from .context import Context, TaskError, TaskStoppedError, current_context
-from .definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
-from .durable.outcomes import Approval, DivergedError, Restarted, StepFailed, Suspended
-from .errors import (
-    AlreadyExistsError,
-    DataLossError,
-    DeadlineExceededError,
-    FailedPreconditionError,
-    HiveError,
-    InternalError,
-    InvalidArgumentError,
-    NotFoundError,
-    NotLeaderError,
-    PermissionDeniedError,
-    ResourceExhaustedError,
-    TaskCanceledError,
-    TaskFailedError,
-    UnavailableError,
-)
-from .event_models import AgentEvent, Event, TaskEvent, WorkflowEvent
-from .events import EventBus, Subscription, get_async_event_bus, get_event_bus
-from .executor import HiveExecutor
-from .files.file import File
-from .functions import (
+from .client.definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
+from .client.events import EventBus, Subscription, get_async_event_bus, get_event_bus
+from .client.functions import (
     cancel_task,
     check_subtask_dependencies,
     check_subtask_dependencies_batch,
@@ -72,16 +42,49 @@ from .functions import (
     update_task_status,
     update_worker_heartbeat,
 )
-from .handles import Handle, wait_all, wait_first, wait_first_async
+from .client.handles import Handle, wait_all, wait_first, wait_first_async
+from .client.plan_results import PlanCreated
+from .context import Context, TaskError, TaskStoppedError, current_context
+from .durable.outcomes import Approval, DivergedError, Restarted, StepFailed, Suspended
+from .errors import (
+    AlreadyExistsError,
+    DataLossError,
+    DeadlineExceededError,
+    FailedPreconditionError,
+    HiveError,
+    InternalError,
+    InvalidArgumentError,
+    NotFoundError,
+    NotLeaderError,
+    PermissionDeniedError,
+    ResourceExhaustedError,
+    TaskCanceledError,
+    TaskFailedError,
+    UnavailableError,
+)
+from .messages.answers import (
+    Dependencies,
+    Explanation,
+    Plan,
+    Schedule,
+    ScheduleFiring,
+    Step,
+    Task,
+    TaskChange,
+    TaskCounts,
+    Token,
+    WorkerChange,
+    WorkerInfo,
+)
+from .messages.event_models import AgentEvent, Event, TaskEvent, WorkflowEvent
+from .messages.records import Id, Items, Record
+from .messages.statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
 from .operations import get_execution_plan_status_cached, mark_plan_execution_started
-from .plan_builder import PlanBuilder
-from .plan_results import PlanCreated
-from .records import Id, Items, Record
-from .statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
-from .step_refs import StepRef, StepResult
-from .tasks import TaskFunction, task
+from .values.step_refs import StepRef, StepResult
 from .version import __version__ as __version__  # noqa: PLC0414
 from .worker import Worker
+
+keep_old_paths()
 
 logger = logging.getLogger(__name__)
 """The logger of the whole package."""

@@ -12,9 +12,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
+from .authoring.tasks import TaskFunction
 from .development import ChangeWatcher, MissingModuleError, develop
 from .errors import HiveError, InvalidArgumentError
-from .tasks import TaskFunction
 from .worker import LOG_FORMAT, Worker
 
 _MODULE_HELP = "module or file with a Worker or with @task functions, such as app.tasks; MODULE:NAME selects a Worker"

@@ -15,7 +15,7 @@ from typing import Callable, Dict, Iterable, List, Optional, Set
 from .errors import InvalidArgumentError, UnavailableError
 from .testing import Server
 from .worker import Worker
-from .worker_signals import ending_by_signals
+from .worker.signals import ending_by_signals
 
 _CHANGED = 75  # the exit status of a worker that wants to be started again
 _POLL_SECONDS = 0.25

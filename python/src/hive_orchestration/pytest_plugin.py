@@ -25,7 +25,7 @@ def hive_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[object]:
 @pytest.fixture
 def hive_eager() -> Iterator[None]:
     """``submit`` and ``map`` of task functions run in place, without a node."""
-    from .eager import eager
+    from .worker.eager import eager
 
     with eager():
         yield

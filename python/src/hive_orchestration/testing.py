@@ -28,8 +28,8 @@ from typing import Mapping, Optional, Sequence, Type, Union
 
 from .client import Client
 from .durable.replaying import Replay, replay
-from .eager import eager
 from .errors import NotFoundError, UnavailableError
+from .worker.eager import eager
 
 __all__ = ["Replay", "Server", "eager", "find_program", "replay"]
 

@@ -1,13 +1,13 @@
 import { readFile } from "node:fs/promises";
-import { type Duration, milliseconds } from "../duration.js";
-import { hasCode } from "../errors.js";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { hasCode } from "../base/errors.js";
 import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { Connection, inPath, type Query, type RequestOptions } from "../http/connection.js";
 import { nodeSender, sendWithFetch } from "../http/send.js";
 import { type ClientOptions, readSettings } from "../http/settings.js";
-import { ITEM_MARKER } from "../markers.js";
+import { ITEM_MARKER } from "../base/markers.js";
 import {
   type ArrayOptions,
   arraySpec,
@@ -16,10 +16,10 @@ import {
   refuseUnknown,
   type TaskOptions,
   taskSpec,
-} from "../options.js";
-import { refOf } from "../target.js";
-import type { Target, TaskRef } from "../task.js";
-import { encodeJson, roundTrip, validate } from "../values.js";
+} from "../base/options.js";
+import { refOf } from "../base/target.js";
+import type { Target, TaskRef } from "../authoring/task.js";
+import { encodeJson, roundTrip, validate } from "../base/values.js";
 import { Creator } from "./creator.js";
 import { type EventOptions, followEvents, type HiveEvent } from "./events.js";
 import { Handle, PlanHandle } from "./handle.js";

@@ -1,9 +1,9 @@
-import { errorOf, hasCode } from "../errors.js";
+import { errorOf, hasCode } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
-import { Raw, stringify } from "../json.js";
-import { newKey } from "../options.js";
-import { Queue } from "../queue.js";
+import { Raw, stringify } from "../base/json.js";
+import { newKey } from "../base/options.js";
+import { Queue } from "../base/queue.js";
 
 const BATCH_MAX = 1000;
 const BATCH_CHARACTERS_MAX = 1 << 20;

@@ -1,8 +1,8 @@
-import { errorOf, HiveError, hasCode, type Refusal } from "../errors.js";
+import { errorOf, HiveError, hasCode, type Refusal } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { backoffMs, type Connection, pause } from "../http/connection.js";
-import { isRecord, parse } from "../json.js";
-import { refuseUnknown } from "../options.js";
+import { isRecord, parse } from "../base/json.js";
+import { refuseUnknown } from "../base/options.js";
 
 const SILENCE_MS = 30_000; // the node sends something every 10 s
 

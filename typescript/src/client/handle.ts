@@ -1,9 +1,9 @@
-import { type Duration, milliseconds } from "../duration.js";
-import { invalid, TaskCanceledError, TaskFailedError } from "../errors.js";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { inPath } from "../http/connection.js";
-import { newKey } from "../options.js";
-import { decode, encodeJson, type Schema, validate } from "../values.js";
+import { newKey } from "../base/options.js";
+import { decode, encodeJson, type Schema, validate } from "../base/values.js";
 import type { Client } from "./client.js";
 import type { StepRef } from "./plan.js";
 import type { WaitOptions } from "./waiter.js";

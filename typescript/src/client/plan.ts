@@ -1,12 +1,12 @@
-import { type Duration, milliseconds } from "../duration.js";
-import { invalid } from "../errors.js";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { isRecord, stringify } from "../json.js";
-import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../markers.js";
-import { type ArrayOptions, arraySpec, type Items, type TaskOptions, taskSpec } from "../options.js";
-import { refOf } from "../target.js";
-import type { Target } from "../task.js";
-import { roundTrip, type Schema } from "../values.js";
+import { isRecord, stringify } from "../base/json.js";
+import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
+import { type ArrayOptions, arraySpec, type Items, type TaskOptions, taskSpec } from "../base/options.js";
+import { refOf } from "../base/target.js";
+import type { Target } from "../authoring/task.js";
+import { roundTrip, type Schema } from "../base/values.js";
 
 declare const resultType: unique symbol;
 

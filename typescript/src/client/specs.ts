@@ -1,7 +1,7 @@
 // The options of schedules, limits and queues, and their form in the API.
-import { type Duration, milliseconds } from "../duration.js";
+import { type Duration, milliseconds } from "../base/duration.js";
 import type * as Api from "../generated/api.js";
-import { refuseUnknown, timeText } from "../options.js";
+import { refuseUnknown, timeText } from "../base/options.js";
 
 /** When a schedule fires. Give `cron` or `every`. */
 export interface ScheduleOptions {

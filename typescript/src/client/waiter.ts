@@ -1,9 +1,9 @@
 import { setMaxListeners } from "node:events";
-import { type Duration, milliseconds, startTimer } from "../duration.js";
-import { errorOf, HiveError, hasCode, invalid } from "../errors.js";
+import { type Duration, milliseconds, startTimer } from "../base/duration.js";
+import { errorOf, HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
-import { Queue } from "../queue.js";
+import { Queue } from "../base/queue.js";
 
 const TASKS_MAX = 1000;
 const POLLS_MAX = 32;

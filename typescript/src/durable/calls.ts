@@ -1,8 +1,8 @@
-import { type Duration, milliseconds } from "../duration.js";
-import { invalid, TaskStoppedError } from "../errors.js";
-import * as options from "../options.js";
-import type { Target } from "../task.js";
-import { encode, encodeJson, JSON_TYPE, type Schema, type Stored, validate } from "../values.js";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { invalid, TaskStoppedError } from "../base/errors.js";
+import * as options from "../base/options.js";
+import type { Target } from "../authoring/task.js";
+import { encode, encodeJson, JSON_TYPE, type Schema, type Stored, validate } from "../base/values.js";
 import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
 import * as entries from "./entries.js";
 import type { Journal } from "./journal.js";

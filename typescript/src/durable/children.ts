@@ -1,12 +1,12 @@
 // The children of a durable function, and their form in the journal.
 import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
 import type * as Api from "../generated/api.js";
-import { isRecord } from "../json.js";
-import { ITEM_MARKER } from "../markers.js";
-import { type ArrayOptions, arraySpec, type Items, refuseUnknown, taskSpec } from "../options.js";
-import { refOf } from "../target.js";
-import type { Target } from "../task.js";
-import { validate } from "../values.js";
+import { isRecord } from "../base/json.js";
+import { ITEM_MARKER } from "../base/markers.js";
+import { type ArrayOptions, arraySpec, type Items, refuseUnknown, taskSpec } from "../base/options.js";
+import { refOf } from "../base/target.js";
+import type { Target } from "../authoring/task.js";
+import { validate } from "../base/values.js";
 import { callOutcome, type Entry } from "./entries.js";
 import type { RecordBody } from "./work.js";
 

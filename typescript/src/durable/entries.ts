@@ -1,7 +1,7 @@
 // Journal entries, and what a function sees of them.
-import { invalid, StepFailed, TaskCanceledError, TaskFailedError } from "../errors.js";
+import { invalid, StepFailed, TaskCanceledError, TaskFailedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { decode } from "../values.js";
+import { decode } from "../base/values.js";
 
 export type Kind = "step" | "sleep" | "approval" | "signal" | "call" | "timeout";
 export type Entry = Api.JournalEntry;

@@ -1,13 +1,13 @@
 // One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend.
 // docs/clients/journal-protocol.md describes the algorithm.
 import { setTimeout as sleep } from "node:timers/promises";
-import { HiveError } from "../errors.js";
+import { HiveError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Query } from "../http/connection.js";
-import type { TaskRef } from "../task.js";
-import { finalFailure } from "../worker/failures.js";
-import type { Answer } from "../worker/outbox.js";
-import { type Body, isNotOurs, type Reporter } from "../worker/reporter.js";
+import type { TaskRef } from "../authoring/task.js";
+import { finalFailure } from "../reports/failures.js";
+import type { Answer } from "../reports/outbox.js";
+import { type Body, isNotOurs, type Reporter } from "../reports/reporter.js";
 import { checkName, Key, type Kind } from "./entries.js";
 import { Ledger } from "./ledger.js";
 import { Single, type Wait, Waits } from "./waits.js";

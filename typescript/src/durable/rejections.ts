@@ -1,7 +1,7 @@
 // Node.js ends the process when a promise is rejected before anything awaits it. That happens to a durable function's
 // background branch on a cancel, and to a branch that fails before the function gets to await it. Every replay would
 // repeat the crash, and take the other tasks of that worker with it.
-import { TaskStoppedError } from "../errors.js";
+import { TaskStoppedError } from "../base/errors.js";
 import { failedNumber } from "./entries.js";
 
 let holders = 0;

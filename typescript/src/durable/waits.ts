@@ -2,7 +2,7 @@
 //
 // A function must see the same results in the same order when it runs live and when it is replayed. So a result is
 // handed over only while the function waits for it, and the lowest journal number always goes first.
-import { TaskStoppedError } from "../errors.js";
+import { TaskStoppedError } from "../base/errors.js";
 import { type Entry, FIRST_CANCEL, Key } from "./entries.js";
 import { Heap } from "./heap.js";
 

@@ -1,8 +1,8 @@
 // What a journal has to start: the records that open entries, and the bodies of steps.
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import type * as Api from "../generated/api.js";
-import { encodeResult } from "../values.js";
-import { failureOf, finalFailure } from "../worker/failures.js";
+import { encodeResult } from "../base/values.js";
+import { failureOf, finalFailure } from "../reports/failures.js";
 import type { Key } from "./entries.js";
 import type { Journal } from "./journal.js";
 import type { Wait } from "./waits.js";

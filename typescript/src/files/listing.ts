@@ -2,7 +2,7 @@
 import type { Stats } from "node:fs";
 import { lstat, readdir, readlink, stat } from "node:fs/promises";
 import { join, sep } from "node:path";
-import { invalid } from "../errors.js";
+import { invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 
 const PATHS_MAX = 10_000;

@@ -1,7 +1,7 @@
 // A node removes an upload that nothing names, and then takes its reference for ordinary data. So the JSON that goes to
 // a node is searched for the uploads of this process, and each is announced again.
 import type * as Api from "../generated/api.js";
-import type { FileRef } from "../values.js";
+import type { FileRef } from "../base/values.js";
 
 const NAMED = /"(?:\$file|tree)":"([0-9a-f]{64})"/g;
 /** Half of the shortest `files.hold_ms`. */

@@ -1,10 +1,10 @@
 import { createHash, randomUUID } from "node:crypto";
 import { lstat, mkdir, open, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { HiveError, hasCode, invalid } from "../errors.js";
+import { HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, pause } from "../http/connection.js";
-import { type FileRef, isFileRef } from "../values.js";
+import { type FileRef, isFileRef } from "../base/values.js";
 import { checkListing, isSingleFile, listLocal } from "./listing.js";
 import { isDue, remember, type Upload } from "./renewal.js";
 

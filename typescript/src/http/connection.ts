@@ -1,9 +1,9 @@
 // Requests to a cluster: which node gets them, and when they are repeated.
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startTimer } from "../duration.js";
-import { errorOf, HiveError, hasCode, invalid, type Refusal } from "../errors.js";
-import { isRecord, parse, stringify } from "../json.js";
+import { startTimer } from "../base/duration.js";
+import { errorOf, HiveError, hasCode, invalid, type Refusal } from "../base/errors.js";
+import { isRecord, parse, stringify } from "../base/json.js";
 import type { Incoming, Send } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
 

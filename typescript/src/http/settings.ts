@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
-import { type Duration, milliseconds } from "../duration.js";
-import { invalid } from "../errors.js";
-import { refuseUnknown } from "../options.js";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { invalid } from "../base/errors.js";
+import { refuseUnknown } from "../base/options.js";
 
 /** Paths of PEM files. They are read again when they change. */
 export interface TlsOptions {

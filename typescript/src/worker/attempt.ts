@@ -1,19 +1,19 @@
 import { failedNumber } from "../durable/entries.js";
 import { hasHistory, Journal, type Link } from "../durable/journal.js";
-import { hasCode, TaskStoppedError } from "../errors.js";
+import { hasCode, TaskStoppedError } from "../base/errors.js";
 import { dueIn, hasUploads, isUpload } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
-import { stringify } from "../json.js";
-import { inputsOf, withValues } from "../markers.js";
-import type { Handler, TaskRef } from "../task.js";
-import { decode, encodeResult, type FileRef, roundTrip, validate } from "../values.js";
-import { Context } from "./context.js";
-import { type Failure, failureOf, finalFailure, TaskError } from "./failures.js";
+import { stringify } from "../base/json.js";
+import { inputsOf, withValues } from "../base/markers.js";
+import type { Handler, TaskRef } from "../authoring/task.js";
+import { decode, encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
+import { Context } from "../authoring/context.js";
+import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";
 import { Folder } from "./folder.js";
-import type { Answer, Outbox } from "./outbox.js";
-import { type Body, isNotOurs, Reporter } from "./reporter.js";
+import type { Answer, Outbox } from "../reports/outbox.js";
+import { type Body, isNotOurs, Reporter } from "../reports/reporter.js";
 
 const CANCEL_CHECK_MS = 250;
 

@@ -2,19 +2,19 @@
 // next tasks, so a busy worker needs one request per batch.
 import { setTimeout as sleep } from "node:timers/promises";
 import { tolerateJournalErrors } from "../durable/rejections.js";
-import { HiveError } from "../errors.js";
+import { HiveError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
-import { Raw } from "../json.js";
-import { Queue } from "../queue.js";
-import type { TaskRef } from "../task.js";
+import { Raw } from "../base/json.js";
+import { Queue } from "../base/queue.js";
+import type { TaskRef } from "../authoring/task.js";
 import { type Around, Attempt, type Services } from "./attempt.js";
-import { Bell } from "./bell.js";
-import { finalFailure } from "./failures.js";
+import { Bell } from "../reports/bell.js";
+import { finalFailure } from "../reports/failures.js";
 import { HeldShares } from "./held_shares.js";
-import { type Answer, Outbox, type Report } from "./outbox.js";
+import { type Answer, Outbox, type Report } from "../reports/outbox.js";
 import { Registration, type Session } from "./registration.js";
-import { type Body, isNotOurs, nameOf } from "./reporter.js";
+import { type Body, isNotOurs, nameOf } from "../reports/reporter.js";
 import { clockNs, RUNNING_MAX } from "./session_protocol.js";
 import { Slots } from "./slots.js";
 

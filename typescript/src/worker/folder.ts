@@ -2,10 +2,10 @@ import { existsSync, mkdtempSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hasCode } from "../errors.js";
+import { hasCode } from "../base/errors.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
-import { TaskError } from "./failures.js";
+import { TaskError } from "../reports/failures.js";
 
 function fileError(what: string, cause: unknown): TaskError {
   const isRetryable = hasCode(cause, "unavailable", "not_leader", "deadline_exceeded", "resource_exhausted");

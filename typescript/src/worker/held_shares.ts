@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type * as Api from "../generated/api.js";
 import type { Attempt } from "./attempt.js";
-import type { Body } from "./reporter.js";
+import type { Body } from "../reports/reporter.js";
 
 const PATIENCE_MS = 5000; // then the task goes back to the node
 const POLL_MS = 20;

@@ -1,8 +1,8 @@
 import { Worker as Thread } from "node:worker_threads";
-import { errorOf, HiveError } from "../errors.js";
+import { errorOf, HiveError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
-import { Bell } from "./bell.js";
+import { Bell } from "../reports/bell.js";
 import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
 const ANSWER_MS = 5000;

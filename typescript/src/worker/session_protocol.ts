@@ -1,5 +1,5 @@
 // What a worker and its session thread share, and the messages between them.
-import type { Refusal } from "../errors.js";
+import type { Refusal } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Settings } from "../http/settings.js";
 

@@ -2,11 +2,11 @@
 // of its own, so that a task that blocks the event loop does not cost the worker its tasks.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { type HiveError, hasCode } from "../errors.js";
+import { type HiveError, hasCode } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { backoffMs, Connection, NotReachedError } from "../http/connection.js";
 import { nodeSender } from "../http/send.js";
-import { Raw } from "../json.js";
+import { Raw } from "../base/json.js";
 import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
 const ANSWER_MS = 5000;

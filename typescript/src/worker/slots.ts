@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { Queue } from "../queue.js";
+import { Queue } from "../base/queue.js";
 import type { Attempt } from "./attempt.js";
 
 const AHEAD_MS = 20; // how much work is worth holding beyond the slots

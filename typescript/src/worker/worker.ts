@@ -1,12 +1,12 @@
 import { randomInt } from "node:crypto";
 import { hostname } from "node:os";
 import { Client, getClient } from "../client/client.js";
-import { type Duration, milliseconds } from "../duration.js";
-import { HiveError, invalid } from "../errors.js";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { HiveError, invalid } from "../base/errors.js";
 import { Connection } from "../http/connection.js";
 import { nodeSender } from "../http/send.js";
-import { amountTexts, refuseUnknown } from "../options.js";
-import type { TaskRef } from "../task.js";
+import { amountTexts, refuseUnknown } from "../base/options.js";
+import type { TaskRef } from "../authoring/task.js";
 import type { Around } from "./attempt.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { RUNNING_MAX } from "./session_protocol.js";

@@ -6,7 +6,7 @@ import threading
 from typing import Any
 
 from ..context import TaskStoppedError
-from .entries import STEP
+from ..messages.entries import STEP
 from .journal import Journal, Work
 from .waits import Agenda, CancelReached, Wait
 

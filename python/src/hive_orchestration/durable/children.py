@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
 
-from ..codec import Codec
-from ..definition_calls import definition_call
+from ..authoring.plan_builder import PlanBuilder
+from ..authoring.tasks import TaskFunction
+from ..client.definition_calls import definition_call
+from ..client.task_calls import task_spec
 from ..errors import InvalidArgumentError
-from ..plan_builder import PlanBuilder
-from ..task_calls import task_spec
-from ..tasks import TaskFunction
+from ..values.codec import Codec
 
 
 class Child(NamedTuple):

@@ -10,15 +10,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
+from ..context.durable_calls import Duration
 from ..errors import InvalidArgumentError
-from ..exchange import encode, milliseconds
 from ..files.renewal import renew_for_journal
-from ..specs import _names, _put_payload, _retry, _time_text
+from ..messages.entries import APPROVAL, CALL, CANCELED, SLEEP, STEP, TIMEOUT, Key
+from ..messages.exchange import encode, milliseconds
+from ..messages.specs import _names, _put_payload, _retry, _time_text
 from . import blocking, values
 from .blocking import Started
-from .calls import Duration
 from .children import child_of
-from .entries import APPROVAL, CALL, CANCELED, SLEEP, STEP, TIMEOUT, Key
 from .journal import Journal, Work, in_step
 from .looping import LoopDriver, Pending
 from .outcomes import Restarted, Suspended
@@ -26,7 +26,7 @@ from .steps import Change, LoopStep, Step, ThreadStep
 from .waits import CancelReached, Group, Outcome, Signal, Single, Wait
 
 if TYPE_CHECKING:
-    from ..signatures import Signature
+    from ..authoring.signatures import Signature
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
 

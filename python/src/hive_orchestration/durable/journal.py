@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Callable
 from ..context import TaskError
 from ..errors import HiveError
 from ..files.renewal import renew_for_journal
-from ..worker_reports import Report, name_of
-from .entries import CALL, SIGNAL, STEP, TIMEOUT, Key, check_name
+from ..messages.entries import CALL, SIGNAL, STEP, TIMEOUT, Key, check_name
+from ..reports.encoding import Report, name_of
 from .ledger import Ledger
 from .link import NOT_OURS, Item, Link, answer_of, in_background, refusal_of
 from .outcomes import Suspended

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from .entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
+from ..messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
 
 
 class Ledger:

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any, Callable, Protocol
 
 from ..errors import HiveError
-from ..exchange import QueryValue, Request, Steps, get, in_path, once
-from ..worker_reports import Report
-from .entries import Key
+from ..messages.entries import Key
+from ..messages.exchange import QueryValue, Request, Steps, get, in_path, once
+from ..reports.encoding import Report
 
 Item = Mapping[str, Any]
 """The node's answer to one report: ``journal``, or ``status`` if it was refused."""

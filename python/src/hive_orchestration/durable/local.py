@@ -9,9 +9,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
-from ..exchange import QueryValue
-from ..tasks import TaskFunction
-from .entries import APPROVAL, CALL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, Key
+from ..authoring.tasks import TaskFunction
+from ..messages.entries import APPROVAL, CALL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, Key
+from ..messages.exchange import QueryValue
 from .journal import in_step
 from .link import Item
 from .outcomes import Approval
@@ -113,7 +113,7 @@ class LocalLink:
         return {"key": key.json()}
 
     def _run_child(self, key: Key, call: Mapping[str, Any]) -> dict[str, Any]:
-        from ..eager import run_in_place  # eager mode needs this module
+        from ..worker.eager import run_in_place  # eager mode needs this module
 
         function = self._children.pop(key)
         if not isinstance(function, TaskFunction):

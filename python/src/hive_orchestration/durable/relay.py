@@ -9,8 +9,8 @@ from contextlib import suppress
 from typing import Any, Callable
 
 from ..errors import HiveError, UnavailableError
-from ..exchange import QueryValue
-from .entries import Key
+from ..messages.entries import Key
+from ..messages.exchange import QueryValue
 from .link import Item, NodeLink, answer_of, in_background, refusal_of
 
 BEGIN, ASK, ASK_SOON, READ, STATE = range(5)

@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Callable
 
+from ..authoring.tasks import TaskFunction
 from ..context import Context
 from ..errors import InvalidArgumentError
-from ..tasks import TaskFunction
-from .entries import Key
+from ..messages.entries import Key
 from .front import Front
 from .journal import Journal
 from .local import LocalLink

@@ -11,12 +11,12 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, Callable
 
-from ..codec import Codec, MissingAnnotationError
 from ..context import TaskError
 from ..errors import InvalidArgumentError
 from ..files.renewal import FileGoneError
-from ..worker_failures import failure_report, sendable, traceback_of
-from .entries import CANCELED, COMPLETED, FAILED, Key
+from ..messages.entries import CANCELED, COMPLETED, FAILED, Key
+from ..reports.failures import failure_report, sendable, traceback_of
+from ..values.codec import Codec, MissingAnnotationError
 from .journal import Journal, Work, in_step
 from .link import in_background
 from .values import encoded

@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Any, Callable, Optional
 
 from ..context import current
-from .entries import STEP, Key
+from ..messages.entries import STEP, Key
 from .journal import in_step
 
 Turn = Callable[[Optional[set[int]]], None]

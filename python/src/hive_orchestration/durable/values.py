@@ -8,12 +8,12 @@ import inspect
 from collections.abc import Iterator, Sequence
 from typing import Any, Callable, TypeVar, get_args, get_origin
 
-from ..answers import JSON_TYPE, Task, decoded
-from ..codec import Codec
 from ..errors import TaskCanceledError, TaskFailedError
-from ..hints import Hints, signature_of
-from ..records import Id, Record
-from .entries import COMPLETED, FAILED, SIGNAL, Entry
+from ..messages.answers import JSON_TYPE, Task, decoded
+from ..messages.entries import COMPLETED, FAILED, SIGNAL, Entry
+from ..messages.records import Id, Record
+from ..values.codec import Codec
+from ..values.hints import Hints, signature_of
 from .outcomes import Approval, StepFailed
 
 BINARY_TYPE = "application/octet-stream"

@@ -11,7 +11,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Callable, Optional
 
-from .entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
+from ..messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
 
 _ALL_AWAITED_MAX = 10_000  # of a larger group, a suspension names the last ones; the function then waits for the rest
 

@@ -12,10 +12,10 @@ from typing import Any
 
 from ..context import Context, TaskError
 from ..errors import HiveError, NotFoundError, PermissionDeniedError
-from ..settings import Settings
-from ..worker_reports import Report, to_json
+from ..reports.encoding import Report, to_json
+from ..transport.settings import Settings
+from ..values.references import file_refs_in
 from .piece_cache import PieceCache
-from .references import file_refs_in
 from .renewal import Upload, due_in, is_watched, renew, upload_and_watch
 from .transfer import Progress, Transfer
 

@@ -16,15 +16,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ..base.forks import lock_of_module
 from ..errors import InvalidArgumentError, NotFoundError, PermissionDeniedError
-from ..exchange import API, Request
-from ..forks import lock_of_module
+from ..messages.exchange import API, Request
+from ..values.references import Reference
 from .listing import Entry, list_local
-from .references import Reference
 
 if TYPE_CHECKING:
     from ..context import Context
-    from ..settings import Settings
+    from ..transport.settings import Settings
     from .transfer import Transfer
 
 _NAMED = re.compile(rb'"(?:\$file|tree)": ?"([0-9a-f]{64})"')

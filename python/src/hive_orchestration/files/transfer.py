@@ -13,7 +13,6 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..blocking import BlockingConnections
 from ..context import Context
 from ..errors import (
     DataLossError,
@@ -26,12 +25,13 @@ from ..errors import (
     ResourceExhaustedError,
     UnavailableError,
 )
-from ..exchange import API, Reply, Request, change, get
-from ..retries import Nodes
-from ..settings import Settings
+from ..messages.exchange import API, Reply, Request, change, get
+from ..transport.blocking import BlockingConnections
+from ..transport.retries import Nodes
+from ..transport.settings import Settings
+from ..values.references import Reference
 from .listing import PIECE_BYTES, Entry, check_listing, is_single_file, list_local
 from .piece_cache import PieceCache
-from .references import Reference
 
 Progress = Callable[[int, int], None]
 """Gets the bytes that are done, and the total."""

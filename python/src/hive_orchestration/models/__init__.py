@@ -9,8 +9,9 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any
 
-from .. import answers
-from ..answers import (
+from ..client.plan_results import PlanCreated
+from ..messages import answers
+from ..messages.answers import (
     JSON_TYPE,
     Dependencies,
     Explanation,
@@ -26,10 +27,9 @@ from ..answers import (
     decoded,
     result_of,
 )
-from ..plan_results import PlanCreated
-from ..records import Id, Record
-from ..states import FINAL_STATES, status_of
-from ..statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
+from ..messages.records import Id, Record
+from ..messages.states import FINAL_STATES, status_of
+from ..messages.statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
 
 if TYPE_CHECKING:
     from .plan import ExecutionPlan, SubTask

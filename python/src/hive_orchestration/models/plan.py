@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Optional
 
-from ..statuses import PlanStatus
+from ..messages.statuses import PlanStatus
 from .base import Field, Model, TrackedEntity
 
 __all__ = ["ExecutionPlan", "PlanStatus", "SubTask"]

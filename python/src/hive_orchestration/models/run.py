@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any, Optional
 
-from ..statuses import RunStatus
+from ..messages.statuses import RunStatus
 from .base import Entity, Field, now
 
 __all__ = ["Run", "RunStatus"]

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Optional
 
-from .. import answers
-from ..records import is_task_id
-from ..statuses import TaskStatus
+from ..messages import answers
+from ..messages.records import is_task_id
+from ..messages.statuses import TaskStatus
 from .base import Field, TrackedEntity
 
 __all__ = ["Task", "TaskStatus"]

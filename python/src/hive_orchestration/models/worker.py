@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Optional
 
-from ..statuses import WorkerStatus
+from ..messages.statuses import WorkerStatus
 from .base import Field, TrackedEntity, now
 
 __all__ = ["Worker", "WorkerStatus"]

@@ -6,8 +6,8 @@ import copy
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Optional
 
-from ..answers import Task
-from ..records import is_task_id
+from ..messages.answers import Task
+from ..messages.records import is_task_id
 
 if TYPE_CHECKING:
     from ..client import Client

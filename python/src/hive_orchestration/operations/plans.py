@@ -6,10 +6,10 @@ from collections.abc import Iterable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Optional
 
-from ..answers import Plan, Task
 from ..errors import InvalidArgumentError, NotFoundError
-from ..planner_document import PLAN_ID_LABEL
-from ..records import is_task_id
+from ..messages.answers import Plan, Task
+from ..messages.planner_document import PLAN_ID_LABEL
+from ..messages.records import is_task_id
 from .lookup import blocking, each_task, find_task
 from .tasks import as_dict
 

@@ -6,10 +6,10 @@ import contextlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional
 
-from ..answers import WorkerInfo
 from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundError
-from ..exchange import get
-from ..statuses import word_of
+from ..messages.answers import WorkerInfo
+from ..messages.exchange import get
+from ..messages.statuses import word_of
 from .lookup import blocking
 
 if TYPE_CHECKING:

@@ -1,0 +1,1 @@
+"""What programs define their work with: task functions, plans and files."""

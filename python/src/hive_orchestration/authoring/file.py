@@ -1,0 +1,141 @@
+"""A file or folder as a value of tasks."""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import functools
+import os
+import secrets
+import shutil
+import tempfile
+import threading
+from collections.abc import Mapping
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Any
+
+from ..context import current_context
+from ..errors import InvalidArgumentError
+from ..files.renewal import Upload, upload_and_watch, watch
+from ..files.transfer import Progress, Transfer
+from ..values.references import Referable, Reference, is_reference
+
+if TYPE_CHECKING:
+    from ..client import Client
+
+_eager_paths: dict[str, Path] = {}
+
+
+class File(Referable):
+    """A file or folder that can be an argument, a result or a journal value.
+
+    ``File(path)`` is uploaded when it is first passed on, with the content that it has then. Whoever receives it under
+    the annotation ``File`` downloads a copy of their own with :meth:`path` or :meth:`open`. A file lives as long as a
+    task that names it, and for at least a day. If it has been removed when it is passed on again, it is uploaded again;
+    InvalidArgumentError is raised if its local content is gone or has changed.
+
+    Transfers block. In ``async def``, await :meth:`upload` before you pass a file on, and :meth:`download` to read one.
+    """
+
+    def __init__(self, path: str | os.PathLike[str], *, client: Client | None = None) -> None:
+        """``client``: where to upload it; default: the worker's node within a task, and else the default client."""
+        self._begin(Path(path).absolute(), None, client)
+
+    def _begin(self, path: Path | None, reference: Reference | None, client: Client | None) -> None:
+        Referable.is_in_use = True
+        self._path = path
+        self._reference = reference
+        self._client = client
+        self._upload: Upload | None = None
+        self._lock = threading.Lock()
+
+    @classmethod
+    def of(cls, reference: Mapping[str, Any], *, client: Client | None = None) -> File:
+        """The stored file with this JSON form, ``{"$file": HASH, "bytes": N}``, or with this FileRef of the API."""
+        if isinstance(reference, Mapping) and "tree" in reference:
+            reference = {"$file": reference["tree"], "bytes": reference.get("bytes", 0)}
+        if not is_reference(reference):
+            raise InvalidArgumentError(f'must be a file, {{"$file": HASH, "bytes": N}}, got {reference!r}')
+        file = cls.__new__(cls)
+        file._begin(_eager_paths.get(reference["$file"]), {key: reference[key] for key in ("$file", "bytes")}, client)
+        return file
+
+    def reference(self, progress: Progress | None = None) -> Reference:
+        """The JSON form. Uploads a local file, once. ``progress`` gets the bytes that are done, and the total."""
+        from . import tasks
+
+        with self._lock:
+            if self._reference is None:
+                assert self._path is not None
+                if tasks.submit_hook is not None:  # inside eager(), without a node
+                    name = secrets.token_hex(32)
+                    _eager_paths[name] = self._path
+                    return {"$file": name, "bytes": 0}
+                with self._transfer(progress) as transfer:
+                    self._reference, self._upload = upload_and_watch(transfer, self._path)
+            watch(self._reference["$file"], self._upload)
+            return dict(self._reference)
+
+    def path(self, progress: Progress | None = None) -> Path:
+        """Where the content is on this machine. A download is removed when its task, or else the program, ends."""
+        with self._lock:
+            if self._path is None or (self._reference is not None and not self._path.exists()):
+                files = current_context().attempt_files()
+                path = Path(tempfile.mkdtemp(dir=files.scratch if files else _downloads(os.getpid()))) / "content"
+                self._path = self.save(path, progress)
+            return self._path
+
+    def open(self, mode: str = "r", encoding: str | None = None) -> IO[Any]:
+        """Opens :meth:`path`, as text or with ``"rb"`` as bytes."""
+        return self.path().open(mode, encoding=encoding)
+
+    def save(self, path: str | os.PathLike[str], progress: Progress | None = None) -> Path:
+        """Downloads the content to a new ``path``. After a failure, another call continues the download."""
+        tree = (self._reference or self.reference())["$file"]
+        with self._transfer(progress) as transfer:
+            transfer.get(tree, Path(path))
+        return Path(path)
+
+    async def upload(self, progress: Progress | None = None) -> File:
+        """Uploads the file on another thread, and returns it."""
+        await asyncio.to_thread(self.reference, progress)
+        return self
+
+    async def download(self, progress: Progress | None = None) -> Path:
+        """:meth:`path` on another thread."""
+        return await asyncio.to_thread(self.path, progress)
+
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, File):
+            return NotImplemented
+        if self._reference is None or other._reference is None:
+            return self._path == other._path
+        return self._reference == other._reference
+
+    __hash__ = None  # type: ignore[assignment]  # an upload changes what it equals
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return (File, (self._path,)) if self._reference is None else (File.of, (self._reference,))
+
+    def __repr__(self) -> str:
+        return f"File({str(self._path)!r})" if self._reference is None else f"File.of({self._reference})"
+
+    def _transfer(self, progress: Progress | None) -> Transfer:
+        from ..client import get_client
+
+        files = None if self._client else current_context().attempt_files()
+        return (
+            files.transfer(progress) if files else Transfer((self._client or get_client()).settings, progress=progress)
+        )
+
+
+@functools.cache
+def _downloads(process: int) -> str:
+    folder = tempfile.mkdtemp(prefix="hive-files-")
+
+    @atexit.register
+    def remove() -> None:
+        if os.getpid() == process:  # not in a forked child
+            shutil.rmtree(folder, ignore_errors=True)
+
+    return folder

@@ -1,0 +1,195 @@
+"""Plans in Python: steps that name each other, or calls whose results go into the next ones."""
+
+from __future__ import annotations
+
+from typing import Any, Dict, Iterable, List, Mapping, Optional, Union
+
+from ..client import Client, get_client
+from ..client.plan_document import Document, PlanLike, plan_document
+from ..client.plan_results import PlanCreated
+from ..errors import InvalidArgumentError
+from ..messages.exchange import milliseconds, text_of
+from ..values.codec import Codec
+from ..values.step_refs import (
+    ArrayRef,
+    StepRef,
+    StepResult,
+    arrays_in,
+    expression_of,
+    steps_in,
+    with_markers,
+    without_templates,
+)
+from .tasks import TaskFunction
+
+__all__ = ["PlanBuilder", "StepRef"]
+
+
+class PlanBuilder:
+    """Puts a plan together::
+
+        plan = PlanBuilder("report")
+        pages = [plan.call(fetch, url) for url in urls]
+        plan.call(summarize, first=pages[0], second=pages[1])
+        summary = plan.submit().result()
+
+    The node checks it as a whole, runs each step as soon as all that it needs has completed, and keeps it over crashes.
+    """
+
+    def __init__(
+        self, name: str = "", *, failure_policy: str = "fail_fast", deadline: float = 0.0, **document: Any
+    ) -> None:
+        """``failure_policy``: ``fail_fast``, or ``continue``, with which only what needs a failed step is skipped.
+        ``deadline``: seconds from the submission to the end; 0: none. ``document``: further fields as the API has
+        them: ``parameters``, ``arguments``, ``targets``, ``result``, ``max_parallel``, ``finally_timeout_ms``,
+        ``description``, ``labels``, ``outputs``."""
+        self._head: Dict[str, Any] = {
+            "name": name,
+            "failure_policy": failure_policy,
+            "deadline_ms": milliseconds(deadline, "deadline"),
+            **document,
+        }
+        self._steps: List[Dict[str, Any]] = []
+        self._names: Dict[str, int] = {}
+        self._codecs: Dict[str, Codec] = {}
+
+    def step(
+        self,
+        name: str,
+        task_type: str,
+        payload: Any = None,
+        *,
+        needs: Union[str, Iterable[str]] = (),
+        **options: Any,
+    ) -> StepRef:
+        """Adds a step. ``needs``: what must complete before it. ``options``: as for ``create_task``; ``items`` can also
+        be a step, or a part of its result, which is then needed."""
+        if name in self._names:
+            raise InvalidArgumentError(f"duplicate step name {name!r}", field="name")
+        needed = _names_of(needs)
+        if options.get("items") is not None:
+            options["items"] = _with_expressions(options["items"], needed)
+        self._names[name] = 1
+        self._steps.append({"name": name, "task_type": task_type, "payload": payload, "needs": needed, **options})
+        return StepRef(name) if options.get("items") is None else ArrayRef(name)
+
+    def call(self, function: TaskFunction[Any, Any, Any], /, *args: Any, **kwargs: Any) -> StepRef:
+        """Adds a call as a step, named by the function. A step among the arguments, also within dicts and lists, stands
+        for its result, and is needed. ``step[0]`` and ``step["key"]`` stand for parts of it.
+
+        ``needs=`` names more steps to wait for. If the function itself takes ``needs``, pass them to ``with_options``.
+        """
+        needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
+        payload, options = function.parts_of(args, kwargs, is_step=True)
+        payload, options = with_markers(payload), dict(options)
+        if options.get("items") is not None:
+            self._check_arrays(with_markers(options["items"]), "items")
+            if not options.get("has_templates") and function.signature.item_parameter(args, kwargs):
+                options["items"] = _as_data(options["items"])  # they are arguments, like the payload
+        self._check_arrays(payload, "payload")
+        needs = [*steps_in(payload), *needs, *_names_of(options.pop("needs", ()))]
+        count = self._names.get(function.task_type, 0) + 1
+        name = function.task_type if count == 1 else f"{function.task_type}-{count}"
+        step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **options)
+        self._names[function.task_type] = count
+        if function.signature.result_codec is not None:
+            self._codecs[name] = function.signature.result_codec
+        return step
+
+    def sub_plan(
+        self,
+        name: str,
+        plan: Union[PlanBuilder, PlanLike, str],
+        params: Optional[Mapping[str, Any]] = None,
+        *,
+        version: int = 0,
+        needs: Union[str, Iterable[str]] = (),
+        **options: Any,
+    ) -> StepRef:
+        """Adds a step that runs another plan: a builder, a document, or the name of a stored definition.
+
+        ``params``: the values of its parameters. A step among them stands for its result, and is needed. Strings can
+        contain templates, such as ``"${{ item }}"`` with ``items=``. ``version``: of the definition; 0: the newest.
+        """
+        if isinstance(plan, str):
+            sub_plan: Dict[str, Any] = {"definition": plan, "version": version}
+        elif version:
+            raise InvalidArgumentError("only applies to a definition", field="version")
+        else:
+            sub_plan = {"document": plan.document() if isinstance(plan, PlanBuilder) else plan_document(plan)}
+        needed = _names_of(needs)
+        payload = _with_templates(dict(params or {}), needed)
+        return self.step(name, "", payload, needs=needed, **{"has_templates": True, **options, "sub_plan": sub_plan})
+
+    def wait_for_signal(
+        self,
+        name: str,
+        signal: str = "",
+        *,
+        timeout: float = 0.0,
+        on_timeout: str = "",
+        needs: Union[str, Iterable[str]] = (),
+        **options: Any,
+    ) -> StepRef:
+        """Adds a step that waits until the plan gets the signal ``signal`` (default: ``name``). The signal's value is
+        the step's result. After ``timeout`` seconds the step does as ``on_timeout`` says: ``fail`` (default), ``skip``
+        or ``complete``."""
+        wait: Dict[str, Any] = {"signal": signal or name, "timeout_ms": milliseconds(timeout, "timeout")}
+        if on_timeout:
+            wait["on_timeout"] = on_timeout
+        return self.step(name, "", needs=needs, wait=wait, **options)
+
+    def _check_arrays(self, value: Any, field: str) -> None:
+        """The node hands on the results of items as text, which would change or lose bytes."""
+        for name in arrays_in(value):
+            if name in self._codecs and self._codecs[name].is_binary:
+                raise InvalidArgumentError(
+                    f"the items of the step {name!r} return bytes, which an array cannot pass to another step",
+                    field=field,
+                    next_step="return the bytes inside a dataclass or a list",
+                )
+
+    def document(self) -> Document:
+        """The plan as the node takes it."""
+        return plan_document({**self._head, "steps": self._steps})
+
+    def submit(self, parent_task_id: str = "", client: Optional[Client] = None) -> PlanCreated:
+        """Hands the plan to the node, under a task that exists or one of its own. Blocks, or is awaited in ``async
+        def``."""
+        parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
+        return (client or get_client())._submit(parent, self.document(), "", dict(self._codecs))
+
+
+def _names_of(needs: Any) -> List[str]:
+    steps = [needs] if isinstance(needs, (str, StepResult)) else needs
+    return [step.name if isinstance(step, (StepRef, StepResult)) else step for step in steps]
+
+
+def _as_data(items: Any) -> Any:
+    """Items whose strings stay as they are. A string in place of a whole list is still an expression."""
+    if isinstance(items, Mapping):
+        return {name: _as_data(values) for name, values in items.items()}
+    return without_templates(items) if isinstance(items, (list, tuple)) else items
+
+
+def _with_templates(value: Any, needs: List[str]) -> Any:
+    """A JSON value with templates in place of steps, which are added to ``needs``."""
+    if isinstance(value, Mapping):
+        return {name: _with_templates(one, needs) for name, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_with_templates(one, needs) for one in value]
+    return _with_expressions(value, needs)
+
+
+def _with_expressions(items: Any, needs: List[str]) -> Any:
+    """The items of an array, with templates in place of steps, which are added to ``needs``."""
+    if isinstance(items, Mapping):
+        return {name: _with_expressions(values, needs) for name, values in items.items()}
+    if isinstance(items, (StepRef, StepResult)):
+        needs += [] if items.name in needs else [items.name]
+        return expression_of(items)
+    if isinstance(items, (list, tuple)) and any(steps_in(with_markers(items))):
+        raise InvalidArgumentError(
+            "cannot contain steps", field="items", next_step="pass one step that returns the whole list"
+        )
+    return items

@@ -1,0 +1,199 @@
+"""How the parameters of a function and the payload of its tasks correspond.
+
+The payload is an object with one field a parameter, so that programs in other languages, and people who look at the
+task, can read and write it: ``def resize(path: str, width: int = 800)`` has payloads like ``{"path": "a.png"}``.
+Two parameters are special. One that is annotated as :class:`Context`, or a first one named ``ctx``, is no part of the
+payload. A lone ``payload`` is the whole of it, whatever it is.
+"""
+
+from __future__ import annotations
+
+import inspect
+import re
+from functools import cached_property
+from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Tuple, get_args
+
+from ..context import Context
+from ..errors import InvalidArgumentError
+from ..values.codec import Codec
+from ..values.hints import Hints, signature_of, text_of_annotation
+from ..values.step_refs import ITEM, with_values
+from ..values.step_refs import RESULT_OF as RESULT_OF  # noqa: PLC0414
+from ..values.value_types import is_union
+
+_CONTEXT = "ctx"
+_CONTEXT_TEXT = re.compile(r"(Optional\[)?(hive\w*\.)?Context(\]| \| None)?")
+_WHOLE = "payload"
+_BY_NAME = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
+_EMPTY = inspect.Parameter.empty
+
+
+class Signature:
+    """That of one task function. Raises InvalidArgumentError for a function that cannot be called by names.
+
+    With ``is_strict``, plain JSON values are checked against their annotations too.
+    """
+
+    def __init__(self, function: Callable[..., Any], is_strict: bool = False) -> None:
+        signature = signature_of(function)
+        self._hints = Hints(function)
+        self._is_strict = is_strict
+        parameters = list(signature.parameters.values())
+        self._context = next((one for place, one in enumerate(parameters) if self._is_context(place, one)), None)
+        self.has_context = self._context is not None
+        self._is_context_first = (
+            self.has_context and parameters[0] is self._context and parameters[0].kind <= _BY_NAME[0]
+        )
+        signature = signature.replace(parameters=[one for one in parameters if one is not self._context])
+        names = list(signature.parameters)
+        self._signature = signature
+        self.is_whole = names == [_WHOLE]
+        kinds = {name: signature.parameters[name].kind for name in names}
+        self._rest = next((name for name in names if kinds[name] == inspect.Parameter.VAR_KEYWORD), "")
+        self._names: FrozenSet[str] = frozenset(name for name in names if kinds[name] in _BY_NAME)
+        self._required = frozenset(name for name in self._names if signature.parameters[name].default is _EMPTY)
+        for name, kind in kinds.items():
+            if kind not in (*_BY_NAME, inspect.Parameter.VAR_KEYWORD):
+                raise InvalidArgumentError(
+                    "cannot be passed as a keyword argument",
+                    field=name,
+                    next_step="a task function cannot have positional-only parameters or *args",
+                )
+
+    def accepts(self, name: str) -> bool:
+        """Whether a call can have this keyword argument."""
+        return name in self._names or bool(self._rest)
+
+    def payload_of(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], *, is_step: bool = False) -> Any:
+        """The payload of a call. Raises TypeError as the call itself would, and InvalidArgumentError for an argument
+        that does not fit its annotation."""
+        fields = self._fields_of(self._signature.bind(*args, **kwargs).arguments)
+        if self._codecs:
+            fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
+        return fields.get(_WHOLE) if self.is_whole else fields
+
+    def item_parameter(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> str:
+        """The parameter that gets an array's item: the only required one that the call leaves out, if there is one."""
+        missing = self._required - self._signature.bind_partial(*args, **kwargs).arguments.keys()
+        return min(missing) if len(missing) == 1 else ""
+
+    def encode(self, name: str, value: Any, *, is_step: bool = False) -> Any:
+        """The JSON form of one argument."""
+        codec = self._codec_of(name)
+        if codec is None or value is ITEM_MARKER or (self.is_whole and isinstance(value, (bytes, bytearray))):
+            return value
+        return codec.encode(value, may_have_steps=is_step)
+
+    def arguments_of(self, payload: Any, inputs: Mapping[str, Any]) -> Dict[str, Any]:
+        """The arguments that ``payload`` means; ``inputs`` are the results of earlier steps, by their names.
+
+        Raises InvalidArgumentError with the field that is wrong.
+        """
+        return self._decoded(self._checked(with_values(payload, inputs) if inputs else payload))
+
+    def call(self, function: Callable[..., Any], context: Context, args: Tuple[Any, ...], kwargs: Any) -> Any:
+        """Calls ``function`` with the arguments of a user's call and, if it takes one, the context."""
+        if self._context is None:
+            return function(*args, **kwargs)
+        if self._is_context_first:
+            return function(context, *args, **kwargs)
+        fields = self._fields_of(self._signature.bind(*args, **kwargs).arguments)
+        return function(**fields, **{self._context.name: context})
+
+    def call_arguments(self, context: Context, payload: Any, inputs: Mapping[str, Any]) -> Dict[str, Any]:
+        """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context."""
+        item = (context.item,) if context.item_count else ()
+        if inputs or item:
+            payload = self._with_values(payload, inputs, item, context)
+        arguments = self._decoded(self._checked(payload))
+        return arguments if self._context is None else {**arguments, self._context.name: context}
+
+    def encode_result(self, value: Any) -> Any:
+        """The JSON form of what the function returned; bytes stay bytes. Raises InvalidArgumentError."""
+        codec = self.result_codec
+        if codec is None or (isinstance(value, (bytes, bytearray)) and (codec.is_binary or not self._is_strict)):
+            return value
+        return codec.encode_result(value)
+
+    def decode_result(self, plain: Any) -> Any:
+        """The value that the function returned."""
+        return plain if self.result_codec is None else self.result_codec.decode_result(plain)
+
+    # Annotations are evaluated at the first call, because they may name classes that are defined below the function.
+    @cached_property
+    def result_codec(self) -> Optional[Codec]:
+        """None if results travel as they are."""
+        return Codec.of(self._hints.resolve(self._signature.return_annotation), "result", is_strict=self._is_strict)
+
+    @cached_property
+    def _codecs(self) -> Dict[str, Codec]:
+        codecs = {}
+        for name, parameter in self._signature.parameters.items():
+            hint = self._hints.resolve(parameter.annotation)
+            if parameter.default is None and hint is not Any:
+                hint = Optional[hint]
+            codec = Codec.of(hint, _WHOLE if self.is_whole else f"payload.{name}", is_strict=self._is_strict)
+            if codec is not None:
+                codecs[name] = codec
+        return codecs
+
+    def _codec_of(self, name: str) -> Optional[Codec]:
+        return self._codecs.get(name if name in self._names else self._rest)
+
+    def _is_context(self, place: int, parameter: inspect.Parameter) -> bool:
+        if place == 0 and parameter.name == _CONTEXT:
+            return True
+        hint = self._hints.resolve(parameter.annotation)
+        if hint is Any:  # it may be imported under TYPE_CHECKING
+            return bool(_CONTEXT_TEXT.fullmatch(text_of_annotation(parameter.annotation)))
+        return Context in (get_args(hint) if is_union(hint) else (hint,))
+
+    def _fields_of(self, arguments: Dict[str, Any]) -> Dict[str, Any]:
+        arguments.update(arguments.pop(self._rest, ()))
+        return arguments
+
+    def _with_values(self, payload: Any, inputs: Mapping[str, Any], item: Tuple[Any, ...], context: Context) -> Any:
+        if not self._codecs or not inputs:
+            return with_values(payload, inputs, item)
+        exact = {**inputs, **_binary_inputs(context, inputs)}
+        if self.is_whole or not isinstance(payload, dict):
+            return with_values(payload, exact, item)
+        return {
+            name: with_values(one, exact if self._codec_of(name) else inputs, item) for name, one in payload.items()
+        }
+
+    def _checked(self, payload: Any) -> Dict[str, Any]:
+        if self.is_whole:
+            return {_WHOLE: self._codecs[_WHOLE].from_content(payload) if self._codecs else payload}
+        fields = {} if payload is None else payload
+        if not isinstance(fields, dict):
+            raise InvalidArgumentError(
+                f"must be an object with the fields {', '.join(sorted(self._names)) or '(none)'}", field="payload"
+            )
+        if not self._required <= fields.keys():
+            raise InvalidArgumentError("is missing", field=f"payload.{min(self._required - fields.keys())}")
+        if not self._rest and not fields.keys() <= self._names:
+            raise InvalidArgumentError(
+                "is not a parameter of the task function", field=f"payload.{min(fields.keys() - self._names)}"
+            )
+        return fields
+
+    def _decoded(self, fields: Dict[str, Any]) -> Dict[str, Any]:
+        if not self._codecs:
+            return fields
+        codecs = {name: self._codec_of(name) for name in fields}
+        return {name: codec.decode(fields[name]) if codec else fields[name] for name, codec in codecs.items()}
+
+
+ITEM_MARKER = {ITEM: True}
+"""An argument that stands for the current item of an array."""
+
+
+def _binary_inputs(context: Context, inputs: Mapping[str, Any]) -> Dict[str, bytes]:
+    """The results that were bytes, but arrived as text because they are valid UTF-8."""
+    return {
+        one["step_name"]: inputs[one["step_name"]].encode()
+        for one in context._assignment.get("inputs", ())
+        if one.get("result", {}).get("content_type") == "application/octet-stream"
+        and isinstance(inputs.get(one["step_name"]), str)
+    }

@@ -1,0 +1,43 @@
+"""Checks the options of ``@task`` and ``with_options`` where they are written."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ..client.plan_document import RULE_KEYS
+from ..client.task_calls import TASK_OPTIONS
+from ..errors import InvalidArgumentError
+
+_EXCEPTION_OPTIONS = ("retry_on", "no_retry_on")
+_WORKER_OPTIONS = frozenset(("strict", "on_change", *_EXCEPTION_OPTIONS))
+_KNOWN = TASK_OPTIONS | _WORKER_OPTIONS | {"needs", *RULE_KEYS}
+
+
+class UnknownOptionError(InvalidArgumentError, TypeError):
+    """A keyword that is no option. Python raises TypeError for those, so this is one too."""
+
+
+def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+    """The options of the task or step, and those that the worker applies. Raises InvalidArgumentError."""
+    for name in sorted(options.keys() - _KNOWN):
+        similar = difflib.get_close_matches(name, _KNOWN, n=1, cutoff=0.5)
+        hint = f"did you mean {similar[0]}?" if similar else "see help(create_task) for the options"
+        raise UnknownOptionError("unknown task option", field=name, next_step=hint)
+    of_task = {name: value for name, value in options.items() if name not in _WORKER_OPTIONS}
+    if isinstance(of_task.get("items"), Iterator):  # It would be empty from the second call on.
+        of_task["items"] = list(of_task["items"])
+    of_worker = {name: options[name] for name in options.keys() & _WORKER_OPTIONS}
+    if of_worker.get("on_change", "warn") not in ("warn", "fail"):
+        raise InvalidArgumentError(f'must be "warn" or "fail", got {options["on_change"]!r}', field="on_change")
+    for name in of_worker.keys() & _EXCEPTION_OPTIONS:
+        of_worker[name] = _exception_types(of_worker[name], name)
+    return of_task, of_worker
+
+
+def _exception_types(given: Any, field: str) -> tuple[type[BaseException], ...]:
+    kinds = tuple(given) if isinstance(given, (list, tuple, set, frozenset)) else (given,)
+    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in kinds):
+        raise InvalidArgumentError(f"must be exception types, got {given!r}", field=field)
+    return kinds

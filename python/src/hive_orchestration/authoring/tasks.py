@@ -1,0 +1,233 @@
+"""Functions as tasks: ``@task`` makes one that can be called here, or run by a worker somewhere."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import sys
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Awaitable,
+    Callable,
+    Collection,
+    Coroutine,
+    Dict,
+    Generic,
+    Iterable,
+    List,
+    Mapping,
+    Optional,
+    Sequence,
+    Tuple,
+    TypeVar,
+    Union,
+    overload,
+)
+
+from ..client import Client, client_at, get_client
+from ..client.handles import Handle, handles_of
+from ..client.task_calls import task_spec
+from ..context import Context, context_for_call
+from ..context.tracing import traced
+from ..messages.specs import Spec
+from .signatures import ITEM_MARKER, Signature
+from .task_options import UnknownOptionError, split_options
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+else:  # Python 3.9 has no ParamSpec, and none is needed to run
+    P = TypeVar("P")
+Returned = TypeVar("Returned")
+Result = TypeVar("Result")
+
+
+submit_hook: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Handle[Any]]] = None
+submit_hook_async: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Awaitable[Handle[Any]]]] = None
+"""The eager mode sets these two, to run submitted calls in this process."""
+
+
+class TaskFunction(Generic[P, Returned, Result]):
+    """A function that is also a type of task. Made by :func:`task`.
+
+    Called, it runs here and now. :meth:`submit` makes a task of the call, which a worker that has the function runs.
+    Arguments and results travel as JSON, and are rebuilt by their annotations.
+    """
+
+    __name__: str
+    __qualname__: str
+
+    def __init__(self, function: Callable[..., Any], task_type: str = "", **options: Any) -> None:
+        functools.update_wrapper(self, function)
+        self.function = function
+        self.task_type = task_type or function.__name__
+        self.is_default_type = not task_type
+        self.options, self._own_options = split_options(options)
+        self.signature = Signature(function, self._own_options.get("strict", False))
+        self.fails_on_change = self._own_options.get("on_change") == "fail"
+        self.is_async = inspect.iscoroutinefunction(function)
+        self._client: Optional[Client] = None
+
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
+        """Runs the function here, without any node."""
+        returned: Returned = self.signature.call(self.function, context_for_call(), args, kwargs)
+        return returned
+
+    def submit(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
+        """Creates a task of this call. Blocks until it is on disk; in ``async def`` use :meth:`submit_async`."""
+        spec = self.spec_of(args, kwargs)
+        if submit_hook is not None:
+            return submit_hook(self, spec)
+        client = self._client or get_client()
+        return self.handle(client.blocking_creator.create(spec).task_id, client)
+
+    async def submit_async(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
+        """The same for ``async def``."""
+        spec = self.spec_of(args, kwargs)
+        if submit_hook_async is not None:
+            return await submit_hook_async(self, spec)
+        client = self._client or get_client()
+        return self.handle((await client.here().creator.create(spec)).task_id, client)
+
+    def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
+        """A task for each element, as the builtin ``map`` makes a call for each; all are created together."""
+        specs = self._specs(iterables)
+        if submit_hook is not None:
+            return [submit_hook(self, spec) for spec in specs]
+        client = self._client or get_client()
+        return client.blocking.run(handles_of(specs, client, self.signature.result_codec))
+
+    async def map_async(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
+        """The same for ``async def``."""
+        specs = self._specs(iterables)
+        if submit_hook_async is not None:
+            return [await submit_hook_async(self, spec) for spec in specs]
+        client = self._client or get_client()
+        return await client.here().run(handles_of(specs, client, self.signature.result_codec))
+
+    def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
+        """The handle of an existing task of this function, whose result has the annotated type."""
+        return Handle(task_id, client or self._client or get_client(), self.signature.result_codec)
+
+    def with_options(self, *, client: Optional[Client] = None, **options: Any) -> TaskFunction[P, Returned, Result]:
+        """This function with other settings for its tasks: ``priority``, ``labels`` and what else ``create_task``
+        takes, or another ``client`` than the default one."""
+        options, own = split_options(options)
+        if own:
+            raise UnknownOptionError(
+                "cannot be changed for one call, because the worker applies it",
+                field=min(own),
+                next_step="pass it to @task",
+            )
+        other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
+        vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
+        return other
+
+    def is_retryable(self, failure: BaseException) -> Optional[bool]:
+        """What ``retry_on`` and ``no_retry_on`` say of an exception; None if they leave it to the default."""
+        if isinstance(failure, self._own_options.get("no_retry_on", ())):
+            return False
+        return isinstance(failure, self._own_options["retry_on"]) if "retry_on" in self._own_options else None
+
+    def spec_of(self, args: Any, kwargs: Any) -> Spec:
+        """The task that a call is."""
+        payload, options = self.parts_of(args, kwargs)
+        return traced(task_spec(self.task_type, payload, **options))
+
+    def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
+        """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
+        options, items = self.options, self.options.get("items")
+        name = "" if items is None else self.signature.item_parameter(args, kwargs)
+        if name:
+            kwargs = {**kwargs, name: ITEM_MARKER}
+            if isinstance(items, Collection) and not isinstance(items, (str, range, Mapping)):
+                options = {**options, "items": [self.signature.encode(name, item) for item in items]}
+        return self.signature.payload_of(args, kwargs, is_step=is_step), options
+
+    def __reduce__(self) -> Union[str, Tuple[Any, ...]]:
+        """Pickles by module and name, as a function does, with the options that were changed since."""
+        named: Any = sys.modules.get(self.__module__)
+        for name in getattr(self, "__qualname__", "").split("."):
+            named = getattr(named, name, None)
+        if named is self:
+            return self.__qualname__
+        source = named if isinstance(named, TaskFunction) and named.function is self.function else self.function
+        task_type = "" if self.is_default_type else self.task_type
+        urls = self._client.settings.urls if self._client else ()
+        return _unpickled, (source, task_type, {**self.options, **self._own_options}, urls)
+
+    def __copy__(self) -> TaskFunction[P, Returned, Result]:
+        return self.with_options()
+
+    def _specs(self, iterables: Iterable[Iterable[Any]]) -> List[Spec]:
+        return [self.spec_of(args, {}) for args in zip(*iterables)]
+
+
+def _unpickled(
+    source: Any, task_type: str, options: Dict[str, Any], urls: Sequence[str]
+) -> TaskFunction[Any, Any, Any]:
+    function = source.function if isinstance(source, TaskFunction) else source
+    made: TaskFunction[Any, Any, Any] = TaskFunction(function, task_type, **options)
+    return made.with_options(client=client_at(urls)) if urls else made
+
+
+class TaskMaker:
+    """What ``@task(...)`` is before it meets its function."""
+
+    def __init__(self, task_type: str, options: Dict[str, Any], made: Callable[[Any], None] = lambda _: None) -> None:
+        self._task_type = task_type
+        self._options = options
+        self._made = made
+
+    # A checker takes the first that fits. That the later ones would fit as well, with another type, is meant.
+    @overload
+    def __call__(  # type: ignore
+        self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]]
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def __call__(self, function: Callable[Concatenate[Context, P], Result]) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def __call__(  # type: ignore
+        self, function: Callable[P, Coroutine[Any, Any, Result]]
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def __call__(self, function: Callable[P, Result]) -> TaskFunction[P, Result, Result]: ...
+    def __call__(self, function: Callable[..., Any]) -> TaskFunction[Any, Any, Any]:
+        """Makes the function a task function."""
+        made: TaskFunction[Any, Any, Any] = TaskFunction(function, self._task_type, **self._options)
+        self._made(made)
+        return made
+
+
+@overload
+def task(  # type: ignore
+    function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
+) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+@overload
+def task(function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
+@overload
+def task(  # type: ignore
+    function: Callable[P, Coroutine[Any, Any, Result]], /
+) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+@overload
+def task(function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
+@overload
+def task(task_type: str = "", /, **options: Any) -> TaskMaker: ...
+def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
+    """Makes a function a type of task: ``@task``, ``@task("resize")`` or ``@task(max_attempts=5)``.
+
+    The type is the function's name unless given. ``options``: what its tasks have unless told otherwise, as for
+    ``create_task``: ``priority``, ``max_attempts``, ``run_timeout``, ... They apply to ``submit`` and plans, but not to
+    ``create_task("name")``, which never sees the function. An unknown option raises here.
+
+    Four more options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
+    are not. ``strict``: plain JSON arguments and results are checked against their annotations too.
+    ``on_change="fail"``: a durable function fails instead of starting new work while it has skipped recorded entries.
+
+    A parameter annotated as :class:`Context`, or a first one named ``ctx``, gets the context.
+    """
+    if callable(function):
+        return TaskFunction(function, **options)
+    return TaskMaker(function, options)

@@ -1,0 +1,1 @@
+"""Tools for forks, threads and event loops that know nothing of hive."""

@@ -1,0 +1,27 @@
+"""What the groups of calls that make up a client need of it."""
+
+from __future__ import annotations
+
+from typing import Any, Callable, TypeVar
+
+from ..messages.answers import TaskChange
+from ..messages.exchange import Request, Steps
+from ..messages.specs import Spec
+
+T = TypeVar("T")
+
+
+class Calls:
+    """Carries operations out; see :class:`hive_orchestration.client.Client`."""
+
+    def run(self, steps: Steps[T]) -> T:
+        """The value of ``steps``, or an awaitable of it where an event loop runs."""
+        raise NotImplementedError
+
+    def ask(self, request: Request, parse: Callable[[Any], T]) -> T:
+        """The same for one request, whose JSON becomes a value by ``parse``."""
+        raise NotImplementedError
+
+    def _create(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
+        """The same for a task to create, together with others that are created at the same time."""
+        raise NotImplementedError

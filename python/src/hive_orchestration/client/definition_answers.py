@@ -1,0 +1,106 @@
+"""What the node says about plan files, definitions and their runs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Optional
+
+from ..messages.exchange import Steps, get, once
+from ..messages.node_warnings import log_warnings
+from ..messages.records import Id, Record
+from .handles import Handle
+from .plan_results import PlanCreated
+
+
+class PlanStarted(PlanCreated):
+    """A plan that was started from a plan file or a definition."""
+
+    version: int
+    """The definition's version; 0 for a plan file."""
+
+    def _outcome(self, timeout: Optional[float], step: str) -> Steps[Handle[Any]]:
+        name = step or self._last_step or (yield from _result_step(self.plan_id))
+        return (yield from super()._outcome(timeout, name))
+
+
+class PlanChecked(Record):
+    """A valid plan file that was not submitted."""
+
+    step_count: int
+    warnings: list[str]
+    """Likely mistakes in the plan."""
+    document: dict[str, Any]
+    """The plan as the node read it."""
+
+
+class DefinitionRun(Record):
+    """A plan that was started from a definition."""
+
+    plan_id: Id
+    version: int
+    state: str
+    created_at: str
+    finished_at: str
+    """Empty until the plan has ended."""
+    created_by: str
+
+    @classmethod
+    def of(cls, answer: Mapping[str, Any]) -> DefinitionRun:
+        """The record for the node's JSON."""
+        texts = {key: answer.get(key, "") for key in ("state", "created_at", "finished_at", "created_by")}
+        return cls(plan_id=Id(answer["plan_id"]), version=answer["version"], **texts)
+
+
+class Definition(Record):
+    """One version of a stored plan."""
+
+    name: str
+    version: int
+    description: str
+    step_count: int
+    created_at: str
+    created_by: str
+    last_run: Optional[DefinitionRun]
+    """From :meth:`Client.list_definitions`: the newest run of any version."""
+    is_unchanged: bool
+    """From :meth:`Client.define_plan`: the newest version already had this content."""
+    warnings: list[str]
+    """From :meth:`Client.define_plan`: likely mistakes, and schedules that cannot start this version."""
+    source: str
+    """From :meth:`Client.get_definition`, like the rest: the plan file, or empty if there was none."""
+    document: dict[str, Any]
+    parameters: list[dict[str, Any]]
+    versions: list[int]
+    """All stored versions, newest first."""
+    schedules: list[str]
+    """The names of the schedules that start the definition."""
+
+    @classmethod
+    def of(cls, answer: Mapping[str, Any]) -> Definition:
+        """The record for a response that has a ``definition``."""
+        definition = answer["definition"]
+        log_warnings(f"definition {definition.get('name', '')}", answer)
+        return cls(
+            **{key: definition.get(key, "") for key in ("name", "description", "created_at", "created_by")},
+            **{key: answer.get(key, []) for key in ("warnings", "parameters", "schedules")},
+            version=definition["version"],
+            step_count=definition["step_count"],
+            last_run=DefinitionRun.of(definition["last_run"]) if definition.get("last_run") else None,
+            is_unchanged=answer.get("is_unchanged", False),
+            source=answer.get("source", ""),
+            document=answer.get("document", {}),
+            versions=[one["version"] for one in answer.get("versions", [])],
+        )
+
+
+def _result_step(plan_id: str) -> Steps[str]:
+    """The last step of the plan's file that is no ``finally`` step; empty if the plan has a ``result`` expression."""
+    last, offset = (-1, ""), 0
+    while True:
+        page = yield from once(get(f"/plans/{plan_id}", {"with_steps": True, "steps_offset": offset}))
+        if page["plan"]["spec"].get("result"):
+            return ""
+        last = max([last, *((one["position"], one["name"]) for one in page["steps"] if not one.get("is_finally"))])
+        offset = page.get("next_steps_offset", 0)
+        if not offset:
+            return last[1]

@@ -1,0 +1,203 @@
+"""Handles: tasks whose results somebody wants."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
+
+from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
+from ..messages.answers import Task, TaskChange
+from ..messages.exchange import Steps, get, in_path, once
+from ..messages.records import Id, Items, Record
+from ..messages.specs import Spec
+from .creating import create_all
+from .journal_calls import rerun_of
+from .waiting import Deadline, any_end_of, end_of, first_failed_item, item_results
+
+if TYPE_CHECKING:
+    from ..values.codec import Codec
+    from . import Client
+
+T = TypeVar("T")
+
+
+class Handle(Generic[T]):
+    """A task, and its result when there is one: ``handle.result()``, or ``await handle`` in ``async def``."""
+
+    def __init__(self, task_id: str, client: Client, codec: Optional[Codec] = None) -> None:
+        """``codec`` rebuilds a typed result; :meth:`TaskFunction.handle` passes it."""
+        self.task_id = Id(task_id)
+        self.client = client
+        self._codec = codec
+        self.ended: Optional[Task] = None
+        """The task as it ended, once this process has seen that."""
+
+    def result(self, timeout: Optional[float] = None) -> T:
+        """Blocks until the task has ended and returns what its function returned. The result of an array is a list
+        with the result of each item, or None for an item that did not complete.
+
+        Raises :class:`TaskFailedError` or :class:`TaskCanceledError` if there is no result, and
+        :class:`DeadlineExceededError` after ``timeout`` seconds; the task goes on then.
+        """
+        if self.ended is None:
+            self.ended = self.client.blocking.run(end_of(self.task_id, timeout))
+        if _lacks_items(self.ended):
+            self.client.blocking.run(_add_items(self.ended))
+        return self._value(self.ended)
+
+    async def result_async(self, timeout: Optional[float] = None) -> T:
+        """The same for ``async def``; ``await handle`` is short for it."""
+        if self.ended is None:
+            try:
+                self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
+            except asyncio.TimeoutError:
+                raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
+        if _lacks_items(self.ended):
+            await self.client.here().run(_add_items(self.ended))
+        return self._value(self.ended)
+
+    def __await__(self) -> Generator[Any, None, T]:
+        return self.result_async().__await__()
+
+    def is_done(self) -> bool:
+        """Whether the task has ended. Blocks to ask the node."""
+        if self.ended is None:
+            path = f"/tasks/{in_path(self.task_id, 'task_id')}"
+            task = Task.of(self.client.blocking.run(once(get(path, {"with_payload": "false"}))))
+            self.ended = task if task.is_final else None
+        return self.ended is not None
+
+    def cancel(self) -> TaskChange:
+        """Asks the task to stop. Blocks until the node knows, or is awaited in ``async def``."""
+        return self.client.cancel_task(self.task_id)
+
+    def journal(self) -> Items[Record]:
+        """The task's journal; see :meth:`Client.get_journal`. This and the next two block, or are awaited."""
+        return self.client.get_journal(self.task_id)
+
+    def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
+        """Sends the task a signal; see :meth:`Client.signal_task`."""
+        return self.client.signal_task(self.task_id, name, value, idempotency_key=idempotency_key)
+
+    def approve(self, name: str = "", *, reject: bool = False, data: Any = None, message: str = "") -> Record:
+        """Answers an open approval; see :meth:`Client.approve_task`."""
+        return self.client.approve_task(self.task_id, name, reject=reject, data=data, message=message)
+
+    def rerun(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
+        """Runs a finished task again from an entry, and returns the new task's handle; see :meth:`Client.rerun_task`.
+        In ``async def`` use :meth:`rerun_async`."""
+        created = self.client.blocking.run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
+        return Handle(created["task_id"], self.client, self._codec)
+
+    async def rerun_async(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
+        """The same for ``async def``."""
+        created = await self.client.here().run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
+        return Handle(created["task_id"], self.client, self._codec)
+
+    def __repr__(self) -> str:
+        return f"Handle({self.task_id})"
+
+    def __reduce__(self) -> Tuple[Any, ...]:
+        """Pickles the id and the nodes' URLs, but no token."""
+        return _unpickled, (str(self.task_id), self.client.settings.urls, self._codec), {"ended": self.ended}
+
+    def _value(self, task: Task) -> T:
+        if task.state == "completed":
+            value: T = task.result
+            if self._codec is not None:
+                decode = self._codec.decode_result
+                value = cast(
+                    T,
+                    [None if one is None else decode(one) for one in task.result]
+                    if task.item_counts
+                    else decode(value),
+                )
+            return value
+        told = f"{task.title or task.task_type} ({task.id}): {task.message or task.reason}"
+        if item := task.get("failed_item"):
+            is_quoted = item.message and task.message.endswith(item.message)  # the node names a failed sub-plan's cause
+            told += f" ({item.id})" if is_quoted else f"; {item.id}: {item.message}"
+        raise (TaskFailedError if task.state == "failed" else TaskCanceledError)(told, task)
+
+
+def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Handle[Any]:
+    from . import client_at
+
+    return Handle(task_id, client_at(urls), codec)
+
+
+def _lacks_items(task: Task) -> bool:
+    if not task.item_counts:
+        return False
+    return task.result is None if task.state == "completed" else task.state == "failed" and "failed_item" not in task
+
+
+def _add_items(array: Task) -> Steps[None]:
+    """The node gives an array no result and no error: both come from its items."""
+    if array.state == "completed":
+        array["result"] = yield from item_results(array)
+        return
+    item = array["failed_item"] = yield from first_failed_item(array)
+    if item is not None:
+        array["error"] = item.error
+
+
+def handles_of(specs: Sequence[Spec], client: Client, codec: Optional[Codec] = None) -> Steps[List[Handle[Any]]]:
+    """Creates tasks together. Raises the first refusal."""
+    handles: List[Handle[Any]] = []
+    for outcome in (yield from create_all(specs)):
+        if isinstance(outcome, HiveError):
+            raise outcome
+        handles.append(Handle(outcome.task_id, client, codec))
+    return handles
+
+
+def wait_first(handles: Iterable[Handle[T]], timeout: Optional[float] = None) -> Handle[T]:
+    """Blocks until one of ``handles`` has ended, well or not, and returns it.
+
+    Raises :class:`DeadlineExceededError` after ``timeout`` seconds.
+    """
+    waiting = list(handles)
+    return _client_of(waiting).blocking.run(_first(waiting, timeout))
+
+
+async def wait_first_async(handles: Iterable[Handle[T]], timeout: Optional[float] = None) -> Handle[T]:
+    """The same for ``async def``."""
+    waiting = list(handles)
+    return await _client_of(waiting).here().run(_first(waiting, timeout))
+
+
+def wait_all(handles: Iterable[Handle[T]], timeout: Optional[float] = None) -> List[T]:
+    """Blocks until all have ended and returns their results, in order. They are fetched together, which is faster than
+    ``result()`` for each. Raises as that does; in ``async def`` use ``asyncio.gather(*handles)``."""
+    waiting = list(handles)
+    if waiting:
+        _client_of(waiting).blocking.run(_all(waiting, timeout))
+    return [handle.result() for handle in waiting]
+
+
+def _client_of(handles: Sequence[Handle[Any]]) -> Client:
+    if not handles:
+        raise InvalidArgumentError("must not be empty", field="handles")
+    return handles[0].client
+
+
+def _first(handles: Sequence[Handle[T]], timeout: Optional[float]) -> Steps[Handle[T]]:
+    if all(handle.ended is None for handle in handles):
+        yield from _note_ends(handles, timeout)
+    return next(handle for handle in handles if handle.ended is not None)
+
+
+def _all(handles: Sequence[Handle[Any]], timeout: Optional[float]) -> Steps[None]:
+    deadline = Deadline(timeout)
+    while True:
+        waiting = [handle for handle in handles if handle.ended is None]
+        if not waiting:
+            return
+        yield from _note_ends(waiting, deadline.seconds_left())
+
+
+def _note_ends(handles: Sequence[Handle[Any]], timeout: Optional[float]) -> Steps[None]:
+    by_id = {handle.task_id: handle for handle in handles}
+    for task in (yield from any_end_of(by_id, timeout)):
+        by_id[task.id].ended = task

@@ -1,0 +1,108 @@
+"""Durable functions from outside: read a journal, signal, approve and rerun."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ..durable.link import page_request, with_later_pages
+from ..messages.entries import Key, check_name
+from ..messages.exchange import Steps, change, in_path, once, text_of, texts_of
+from ..messages.node_warnings import log_warnings
+from ..messages.records import Id, Items, Record
+from ..messages.specs import unique_key as new_key
+from ..values.codec import Codec
+from .calls import Calls
+
+
+class JournalCalls(Calls):
+    """The part of :class:`Client` that deals with durable functions."""
+
+    def get_journal(self, task_id: str) -> Items[Record]:
+        """A task's journal: closed entries in order, then open ones. Each has the fields of the HTTP API, and always
+        ``kind``, ``name`` (such as ``plan#2``), ``outcome`` (empty while it is open) and ``value``."""
+        in_path(task_id, "task_id")
+        return self.run(_journal_of(task_id))
+
+    def signal_task(
+        self, task_id: str | None, name: str, value: Any = None, *, unique_key: str = "", idempotency_key: str = ""
+    ) -> Record:
+        """Sends a signal to a task, or with ``task_id=None`` to the holder of ``unique_key``. The signal is kept until
+        the function asks for it. Returns ``task_id``, ``count`` and ``is_replay``.
+
+        Raises FailedPreconditionError if the task has ended."""
+        check_name(name)
+        body = {"value": _plain(value, "value"), "idempotency_key": idempotency_key or new_key()}
+        if task_id is None:
+            path = "/signals"
+            body.update(name=name, unique_key=text_of(unique_key, "unique_key"))
+        else:
+            path = f"/tasks/{in_path(task_id, 'task_id')}/signals/{in_path(name, 'name')}"
+        return self.ask(change("POST", path, body, is_repeatable=True), _signaled)
+
+    def approve_task(
+        self,
+        task_id: str,
+        name: str = "",
+        *,
+        reject: bool = False,
+        data: Any = None,
+        message: str = "",
+        answered_as: str = "",
+    ) -> Record:
+        """Answers the open approval ``name``, or the task's only one. Returns its ``name`` and the task's ``state``.
+
+        Raises FailedPreconditionError if it is not open: an answer cannot come early, late or twice."""
+        body = {"is_rejected": reject, **texts_of(name=name, message=message, answered_as=answered_as)}
+        if data is not None:
+            body["data"] = _plain(data, "data")
+        return self.ask(
+            change("POST", f"/tasks/{in_path(task_id, 'task_id')}/approve", body),
+            lambda answer: Record(name=str(Key.of(answer["key"])), state=answer.get("state", "")),
+        )
+
+    def rerun_task(
+        self,
+        task_id: str,
+        start_at: str = "",
+        *,
+        keep_approvals: bool = False,
+        dry_run: bool = False,
+        idempotency_key: str = "",
+    ) -> Record:
+        """Creates a new task with the entries that a finished one closed before ``start_at``, such as ``plan#3``.
+        Returns its ``task_id``, ``kept_count``, and the first 1,000 names in ``kept``."""
+        in_path(task_id, "task_id")
+        return self.run(rerun_of(task_id, start_at, idempotency_key, keep_approvals=keep_approvals, dry_run=dry_run))
+
+
+def rerun_of(task_id: str, start_at: str, idempotency_key: str = "", **flags: bool) -> Steps[Record]:
+    """The operation behind :meth:`JournalCalls.rerun_task`."""
+    body: dict[str, Any] = {"from": start_at, "idempotency_key": idempotency_key or new_key(), **flags}
+    answer = yield from once(change("POST", f"/tasks/{in_path(task_id, 'task_id')}/rerun", body, is_repeatable=True))
+    log_warnings(answer.get("task_id", ""), answer)
+    kept = [str(Key.of(key)) for key in answer.get("kept", ())]
+    return Record(task_id=Id(answer.get("task_id", "")), kept=kept, kept_count=answer.get("kept_count", 0))
+
+
+def _journal_of(task_id: str) -> Steps[Items[Record]]:
+    first = (yield from once(page_request(task_id, {}))).get("journal", {})
+    entries = (yield from with_later_pages(task_id, first))["entries"]
+    return Items(
+        Record({"outcome": "", "value": None, **one}, kind=one["key"]["kind"], name=str(Key.of(one["key"])))
+        for one in entries
+    )
+
+
+def _plain(value: Any, field: str) -> Any:
+    """Dataclasses, dates and the like as JSON values, also within lists and dicts."""
+    if isinstance(value, (list, tuple)):
+        return [_plain(one, field) for one in value]
+    if isinstance(value, dict):
+        return {key: _plain(one, field) for key, one in value.items()}
+    codec = Codec.of(type(value), field, is_strict=False)
+    return value if codec is None else codec.encode_result(value)
+
+
+def _signaled(answer: Mapping[str, Any]) -> Record:
+    return Record(task_id=Id(answer["task_id"]), count=answer["count"], is_replay=answer.get("is_replay", False))

@@ -1,0 +1,27 @@
+"""The part of a client that belongs to one event loop."""
+
+from __future__ import annotations
+
+from typing import Callable, TypeVar
+
+from ..messages.exchange import Steps
+from ..transport.asynchronous import AsyncConnections
+from ..transport.retries import Nodes
+from ..transport.settings import Settings
+from .creating import AsyncCreator
+from .waiting import Waiter
+
+T = TypeVar("T")
+
+
+class LoopPart:
+    """What a client has on one event loop: connections, creates and waits that travel together."""
+
+    def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
+        self.connections = AsyncConnections(settings, nodes, closed)
+        self.creator = AsyncCreator(self.connections.run)
+        self.waiter = Waiter(self.connections.run)
+
+    async def run(self, steps: Steps[T]) -> T:
+        """The value of ``steps``."""
+        return await self.connections.run(steps)

@@ -1,0 +1,109 @@
+"""A submitted plan and its result."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Optional
+
+from ..errors import InvalidArgumentError
+from ..messages.answers import Step, Task
+from ..messages.exchange import Steps, get, once
+from ..messages.node_warnings import log_warnings
+from ..messages.records import Id, Items, Record
+from .handles import Handle
+from .waiting import end_of
+
+if TYPE_CHECKING:
+    from ..values.codec import Codec
+    from . import Client
+
+_PAGE = 1000
+
+
+class PlanCreated(Record):
+    """A plan that the node has accepted. Its steps are tasks of their own."""
+
+    plan_id: Id
+    step_count: int
+    first_step_task_id: Id
+    is_replay: bool
+    warnings: list[str]
+    """Likely mistakes that the node found in the plan. Each is also logged."""
+
+    _client: Optional[Client] = None
+    _urls: tuple[str, ...] = ()
+    _last_step = ""  # empty: the plan has a `result` expression
+    _codecs: Mapping[str, Codec] = {}
+
+    @classmethod
+    def of(
+        cls, answer: Mapping[str, Any], client: Client, document: Mapping[str, Any], codecs: Mapping[str, Codec]
+    ) -> PlanCreated:
+        """The record for the node's answer to ``document``. ``codecs`` rebuild the results of steps, by name."""
+        created = cls(
+            plan_id=Id(answer["plan_id"]),
+            step_count=answer.get("step_count", 0),
+            first_step_task_id=Id(answer.get("first_step_task_id", "")),
+            is_replay=answer.get("is_replay", False),
+            warnings=answer.get("warnings", []),
+        )
+        log_warnings(f"plan {created.plan_id}", answer)
+        created._client, created._urls, created._codecs = client, client.settings.urls, codecs
+        if not document.get("result"):
+            names = [step["name"] for step in document["steps"] if not step.get("is_finally")]
+            created._last_step = next(reversed(document.get("targets") or names), "")
+        return created
+
+    def result(self, timeout: Optional[float] = None, *, step: str = "") -> Any:
+        """Blocks until the plan has ended, and returns the result of ``step``.
+
+        The default is the plan's ``result`` expression if it has one, or else its last step, not counting ``finally``
+        steps. Raises :class:`TaskFailedError` with the step that failed the plan, :class:`TaskCanceledError` if the
+        plan was canceled or ``step`` was skipped, and :class:`DeadlineExceededError` after ``timeout`` seconds.
+        """
+        return self._connected().blocking.run(self._outcome(timeout, step)).result()
+
+    async def result_async(self, timeout: Optional[float] = None, *, step: str = "") -> Any:
+        """The same for ``async def``."""
+        return await (await self._connected().here().run(self._outcome(timeout, step)))
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**vars(self), "_client": None}
+
+    def _connected(self) -> Client:
+        from . import client_at, get_client
+
+        return self._client or (client_at(self._urls) if self._urls else get_client())
+
+    def _outcome(self, timeout: Optional[float], step: str) -> Steps[Handle[Any]]:
+        """Waits for the plan, and returns the handle that has the wanted result or the plan's failure."""
+        plan = yield from end_of(self.plan_id, timeout)
+        name = str(step) or self._last_step
+        found: Optional[str] = None
+        if plan.state == "failed":
+            answer = yield from once(get(f"/plans/{plan.id}"))
+            found = answer["plan"].get("failed_step_task_id") or (yield from _failed_step_by_released_words(plan))
+        elif plan.state == "completed" and name:
+            found = next((one.id for one in (yield from steps_of(plan.id)) if one.name == name), None)
+            if not found:
+                raise InvalidArgumentError(f"the plan has no step named {name!r}", field="step")
+        return Handle(found or plan.id, self._connected(), self._codecs.get(name))
+
+
+def _failed_step_by_released_words(plan: Task) -> Steps[Optional[str]]:
+    """The failed step that the plan's message names. Nodes up to release 1.1.0 have no field for it."""
+    steps = yield from steps_of(plan.id)
+    return next((one.id for one in steps if one.state == "failed" and f"step {one.name} " in plan.message), None)
+
+
+def steps_of(plan_id: str) -> Steps[Items[Step]]:
+    """All steps of a plan, without payloads."""
+    steps: Items[Step] = Items()
+    offset = 0
+    while True:
+        page = get(f"/plans/{plan_id}", {"with_steps": True, "steps_offset": offset, "steps_limit": _PAGE})
+        answer = yield from once(page)
+        steps.extend(Step.of(step) for step in answer.get("steps", []))
+        offset = answer.get("next_steps_offset", 0)
+        if not offset:
+            return steps

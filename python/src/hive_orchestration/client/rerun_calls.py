@@ -1,0 +1,94 @@
+"""Running a finished plan again as a new plan."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Optional, Union
+
+from ..messages.exchange import change, in_path
+from ..messages.node_warnings import log_warnings
+from ..messages.records import Id, Record
+from ..messages.specs import unique_key
+from ..values.step_refs import StepRef
+from .calls import Calls
+from .plan_document import PlanLike, plan_document
+
+
+class RerunStep(Record):
+    """What a rerun does with one step."""
+
+    name: str
+    action: str
+    """``reuse``, ``run`` or ``leave_out``."""
+    reason: str
+
+
+class PlanRerun(Record):
+    """A plan that was started again, or what a dry run found."""
+
+    plan_id: Id
+    """The new plan; empty after a dry run."""
+    steps: list[RerunStep]
+    """The first 10,000 steps."""
+    reused_count: int
+    run_count: int
+    left_out_count: int
+    is_replay: bool
+
+    @classmethod
+    def of(cls, answer: Mapping[str, Any]) -> PlanRerun:
+        """The record for the node's response."""
+        log_warnings(f"plan {answer.get('plan_id') or '(dry run)'}", answer)
+        return cls(
+            plan_id=Id(answer.get("plan_id") or ""),
+            steps=[
+                RerunStep(name=step["name"], action=step["action"], reason=step.get("reason", ""))
+                for step in answer.get("steps", [])
+            ],
+            reused_count=answer.get("reused_count", 0),
+            run_count=answer.get("run_count", 0),
+            left_out_count=answer.get("left_out_count", 0),
+            is_replay=answer.get("is_replay", False),
+        )
+
+
+class RerunCalls(Calls):
+    """The part of :class:`Client` that reruns plans."""
+
+    def rerun_plan(
+        self,
+        plan_id: str,
+        *,
+        from_steps: Union[str, Iterable[str]] = (),
+        only_steps: Union[str, Iterable[str]] = (),
+        failed: bool = False,
+        all_steps: bool = False,
+        arguments: Optional[Mapping[str, Any]] = None,
+        plan: Optional[PlanLike] = None,
+        dry_run: bool = False,
+        idempotency_key: str = "",
+    ) -> PlanRerun:
+        """Starts a new plan that reuses the results of one that has ended.
+
+        Choose one of: ``from_steps``, which run with all steps behind them; ``only_steps``, which run alone with their
+        earlier inputs; ``failed``; and ``all_steps``. ``arguments`` changes parameters, and ``plan`` replaces the
+        document. The steps that these affect run too. ``dry_run`` only reports what would happen.
+        """
+        body: dict[str, Any] = {
+            "from_steps": _step_names(from_steps),
+            "only_steps": _step_names(only_steps),
+            "failed": failed,
+            "all": all_steps,
+            "dry_run": dry_run,
+            "idempotency_key": idempotency_key or unique_key(),
+        }
+        if arguments:
+            body["arguments"] = dict(arguments)
+        if plan is not None:
+            body["document"] = plan_document(plan)
+        path = f"/plans/{in_path(plan_id, 'plan_id')}/reruns"
+        return self.ask(change("POST", path, body, is_repeatable=True), PlanRerun.of)
+
+
+def _step_names(steps: Union[str, Iterable[str]]) -> list[str]:
+    return [step.name if isinstance(step, StepRef) else step for step in ([steps] if isinstance(steps, str) else steps)]

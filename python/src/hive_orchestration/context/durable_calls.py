@@ -1,0 +1,93 @@
+"""The members of :class:`Context` that keep a journal."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any, Callable, NoReturn, Union
+
+if TYPE_CHECKING:
+    from ..durable.front import Front
+
+Duration = Union[float, timedelta]
+
+
+class _StepKey:
+    """Not a property, so that a subclass can still have an attribute of this name."""
+
+    def __get__(self, context: DurableCalls | None, owner: object = None) -> str:
+        return "" if context is None else context._front().step_key()
+
+
+class DurableCalls:
+    """When a function runs again, each of these calls returns what it returned before. They block in a plain function,
+    and are awaited in ``async def``. Names have 1 to 128 bytes and no ``#``, and may repeat."""
+
+    __slots__ = ()
+
+    step_key = _StepKey()
+    """Inside a step: an idempotency key that is the same for all its tries. Empty elsewhere."""
+
+    def _front(self) -> Front:
+        raise NotImplementedError
+
+    def step(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Calls ``function`` unless its result is recorded, and returns once the result is durable.
+
+        The result travels as JSON, and is rebuilt by the function's return annotation or by ``result_type=``. An
+        exception is retried by the task's policy, or by ``max_attempts``, ``backoff``, ``backoff_multiplier``,
+        ``backoff_max`` and ``backoff_jitter``. After the last try this raises :class:`StepFailed`. All other
+        keywords go to the function."""
+        return self._front().step(name, function, args, kwargs, waits=True)
+
+    def sleep(self, name: str, duration: Duration | datetime) -> Any:
+        """Waits for so many seconds, or until a time, without holding a slot."""
+        return self._front().sleep(name, duration, waits=True)
+
+    def signal(
+        self, name: str, *, timeout: Duration | None = None, default: Any = None, result_type: Any = None
+    ) -> Any:
+        """Takes the next signal of this name and returns its value, or ``default`` after ``timeout`` seconds."""
+        return self._front().signal(name, timeout=timeout, default=default, result_type=result_type, waits=True)
+
+    def approval(self, name: str, *, prompt: str = "", by: Iterable[str] = (), timeout: Duration | None = None) -> Any:
+        """Waits for a person's answer, and returns an :class:`Approval`. ``by``: who may answer; default: whoever may
+        change the task."""
+        return self._front().approval(name, prompt=prompt, by=by, timeout=timeout, waits=True)
+
+    def call(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
+        """Runs a child and returns its result. Raises TaskFailedError or TaskCanceledError.
+
+        ``child`` is a task function with its arguments, a type with a payload and the options of ``create_task``, or
+        a :class:`PlanBuilder`. Without it, ``definition="NAME"`` or ``"NAME@VERSION"`` runs a stored definition with
+        ``params``. An array returns its counts and ``task_id``. With ``detach=True``, the child goes on when this task
+        ends; a function that has a parameter of that name gets the keyword instead."""
+        return self._front().call(child, args, kwargs, waits=True)
+
+    def start(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
+        """Like :meth:`call`, but returns a handle at once, also in a plain function. ``child`` can also be
+        ``ctx.step``, ``ctx.sleep``, ``ctx.signal`` or ``ctx.approval``, followed by its arguments."""
+        front = self._front()
+        if getattr(child, "__self__", None) is not self:
+            return front.call(child, args, kwargs, waits=False)
+        return front.start(child.__name__, args, kwargs)
+
+    def all(self, handles: Iterable[Any], /, *, return_exceptions: bool = False) -> Any:
+        """Waits until all have ended, and returns their results in order. Raises the first failure in the list, unless
+        ``return_exceptions`` puts failures among the results."""
+        return self._front().all(list(handles), return_exceptions=return_exceptions)
+
+    def first(self, *handles: Any) -> Any:
+        """Waits for the first of several handles, or of one list, and returns that handle; call its ``result()``. The
+        others go on, and a signal that loses is not taken. In ``async def``, tasks and coroutines are handles too."""
+        is_list = len(handles) == 1 and isinstance(handles[0], Iterable) and not hasattr(handles[0], "wait")
+        return self._front().first(list(handles[0] if is_list else handles))
+
+    def changed(self, name: str) -> Any:
+        """False in runs that had passed this point before the call was added, and true in all others."""
+        return self._front().changed(name)
+
+    def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:
+        """Begins again under the same id, with an empty journal and this payload or these arguments. Signals that were
+        not taken move over."""
+        self._front().restart(payload, arguments)

@@ -1,0 +1,1 @@
+"""The reports about an attempt, which workers and journals send to the node."""

@@ -1,0 +1,69 @@
+"""The reports that a worker sends. Each is built as a value, and encoded once when it is complete."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from ..values.codec import plain
+
+_encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain).encode
+
+
+def name_of(attempt: Mapping[str, Any]) -> str:
+    """Task and attempt as they stand in reports, and in the list of what a worker holds."""
+    return f'"task_id":"{attempt["task_id"]}","attempt":{attempt["attempt"]}'
+
+
+def to_json(value: Any) -> bytes:
+    """Encodes a value, and uploads its files. Raises TypeError, ValueError or RecursionError unless it is JSON."""
+    return _encode(value).encode()
+
+
+class Report:
+    """A TaskReport without the name of its attempt."""
+
+    __slots__ = ("body", "journal", "kind", "result", "usage")
+
+    def __init__(self, kind: str, body: Mapping[str, Any], result: bytes = b"") -> None:
+        """``result``: the body's member of that name, as JSON. It is encoded when the function returns, because that
+        can fail the task, and because the function's threads could still change the value."""
+        self.kind = kind
+        self.body = body
+        self.result = result
+        self.journal: Mapping[str, Any] | None = None
+        """The JournalNote of a durable function."""
+        self.usage: dict[str, int] | None = None
+        """The ResourceUsage of the attempt."""
+
+    def encode(self, name: str) -> bytes:
+        """The JSON of this report for the attempt ``name``. Raises as :func:`to_json`."""
+        if not self.result:
+            body = to_json(self.body) if self.body else b"{}"
+        elif self.body:
+            body = b'{"result":%b%b}' % (self.result, _more_members(self.body))
+        else:
+            body = b'{"result":%b}' % self.result
+        more = _more_members({"journal": self.journal, "usage": self.usage}) if self.journal or self.usage else b""
+        return b'{%b,"%b":%b%b}' % (name.encode(), self.kind.encode(), body, more)
+
+    def pack(self) -> tuple[Any, ...]:
+        """The report in the types that ``marshal`` takes. These exclude subclasses of str, such as enums."""
+        texts = to_json([self.body, self.journal]) if self.body or self.journal else b""
+        return self.kind, self.result, self.usage, texts
+
+    @classmethod
+    def unpack(cls, packed: tuple[Any, ...]) -> Report:
+        """The reverse of :meth:`pack`."""
+        kind, result, usage, texts = packed
+        report = cls(kind, {}, result)
+        report.usage = usage
+        if texts:
+            report.body, report.journal = json.loads(texts)
+        return report
+
+
+def _more_members(members: Mapping[str, Any]) -> bytes:
+    """The members that have a value, each with the comma before it."""
+    return b"".join(b',"%b":%b' % (name.encode(), to_json(one)) for name, one in members.items() if one is not None)

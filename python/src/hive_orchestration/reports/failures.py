@@ -1,0 +1,99 @@
+"""Turns the exception of a task function into a failure report."""
+
+from __future__ import annotations
+
+import math
+import traceback
+from datetime import timedelta
+from types import FrameType
+from typing import Any, Dict, Optional
+
+from ..base.moved_modules import PACKAGE, released_path
+from ..context import TaskError
+from ..errors import (
+    AlreadyExistsError,
+    FailedPreconditionError,
+    InvalidArgumentError,
+    NotFoundError,
+    PermissionDeniedError,
+)
+
+DETAILS = ("error", "retry_after_ms")
+"""The fields of a failure report that nodes below rules level 20 refuse."""
+
+_MESSAGE_MAX = 4000
+_TRACEBACK_BYTES_MAX = 8000
+_WAITS_MS_MAX = {"hold_limits": 3_600_000, "retry_after": 30 * 86_400_000}
+
+# Failures of calls within a function after which the same input would fail again.
+_FINAL_FAILURES = (
+    InvalidArgumentError,
+    NotFoundError,
+    AlreadyExistsError,
+    FailedPreconditionError,
+    PermissionDeniedError,
+)
+
+
+def failure_report(failure: BaseException, traceback_text: str, is_retryable: Optional[bool]) -> Dict[str, Any]:
+    """The body of a ``failed`` report. ``is_retryable``: what the task function's options say, if anything."""
+    kind = type(failure)
+    module = released_path(kind.__module__)
+    name = kind.__qualname__ if module == "builtins" else f"{module}.{kind.__qualname__}"
+    body: Dict[str, Any] = {"error": {"type": sendable(name), "traceback": _shortened(traceback_text)}}
+    if isinstance(failure, TaskError):
+        message, is_retryable = _text_of(failure), bool(failure.is_retryable)
+        for field, longest in _WAITS_MS_MAX.items():
+            seconds = _seconds(getattr(failure, field))
+            if math.isnan(seconds):
+                message += f" ({field} was ignored: {getattr(failure, field)!r} is not a number of seconds)"
+            elif seconds > 0:
+                body[f"{field}_ms"] = math.ceil(min(seconds * 1000, longest))
+    else:
+        message = f"{kind.__name__}: {_text_of(failure)}".rstrip(": ")
+        if is_retryable is None:
+            is_retryable = not isinstance(failure, _FINAL_FAILURES)
+    return {**body, "message": sendable(message[:_MESSAGE_MAX] or kind.__name__), "is_retryable": is_retryable}
+
+
+def traceback_of(failure: BaseException) -> str:
+    """The traceback with its chained exceptions, without the worker's own frames at the top."""
+    frames = failure.__traceback__
+    while frames is not None and frames.tb_next and _is_own(frames.tb_frame):
+        frames = frames.tb_next
+    return sendable("".join(traceback.format_exception(type(failure), failure, frames)))
+
+
+def sendable(text: str) -> str:
+    """Escape what UTF-8 cannot hold, such as the surrogates in some file names."""
+    return text if text.isascii() else text.encode(errors="backslashreplace").decode()
+
+
+def _is_own(frame: FrameType) -> bool:
+    return str(frame.f_globals.get("__package__")).partition(".")[0] == PACKAGE
+
+
+def _seconds(value: Any) -> float:
+    """NaN for a value that is no duration."""
+    if isinstance(value, timedelta):
+        return value.total_seconds()
+    try:
+        return 0.0 if value is None else float(value)
+    except (TypeError, ValueError, OverflowError):
+        return math.nan
+
+
+def _text_of(failure: BaseException) -> str:
+    try:
+        return str(failure)
+    except Exception:  # a broken __str__ must not hide the failure
+        return ""
+
+
+def _shortened(text: str) -> str:
+    """Cut the middle, because both ends of a traceback matter."""
+    data = text.encode()
+    if len(data) <= _TRACEBACK_BYTES_MAX:
+        return text
+    half = _TRACEBACK_BYTES_MAX // 2
+    return (data[:half] + b"\n[...]\n" + data[-half:]).decode(errors="ignore")

@@ -1,0 +1,1 @@
+"""Carries requests to the nodes: settings, credentials, connections and retries."""

@@ -1,0 +1,142 @@
+"""Carries requests over aiohttp, without blocking."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+from typing import Any, AsyncGenerator, AsyncIterator, Callable, Dict, Optional, TypeVar
+
+import aiohttp
+from yarl import URL
+
+from ..errors import HiveError, UnavailableError
+from ..files.renewal import due_in, renew_for_request
+from ..messages.event_models import Event
+from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from .credentials import Credentials
+from .event_stream import SILENCE_SECONDS, EventParser
+from .retries import Nodes, NotReachedError, Tries, untrusted_node
+from .settings import Settings
+
+T = TypeVar("T")
+
+_CONNECTIONS_MAX = 256
+_CONNECT_SECONDS = 10.0
+_ROUNDS_TO_NOTICE = 3
+"""After so many rounds a loop that was held up knows which connections have ended: it reads the end, closes, and
+tells. What must not be sent twice should not go out on one of those."""
+
+
+class AsyncConnections:
+    """Kept-alive connections of one event loop to the nodes of ``settings``.
+
+    They close themselves when the loop ends: ``asyncio.run`` closes every asynchronous generator that has begun
+    before it closes the loop, and the connections live in one. ``closed`` is called then.
+    """
+
+    def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
+        self._settings = settings
+        self._nodes = nodes
+        self._closed = closed
+        self._session: Optional[aiohttp.ClientSession] = None
+        self._life = self._live()
+
+    async def run(self, steps: Steps[T]) -> T:
+        """Sends each request of ``steps`` in turn and returns their value."""
+        try:
+            request = next(steps)
+            while True:
+                try:
+                    reply = await self.send(request)
+                except HiveError as failure:
+                    request = steps.throw(failure)
+                else:
+                    request = steps.send(reply)
+        except StopIteration as end:
+            value: T = end.value
+            return value
+
+    async def send(self, request: Request) -> Reply:
+        """One request with all its tries. Raises :class:`HiveError`."""
+        if trees := due_in(request.body):
+            await asyncio.to_thread(renew_for_request, self._settings, request, trees)
+        tries = Tries(self._nodes, request, self._settings.timeout)
+        if not request.is_repeatable:
+            for _ in range(_ROUNDS_TO_NOTICE):
+                await asyncio.sleep(0)
+        while True:
+            try:
+                return await self.send_to(tries.url, tries.request, tries.seconds())
+            except HiveError as failure:
+                await asyncio.sleep(tries.pause_after(failure))
+
+    async def send_to(self, url: str, request: Request, timeout: float) -> Reply:
+        """One try at one node, within ``timeout`` seconds."""
+        session = await self.session()
+        target = URL(url + request.path, encoded=True)
+        limit = aiohttp.ClientTimeout(total=timeout)
+        credentials = self._settings.credentials.current()
+        shown = _shown(credentials, **({CALL_ID_HEADER: request.call_id} if request.call_id else {}))
+        try:
+            async with session.request(
+                request.method, target, data=request.body, timeout=limit, allow_redirects=False, **shown
+            ) as response:
+                outcome = reply_or_error(response.status, response.headers, await response.read())
+        except aiohttp.ClientConnectorCertificateError as failure:
+            raise untrusted_node(url, failure.certificate_error) from None
+        except aiohttp.ClientConnectorError as failure:
+            raise NotReachedError(f"no connection to {url}: {failure}") from None
+        except aiohttp.ClientError as failure:
+            raise UnavailableError(f"lost the connection to {url}: {failure or type(failure).__name__}") from None
+        except asyncio.TimeoutError:
+            raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
+        if isinstance(outcome, HiveError):
+            raise self._settings.credentials.after_refusal(outcome, credentials)
+        return outcome
+
+    async def events(self, url: str, path: str, opened: Callable[[Callable[[], object]], None]) -> AsyncIterator[Event]:
+        """Server-sent events as they come. Raises UnavailableError at the end of the connection. ``opened`` is told
+        what ends it, from any thread."""
+        session = await self.session()
+        limit = aiohttp.ClientTimeout(total=None, sock_connect=_CONNECT_SECONDS, sock_read=SILENCE_SECONDS)
+        parser = EventParser()
+        shown = _shown(self._settings.credentials.reread(), Accept="text/event-stream")
+        try:
+            async with session.get(URL(url + path, encoded=True), timeout=limit, **shown) as response:
+                opened(functools.partial(asyncio.get_running_loop().call_soon_threadsafe, response.close))
+                if response.status != 200:
+                    outcome = reply_or_error(response.status, response.headers, await response.read())
+                    raise (
+                        outcome
+                        if isinstance(outcome, HiveError)
+                        else UnavailableError(f"{url} did not return an event stream")
+                    )
+                async for data in response.content.iter_any():
+                    for event in parser.feed(data):
+                        yield event
+        except (aiohttp.ClientError, asyncio.TimeoutError) as failure:
+            raise UnavailableError(f"lost the event stream: {failure or type(failure).__name__}") from None
+        raise UnavailableError("the node closed the event stream")
+
+    async def session(self) -> aiohttp.ClientSession:
+        """The connections, opened at the first call."""
+        if self._session is None:
+            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=_CONNECTIONS_MAX))
+            await self._life.__anext__()
+        return self._session
+
+    async def _live(self) -> AsyncGenerator[None, None]:
+        try:
+            yield
+        finally:
+            self._closed()
+            if self._session is not None:
+                await self._session.close()
+
+
+def _shown(credentials: Credentials, **headers: str) -> Dict[str, Any]:
+    """Arguments of a request. aiohttp pools connections by TLS context, so a renewed certificate gets new ones."""
+    arguments: Dict[str, Any] = {"headers": {**credentials.headers, **headers}}
+    if credentials.tls is not None:
+        arguments["ssl"] = credentials.tls
+    return arguments

@@ -1,0 +1,119 @@
+"""Where a request goes next when it fails, and after which pause. Has neither a clock's thread nor a network."""
+
+from __future__ import annotations
+
+import dataclasses
+import logging
+import os
+import time
+from typing import Sequence
+
+from ..errors import (
+    DeadlineExceededError,
+    HiveError,
+    NotLeaderError,
+    PermissionDeniedError,
+    ResourceExhaustedError,
+    UnavailableError,
+)
+from ..messages.exchange import Request
+
+_log = logging.getLogger("hive_orchestration")
+
+_PAUSE_FIRST = 0.05
+_PAUSE_MAX = 0.8
+_TRY_TIMEOUT = 10.0
+_WARN_AFTER = 3.0
+_LATE_SECONDS = 0.1  # the answer that there is nothing yet comes just after the caller's time
+
+
+def pause_after(pause: float) -> float:
+    """The next pause after one that did not help; 0: there was none."""
+    return min(max(pause * 2, _PAUSE_FIRST), _PAUSE_MAX)
+
+
+class NotReachedError(UnavailableError):
+    """The request did not leave this process: no connection."""
+
+
+def untrusted_node(url: str, failure: Exception) -> HiveError:
+    """For a node whose certificate does not hold: another try would find the same one."""
+    return PermissionDeniedError(
+        f"cannot verify the certificate of {url}: {failure}",
+        next_step="set HIVE_CLIENT_TLS_AUTHORITY to the CA certificate; if the node's certificate does not list "
+        "the URL's host, set HIVE_CLIENT_TLS_SERVER_NAME to a name that it does list",
+    )
+
+
+class Nodes:
+    """The nodes of one cluster, and the one that answered last. Shared by all threads of a client."""
+
+    def __init__(self, urls: Sequence[str]) -> None:
+        self.urls = tuple(urls)
+        self._current = 0
+
+    @property
+    def current(self) -> str:
+        """Where to ask."""
+        return self.urls[self._current]
+
+    def leave(self, url: str) -> None:
+        """``url`` does not answer: the next one is current, unless another thread has moved on already."""
+        if self.current == url:
+            self._current = (self._current + 1) % len(self.urls)
+
+
+class Tries:
+    """The tries of one request within ``timeout`` seconds, and within the time of its caller. Each sends
+    ``self.request``, which has a call id if it is a change that may be repeated."""
+
+    def __init__(self, nodes: Nodes, request: Request, timeout: float) -> None:
+        if request.is_repeatable and request.method != "GET":
+            request = dataclasses.replace(request, call_id=os.urandom(16).hex())
+        self._nodes = nodes
+        self.request = request
+        self._timeout = timeout + request.wait
+        self._ends_at = min(time.monotonic() + self._timeout, request.ends_at + _LATE_SECONDS)
+        self._failures = 0
+        self._warns_at = time.monotonic() + request.wait + _WARN_AFTER
+        self._has_lost_answer = False
+        self.url = nodes.current
+
+    def seconds(self) -> float:
+        """How long this try may take: never 0, and not all that is left if another node could be asked instead."""
+        left = max(self._ends_at - time.monotonic(), 0.001)
+        return min(left, _TRY_TIMEOUT + self.request.wait) if self.request.is_repeatable else left
+
+    def pause_after(self, failure: HiveError) -> float:
+        """Chooses the node for the next try and returns the seconds to wait before it.
+
+        Raises ``failure`` when another try could do harm, or would fail as well, or when the time is over;
+        DeadlineExceededError if that was the caller's.
+        """
+        failure.follows_lost_answer = self._has_lost_answer
+        if not self._may_repeat(failure):
+            raise failure
+        if isinstance(failure, (UnavailableError, NotLeaderError)):
+            self._nodes.leave(self.url)
+        self.url = self._nodes.current
+        self._failures += 1
+        rounds = self._failures // len(self._nodes.urls)
+        pause = min(_PAUSE_FIRST * 2.0 ** min(rounds - 1, 10), _PAUSE_MAX) if rounds else 0.0
+        pause = max(pause, failure.retry_after)
+        if time.monotonic() + pause >= self._ends_at:
+            if self._ends_at > self.request.ends_at:
+                raise DeadlineExceededError(f"not finished within the timeout: {failure}") from failure
+            failure.next_step = failure.next_step or f"tried for {self._timeout:g} s; is a node running at HIVE_URL?"
+            raise failure
+        if time.monotonic() >= self._warns_at:
+            self._warns_at = self._ends_at
+            _log.warning("%s; retrying for up to %.0f s", failure, self._ends_at - time.monotonic())
+        return pause
+
+    def _may_repeat(self, failure: HiveError) -> bool:
+        if isinstance(failure, ResourceExhaustedError) and failure.field:
+            return False  # it is about what was asked for, such as a full queue, and not about the node
+        if isinstance(failure, (NotReachedError, NotLeaderError, ResourceExhaustedError)):
+            return True  # nothing was done
+        self._has_lost_answer = True
+        return self.request.is_repeatable and isinstance(failure, UnavailableError)

@@ -1,0 +1,227 @@
+"""Placeholders for values that a step gets only when it runs, and their form in a payload.
+
+A marker is an object with one of these keys, and optionally a ``path`` of indices and keys into the value:
+
+- ``{"hive_result_of": "fetch"}``: the result of the step ``fetch``.
+- ``{"hive_values_of": "render"}``: the results of the items of the array ``render``, as a list.
+- ``{"hive_item": true}``: the current item of an array.
+"""
+
+from __future__ import annotations
+
+import json
+import warnings
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, NoReturn, Union
+
+from ..errors import InvalidArgumentError
+
+RESULT_OF = "hive_result_of"
+VALUES_OF = "hive_values_of"
+ITEM = "hive_item"
+
+_KINDS = (RESULT_OF, VALUES_OF, ITEM)
+
+Key = Union[int, str]
+
+
+class StepAsTextWarning(UserWarning, TypeError):  # noqa: N818 - it is a warning first
+    """A step was used as text, which gives its name and not its result. As an error, it is a TypeError."""
+
+
+def _no_result_yet(step: Any) -> str:
+    return (
+        f"the step {step.name!r} has no result until the plan runs: pass it, or a part such as step[0], to another"
+        " call; for its name, write step.name"
+    )
+
+
+def _refuse(step: Any, *_arguments: Any, **_options: Any) -> NoReturn:
+    raise TypeError(_no_result_yet(step))
+
+
+def _on_name(operation: Callable[..., Any]) -> Callable[..., Any]:
+    """Programs written for release 1.0.0 use a step as its name, so text operations warn instead of failing."""
+
+    def method(step: StepRef, *arguments: Any, **options: Any) -> Any:
+        warnings.warn(_no_result_yet(step), StepAsTextWarning, stacklevel=2)
+        return operation(step.name, *arguments, **options)
+
+    return method
+
+
+class StepRef(str):
+    """A step of a plan: for ``needs``, or as an argument in place of its result. ``step[0]`` is a part of the result.
+
+    It equals its name. Formatting it and other text operations use the name and warn. Iterating raises TypeError.
+    """
+
+    __slots__ = ()
+
+    @property
+    def name(self) -> str:
+        """The step's name in its plan."""
+        return str.__str__(self)
+
+    def __getitem__(self, key: Key) -> StepResult:  # type: ignore[override]
+        return StepResult(self, ())[key]
+
+    def __bool__(self) -> bool:
+        return True
+
+
+class ArrayRef(StepRef):
+    """A step with items. Its result is the list of their results."""
+
+    __slots__ = ()
+
+
+class StepResult:
+    """A part of a step's result, such as ``step["files"][0]``."""
+
+    __slots__ = ("path", "step")
+
+    def __init__(self, step: StepRef, path: tuple[Key, ...]) -> None:
+        self.step = step
+        self.path = path
+
+    @property
+    def name(self) -> str:
+        """The name of the step."""
+        return self.step.name
+
+    def __getitem__(self, key: Key) -> StepResult:
+        if type(key) not in (int, str):
+            raise TypeError(f"the result of the step {self.name!r} takes an integer or a string as index, not {key!r}")
+        return StepResult(self.step, (*self.path, key))
+
+    def __repr__(self) -> str:
+        return self.name + _path_text(self.path)
+
+    __bool__ = __iter__ = __format__ = __str__ = _refuse
+
+
+for _name in ("iter", "reversed", "mul", "rmul", "int", "float"):
+    setattr(StepRef, f"__{_name}__", _refuse)
+_TEXT_OPERATORS = ("__format__", "__len__", "__contains__", "__add__", "__mod__")
+for _name in vars(str):
+    # URLs and JSON need `encode` where a step is used as a name.
+    if _name in _TEXT_OPERATORS or not (_name.startswith("_") or _name == "encode"):
+        setattr(StepRef, _name, _on_name(getattr(str, _name)))
+StepRef.__radd__ = _on_name(lambda name, left: left + name)  # type: ignore[attr-defined]
+StepRef.__rmod__ = _on_name(lambda name, left: left % name)  # type: ignore[attr-defined]
+
+
+def marker_of(reference: Union[StepRef, StepResult]) -> dict[str, Any]:
+    """The form of a reference in a payload."""
+    step, path = _split(reference)
+    marker: dict[str, Any] = {VALUES_OF if isinstance(step, ArrayRef) else RESULT_OF: step.name}
+    return {**marker, "path": list(path)} if path else marker
+
+
+def expression_of(reference: Union[StepRef, StepResult]) -> str:
+    """The same reference as a template, which the node evaluates."""
+    step, path = _split(reference)
+    value = f"steps[{json.dumps(step.name, ensure_ascii=False)}]"
+    value += ".results.map(r, r == null ? null : r.json)" if isinstance(step, ArrayRef) else ".json"
+    for key in path:
+        value += f"[size({value}) - {-key}]" if isinstance(key, int) and key < 0 else _path_text([key])
+    return f"${{{{ {value} }}}}"
+
+
+def without_templates(value: Any) -> Any:
+    """A JSON value with ``${{`` escaped, so that the node leaves its strings as they are."""
+    if isinstance(value, (StepRef, StepResult)):
+        return value
+    if isinstance(value, str):
+        return value.replace("${{", "$${{")
+    if isinstance(value, Mapping):
+        return {name: without_templates(one) for name, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [without_templates(one) for one in value]
+    return value
+
+
+def with_markers(value: Any) -> Any:
+    """A payload with markers in place of the steps in it."""
+    if isinstance(value, (StepRef, StepResult)):
+        return marker_of(value)
+    if isinstance(value, dict):
+        return {name: with_markers(one) for name, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [with_markers(one) for one in value]
+    return value
+
+
+def steps_in(payload: Any) -> Iterator[str]:
+    """The names of the steps whose results a payload uses."""
+    return (marker[kind] for kind, marker in _markers(payload) if kind != ITEM)
+
+
+def arrays_in(payload: Any) -> Iterator[str]:
+    """The names of the arrays whose values a payload uses."""
+    return (marker[kind] for kind, marker in _markers(payload) if kind == VALUES_OF)
+
+
+def has_markers(payload: Any) -> bool:
+    """Whether a payload has values that are known only later: markers, or templates."""
+    return any(_markers(payload)) or "${{" in repr(payload)
+
+
+def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] = ()) -> Any:
+    """A payload with values in place of its markers. ``item`` holds the current item, if the task is one."""
+    if isinstance(payload, list):
+        return [with_values(one, inputs, item) for one in payload]
+    if not isinstance(payload, dict):
+        return payload
+    kind = _kind_of(payload)
+    if kind == ITEM:
+        return item[0] if item else payload
+    if not kind:
+        return {name: with_values(one, inputs, item) for name, one in payload.items()}
+    value = inputs.get(payload[kind])
+    if kind == VALUES_OF and value is not None:
+        value = [_value_of_item(record) for record in value]
+    path = payload.get("path", ())
+    try:
+        for key in path:
+            value = value[key]  # type: ignore[index]
+    except (LookupError, TypeError):
+        message = f"the result of the step {payload[kind]!r} has no {_path_text(path)}"
+        raise InvalidArgumentError(message, field="payload") from None
+    return value
+
+
+def _value_of_item(record: Any) -> Any:
+    if record is None or record.get("state") != "completed":
+        return None
+    output, value = record.get("output"), record.get("json")
+    if value is None:
+        return None if output in (None, "", "null") else output
+    try:
+        return json.loads(output)  # Unlike `json`, the text keeps the order of keys.
+    except (TypeError, ValueError):
+        return value
+
+
+def _kind_of(value: dict[Any, Any]) -> str:
+    """The key that makes an object a marker; empty for users' own objects."""
+    if len(value) != 1 + isinstance(value.get("path"), list):
+        return ""
+    return next((kind for kind in _KINDS if kind in value), "")
+
+
+def _markers(value: Any) -> Iterator[tuple[str, dict[str, Any]]]:
+    if isinstance(value, dict) and _kind_of(value):
+        yield _kind_of(value), value
+    elif isinstance(value, (dict, list, tuple)):
+        for one in value.values() if isinstance(value, dict) else value:
+            yield from _markers(one)
+
+
+def _split(reference: Union[StepRef, StepResult]) -> tuple[StepRef, tuple[Key, ...]]:
+    return (reference, ()) if isinstance(reference, StepRef) else (reference.step, reference.path)
+
+
+def _path_text(path: Any) -> str:
+    return "".join(f"[{json.dumps(key, ensure_ascii=False)}]" for key in path)

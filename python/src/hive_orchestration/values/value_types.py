@@ -1,0 +1,108 @@
+"""Tells which annotations need more than plain JSON, without importing the libraries that they come from."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import enum
+import sys
+import types
+from collections import abc
+from collections.abc import Iterator
+from decimal import Decimal
+from pathlib import PurePath
+from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints
+from uuid import UUID
+
+from .references import Referable
+
+_TYPED = (
+    datetime.date,
+    datetime.time,
+    datetime.timedelta,
+    UUID,
+    Decimal,
+    enum.Enum,
+    PurePath,
+    Referable,
+    abc.Set,
+    bytes,
+    bytearray,
+)
+_UNIONS = (Union, getattr(types, "UnionType", Union))
+
+
+def is_union(hint: Any) -> bool:
+    """Whether the annotation is ``Union[A, B]`` or ``A | B``."""
+    return get_origin(hint) in _UNIONS
+
+
+def is_model(kind: Any) -> bool:
+    """Whether ``kind`` is a pydantic model of version 1 or 2."""
+    modules = [sys.modules.get(name) for name in ("pydantic.main", "pydantic.v1.main")]
+    return _is_subclass(kind, tuple(module.BaseModel for module in modules if module))
+
+
+def is_typed(hint: Any) -> bool:
+    """Whether the annotation names a class that JSON has no form for, at any depth."""
+    return any(
+        _is_subclass(kind, _TYPED)
+        or dataclasses.is_dataclass(kind)
+        or hasattr(kind, "__attrs_attrs__")
+        or is_model(kind)
+        for kind in (get_origin(part) or part for part in _parts(hint))
+    )
+
+
+def is_reshaped(hint: Any) -> bool:
+    """Whether the annotation has a tuple, or a dict with numbers as keys. JSON accepts those, but changes them."""
+    return any(
+        _is_subclass(get_origin(part) or part, tuple)
+        or (_is_subclass(get_origin(part), abc.Mapping) and get_args(part)[:1] in ((int,), (float,)))
+        for part in _parts(hint)
+    )
+
+
+def is_binary(hint: Any) -> bool:
+    """Whether the annotation is ``bytes`` or ``bytearray``, possibly optional."""
+    members = get_args(hint) if is_union(hint) else (hint,)
+    return [member for member in members if member is not type(None)] in ([bytes], [bytearray])
+
+
+def has_plain_alternative(hint: Any) -> bool:
+    """Whether the annotation has a union such as ``str | UUID``, under which a value may arrive as the plain type."""
+    unions = (get_args(part) for part in _parts(hint) if is_union(part))
+    return any(member is not type(None) and not is_typed(member) for members in unions for member in members)
+
+
+def _is_subclass(kind: Any, bases: Any) -> bool:
+    return isinstance(kind, type) and get_origin(kind) is None and issubclass(kind, bases)
+
+
+def _parts(hint: Any) -> Iterator[Any]:
+    """The annotation and all that it is made of. Each comes once, so a recursive type ends."""
+    waiting, seen = [hint], {}
+    while waiting:
+        part = waiting.pop()
+        if id(part) not in seen:
+            seen[id(part)] = part  # holds it, so that its id is not reused
+            yield part
+            waiting += _children(part)
+
+
+def _children(hint: Any) -> list[Any]:
+    origin = get_origin(hint)
+    if origin in (Annotated, Literal):
+        return [get_args(hint)[0]] if origin is Annotated else []
+    if origin is not None:
+        return [origin, *get_args(hint)]
+    if hasattr(hint, "__supertype__"):  # NewType
+        return [hint.__supertype__]
+    try:
+        if type(hint).__name__ == "TypeAliasType":
+            return [hint.__value__]
+        if _is_subclass(hint, (dict, tuple)) or dataclasses.is_dataclass(hint):  # also TypedDict and NamedTuple
+            return list(get_type_hints(hint).values())
+    except (NameError, TypeError):
+        pass
+    return []

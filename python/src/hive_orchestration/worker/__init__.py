@@ -1,0 +1,310 @@
+"""Workers: processes that execute tasks."""
+
+from __future__ import annotations
+
+import dataclasses
+import inspect
+import logging
+import os
+import secrets
+import time
+from contextlib import asynccontextmanager, contextmanager
+from types import TracebackType
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Callable,
+    Coroutine,
+    Dict,
+    Iterable,
+    Iterator,
+    Mapping,
+    Optional,
+    Sequence,
+    Type,
+    TypeVar,
+    Union,
+    overload,
+)
+
+from ..authoring.tasks import TaskFunction, TaskMaker
+from ..client.worker_calls import own_name
+from ..context import Context
+from ..errors import InvalidArgumentError
+from ..resources import amount_texts
+from .engine import Engine
+from .hooks import Hooks
+from .options import WorkerOptions
+from .signals import ending_by_signals
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+Result = TypeVar("Result")
+Hook = TypeVar("Hook", bound=Callable[[], Any])
+AroundHook = TypeVar("AroundHook", bound=Callable[[Context], Any])
+
+LOG_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
+_POLL_SECONDS = 0.05
+
+
+class Worker:
+    """Executes tasks: registers, takes what the node hands it within its slots, calls the functions, reports.
+
+    ::
+
+        worker = Worker(capabilities=["python"], slots=8)
+
+        @worker.task("analysis")
+        def analyse(ctx: Context, script: str) -> int: ...
+
+        worker.run()  # until SIGTERM or Ctrl-C
+
+    Plain functions run on threads, ``async def`` on an event loop of the worker. Tasks outlive a lost connection and
+    the death of a node: functions run on, and what they report is told to the next node. The same task may run again
+    elsewhere if this process is silent for the node's grace (2 s by default), so functions should stand being
+    repeated. With ``processes``, functions run in child processes, which can be killed.
+    """
+
+    def __init__(
+        self,
+        name: str = "",
+        *,
+        capabilities: Iterable[str] = (),
+        slots: int = 1,
+        role: str = "",
+        labels: Optional[Mapping[str, str]] = None,
+        queues: Iterable[str] = (),
+        tasks: Iterable[TaskFunction[Any, Any, Any]] = (),
+        url: Union[str, Sequence[str], None] = None,
+        token: Optional[str] = None,
+        drain_timeout: float = 30.0,
+        prefetch_max: int = 1000,
+        grace: float = 0.0,
+        processes: int = 0,
+        tasks_per_process_max: int = 0,
+        process_memory_max: int = 0,
+        kill_grace: float = 2.0,
+        capture_output: bool = False,
+        replay_always: bool = False,
+        resources: Optional[Mapping[str, Any]] = None,
+        idle_exit: float = 0.0,
+        lifetime: float = 0.0,
+        cgroup: str = "auto",
+    ) -> None:
+        """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
+        tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions made
+        with :func:`hive_orchestration.task`. ``url``, ``token``:
+        default: those of the client given to ``set_client``, else of the environment, when the worker starts.
+        ``drain_timeout``: seconds that running tasks get to end when the worker is to stop.
+        ``prefetch_max``: tasks of a few milliseconds that it may hold beyond its slots, 0 to 1,000.
+        ``grace``: seconds of silence after which the node gives the worker up; 0: the node's setting.
+
+        ``processes``: run tasks in this many child processes, one each at a time; 0: on threads. A child is replaced
+        after ``tasks_per_process_max`` tasks, or once it has used more than ``process_memory_max`` bytes; 0: no limit.
+        ``kill_grace``: seconds that a task gets to stop when asked; then its process is killed, or its thread logged.
+        ``capture_output``: copy what functions print and log to their task's log.
+        ``replay_always``: for tests; durable functions are suspended and replayed after every entry.
+
+        ``resources``: pools to offer besides or instead of the detected ones: amounts, or lists of items. In
+        process mode, a task's process is confined to its share. ``cgroup``: the folder of the cgroup below which
+        memory limits are set; "auto" is the worker's own if no other process is in it, and "none" sets no limits.
+        ``idle_exit``, ``lifetime``: drain after so many seconds without a task, or since the start; 0: never. Running
+        tasks may then finish. The worker gets no task whose run timeout ends after its lifetime."""
+        self.name = name
+        self._generated_name = ""
+        self._options = WorkerOptions(
+            capabilities=tuple(capabilities),
+            slots=slots,
+            role=role,
+            labels=dict(labels or {}),
+            queues=tuple(queues),
+            url=url,
+            token=token,
+            drain_timeout=drain_timeout,
+            prefetch_max=prefetch_max,
+            grace=grace,
+            processes=processes,
+            tasks_per_process_max=tasks_per_process_max,
+            process_memory_max=process_memory_max,
+            kill_grace=kill_grace,
+            capture_output=capture_output,
+            replay_always=replay_always,
+            resources=amount_texts(resources or {}),
+            idle_exit=idle_exit,
+            lifetime=lifetime,
+            cgroup=cgroup,
+        )
+        self._functions: Dict[str, TaskFunction[Any, Any, Any]] = {}
+        self._hooks = Hooks()
+        self._engine: Optional[Engine] = None
+        self.add(*tasks)
+
+    def add(self, *functions: Callable[..., Any]) -> None:
+        """Takes on task functions, before the start. A plain function is the type of its name."""
+        for function in functions:
+            known = function if isinstance(function, TaskFunction) else TaskFunction(function)
+            if known.task_type in self._functions:
+                raise InvalidArgumentError(f"two functions are registered for {known.task_type!r}", field="tasks")
+            self._functions[known.task_type] = known
+
+    @overload
+    def task(  # type: ignore
+        self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def task(self, function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def task(  # type: ignore
+        self, function: Callable[P, Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def task(self, function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def task(self, task_type: str = "", /, **options: Any) -> TaskMaker: ...
+    def task(self, task_type: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
+        """Makes a function a task function of this worker: ``@worker.task`` or ``@worker.task("resize")``.
+        ``options``: as for :func:`hive_orchestration.task`."""
+        if callable(task_type):
+            return TaskMaker("", options, self.add)(task_type)
+        if not isinstance(task_type, str):
+            raise InvalidArgumentError("must be a string", field="task_type", next_step='write @worker.task("name")')
+        return TaskMaker(task_type, options, self.add)
+
+    def on_start(self, hook: Hook) -> Hook:
+        """Decorator: call a function, plain or async, before the first task; in process mode, once in each child.
+        If it raises, the worker does not start."""
+        self._hooks.start.append(hook)
+        return hook
+
+    def on_stop(self, hook: Hook) -> Hook:
+        """Decorator: call a function, plain or async, after the last task; in process mode, once in each child."""
+        self._hooks.stop.append(hook)
+        return hook
+
+    def around_task(self, hook: AroundHook) -> AroundHook:
+        """Decorator: run each task inside a generator that takes the :class:`Context` and yields once, or inside the
+        context manager that a function returns. The task's exception is raised at the ``yield``.
+
+        Either can be async, and then runs on the worker's event loop, also around a plain function."""
+        if inspect.iscoroutinefunction(hook):
+            raise InvalidArgumentError("must yield once", field="hook", next_step="the task runs at the yield")
+        function: Callable[[Context], Any] = hook
+        if inspect.isasyncgenfunction(hook):
+            function = asynccontextmanager(function)
+        elif inspect.isgeneratorfunction(hook):
+            function = contextmanager(function)
+        self._hooks.around.append(function)
+        return hook
+
+    def run(self) -> None:
+        """Works until SIGTERM or Ctrl-C, or :meth:`drain`: then takes nothing new, lets what runs end, and returns. A
+        second signal cancels what runs. Raises what the nodes refuse the worker for.
+
+        Logs to stderr, unless the program has configured ``logging``."""
+        with _logging_to_stderr():
+            engine = self._prepare()
+            with ending_by_signals(self.drain, self.stop):
+                engine.start()
+                self.wait()
+
+    def start(self) -> None:
+        """Runs the start hooks, then begins to connect and to work; does not wait. A worker that has ended can start
+        again."""
+        self._prepare().start()
+
+    def _prepare(self) -> Engine:
+        if self._engine is not None and not self._engine.done.is_set():
+            raise InvalidArgumentError("is already running", field="worker", next_step="call stop() and wait() first")
+        if not self._functions:
+            raise InvalidArgumentError(
+                "the worker has no task functions", field="tasks", next_step="decorate one with @worker.task(...)"
+            )
+        self.name = self.name or os.environ.pop("HIVE_WORKER_NAME", "")  # its child processes must not reuse the name
+        if self.name in ("", self._generated_name):  # at each start: a forked process starts another worker
+            self.name = self._generated_name = f"{own_name()}-{secrets.token_hex(4)}"
+        spec = {
+            **self._options.spec(),
+            "name": self.name,
+            "task_types": list(self._functions),
+            "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
+        }
+        modules = {name: _module_of(function) for name, function in self._functions.items() if function.is_default_type}
+        if modules:
+            spec["type_modules"] = modules
+        self._engine = Engine(spec, self._functions, self._hooks, self._options)
+        return self._engine
+
+    def _override(self, **options: Any) -> None:
+        """Replace options with those of the command line."""
+        self._options = dataclasses.replace(self._options, **options)
+
+    def wait(self, timeout: Optional[float] = None) -> bool:
+        """Blocks until the worker has ended; False if it has not after ``timeout`` seconds. Raises as :meth:`run`."""
+        engine = self._started()
+        is_done = engine.done.wait(timeout)
+        if engine.failure is not None:
+            raise engine.failure
+        return is_done
+
+    def wait_active(self, timeout: float) -> bool:
+        """Whether the worker is registered, within ``timeout`` seconds."""
+        engine = self._started()
+        deadline = time.monotonic() + timeout
+        while not engine.done.is_set() and deadline - time.monotonic() > _POLL_SECONDS:
+            if engine.active.wait(_POLL_SECONDS):
+                break
+        return engine.active.wait(0 if engine.done.is_set() else min(deadline - time.monotonic(), _POLL_SECONDS))
+
+    def drain(self) -> None:
+        """Takes nothing new, lets what runs end, then deregisters. Returns at once."""
+        self._started().end_within(self._options.drain_timeout)
+
+    def stop(self) -> None:
+        """Cancels what runs and deregisters; what has not ended 5 s later is queued again. Returns at once."""
+        self._started().end_within(0.0)
+
+    def __enter__(self) -> Worker:
+        self.start()
+        return self
+
+    def __exit__(
+        self, kind: Optional[Type[BaseException]], failure: Optional[BaseException], where: Optional[TracebackType]
+    ) -> None:
+        if kind is None:
+            self.drain()
+        else:
+            self.stop()
+        self.wait()
+
+    def _started(self) -> Engine:
+        if self._engine is None:
+            raise InvalidArgumentError("has not been started", field="worker", next_step="call start() or run()")
+        return self._engine
+
+
+def _module_of(function: TaskFunction[Any, Any, Any]) -> str:
+    """multiprocessing imports a script under a second name. The node lets ``__main__`` match any module."""
+    module = getattr(function.function, "__module__", None) or "__main__"
+    return "__main__" if module == "__mp_main__" else module
+
+
+@contextmanager
+def _logging_to_stderr() -> Iterator[None]:
+    """Show the package's own messages, and leave the root logger to the program."""
+    logger = logging.getLogger("hive_orchestration")
+    if logger.hasHandlers():
+        yield
+        return
+    handler = logging.StreamHandler()
+    handler.setFormatter(logging.Formatter(LOG_FORMAT))
+    handler.addFilter(lambda _: not logging.root.handlers)  # the program may configure logging later
+    level = logger.level
+    logger.addHandler(handler)
+    logger.setLevel(level or logging.INFO)
+    try:
+        yield
+    finally:
+        logger.removeHandler(handler)
+        logger.setLevel(level)

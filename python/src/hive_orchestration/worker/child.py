@@ -1,0 +1,225 @@
+"""A child of a worker in process mode: runs one task at a time for its parent.
+
+Messages are marshaled tuples. The parent first sends the grant of the one task that the child is for, or None. Then it
+sends an assignment, or nothing to end the child. The child answers its start with READY or BROKEN, and each assignment
+with any number of LOG and PROGRESS messages and then one END. Requests to stop a task come on a second connection, so
+that they are read while the function runs. A durable function also sends JOURNAL messages; see :mod:`.durable.relay`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import marshal
+import os
+import sys
+import threading
+from contextlib import suppress
+from multiprocessing.connection import Connection
+from typing import Any, Mapping, Optional, Tuple
+
+from ..authoring.tasks import TaskFunction
+from ..base.forks import renew_in_children
+from ..base.loop_thread import LoopThread
+from ..context import current
+from ..durable import relay
+from ..durable.link import Link
+from ..reports.encoding import Report
+from ..reports.failures import sendable, traceback_of
+from ..resources import shares_of
+from ..resources.confinement import Confinement, Meter, peak_memory_bytes
+from ..resources.descendants import MARK_VARIABLE
+from .hooks import Hooks
+from .options import WorkerOptions
+from .run import Run
+from .thread_jobs import ThreadJobs
+
+READY, BROKEN, LOG, PROGRESS, END, JOURNAL = range(6)
+
+
+class _ChildRun(Run):
+    """Leaves log and progress to the parent, which has to go on with the log if this process is killed."""
+
+    __slots__ = ("child", "link")
+    child: Child
+    link: Optional[relay.ChildLink]
+
+    def _new_link(self) -> Link:
+        self.link = self.child.link_of(self)
+        return self.link
+
+    def progress(self, fraction: float, message: str = "") -> None:
+        if self._tell is not None:
+            self.child.forward(self, PROGRESS, self.progress_report(fraction, message))
+
+    def log(self, text: str, stream: str = "stdout") -> None:
+        if self._tell is None:
+            super().log(text, stream)
+        elif self._durable is None or not self._durable.journal.is_replaying:
+            self.child.forward(self, LOG, str.__str__(sendable(text)), str.__str__(stream))
+
+
+class Child:
+    """The life of one child process."""
+
+    def __init__(
+        self,
+        connections: Tuple[Connection, Connection],
+        functions: Mapping[str, TaskFunction[Any, Any, Any]],
+        hooks: Hooks,
+        options: WorkerOptions,
+    ) -> None:
+        self._parent, self._stops = connections
+        self._functions = functions
+        self._hooks = hooks
+        self._around = hooks.around_on(self._loop)
+        self._options = options
+        self._settings = options.settings()
+        self._loop_thread: Optional[LoopThread] = None
+        self._thread_jobs = ThreadJobs()
+        self._sending = threading.Lock()
+        self._stopping = threading.Lock()  # guards _run and _last_stop
+        self._run: Optional[_ChildRun] = None
+        self._last_stop = ("", "")  # a request to stop can overtake its assignment
+        renew_in_children(self)
+
+    def renew(self) -> None:
+        """In a process that a function forks: the parent must see the connections close when this child dies."""
+        self._parent.close()
+        self._stops.close()
+        if self._run is not None:
+            self._run.leave_worker()
+
+    def serve(self) -> None:
+        """Returns when the parent ends this child, or when it is due to be replaced."""
+        try:
+            grant = marshal.loads(self._parent.recv_bytes())
+        except (EOFError, OSError):  # the parent has died
+            return
+        try:
+            if grant is not None:
+                Confinement(shares_of({"grant": grant}))
+            self._hooks.run_start(self._loop)
+        except BaseException as failure:
+            self._parent.send_bytes(marshal.dumps((BROKEN, traceback_of(failure))))
+            return
+        threading.Thread(target=self._listen_for_stops, name="hive-stops", daemon=True).start()
+        with suppress(EOFError, OSError):  # the parent has died
+            self._parent.send_bytes(marshal.dumps((READY,)))
+            self._run_tasks(is_for_one_task=grant is not None)
+        self._hooks.run_stop(self._loop)
+
+    def forward(self, run: Run, *message: Any) -> bool:
+        """Send a message about ``run``, unless it comes from a thread that has outlived the task."""
+        with self._sending:
+            if not run.has_ended:
+                self._parent.send_bytes(marshal.dumps(message))
+            return not run.has_ended
+
+    def link_of(self, run: Run) -> relay.ChildLink:
+        """The way from ``run`` to its journal."""
+
+        def exchange(*request: Any) -> Any:
+            with self._sending:
+                if run.has_ended:
+                    return None
+                self._parent.send_bytes(marshal.dumps((JOURNAL, *request)))
+                return marshal.loads(self._parent.recv_bytes())
+
+        send = functools.partial(self.forward, run, JOURNAL)
+        return relay.ChildLink(send, exchange, replays_always=self._options.replay_always)
+
+    def _run_tasks(self, *, is_for_one_task: bool) -> None:
+        count = 0
+        is_last = False
+        while not is_last and (message := self._parent.recv_bytes()):
+            assignment = marshal.loads(message)
+            run = self._begin(assignment)
+            if "grant" in assignment:
+                confinement, meter = None if is_for_one_task else Confinement(run.resources), Meter()
+                os.environ[MARK_VARIABLE] = assignment["process_mark"]
+                report = self._execute(run)
+                report.usage = meter.usage()
+                os.environ.pop(MARK_VARIABLE, None)
+                if confinement is not None:
+                    if run.was_stopped(report):
+                        self._await_thread_jobs(run)
+                    confinement.lift()
+            else:
+                report = self._execute(run)
+            count += 1
+            is_last = is_for_one_task or self._is_used_up(count)
+            flush_streams()  # a later task may get this process killed
+            with self._sending:
+                run.has_ended = True
+                self._parent.send_bytes(marshal.dumps((END, report.pack(), is_last)))
+            if run.link is not None:
+                run.link.close()
+
+    def _execute(self, run: Run) -> Report:
+        if run.function.is_async:
+            return asyncio.run_coroutine_threadsafe(run.execute_async(), self._loop()).result()
+        return run.execute()
+
+    def _await_thread_jobs(self, run: Run) -> None:
+        """The jobs still use the task's shares. The parent kills this child if they outlast the kill grace."""
+        ended = threading.Event()
+        self._thread_jobs.call_after(run, ended.set)
+        ended.wait()
+
+    def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
+        function = self._functions[assignment["spec"]["type"]]
+        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
+        run.settings = self._settings
+        run.child, run.link = self, None
+        current.set(run)
+        with self._stopping:
+            self._run = run
+            self._apply_stop()
+        return run
+
+    def _is_used_up(self, count: int) -> bool:
+        options = self._options
+        return 0 < options.tasks_per_process_max <= count or (
+            options.process_memory_max > 0 and peak_memory_bytes() > options.process_memory_max
+        )
+
+    def _listen_for_stops(self) -> None:
+        with suppress(EOFError, OSError):
+            while True:
+                stop = marshal.loads(self._stops.recv_bytes())
+                if not isinstance(stop[1], str):
+                    self._heed_notice(*stop)
+                    continue
+                with self._stopping:
+                    self._last_stop = stop
+                    self._apply_stop()
+
+    def _heed_notice(self, name: str, kind: int, *details: Any) -> None:
+        run = self._run
+        if run is None or run.name != name or run.link is None:
+            return
+        if kind == relay.ANSWER:
+            run.link.answer(*details)
+        elif run.note_cancel is not None:
+            run.note_cancel(*details)
+
+    def _apply_stop(self) -> None:
+        name, reason = self._last_stop
+        if self._run is not None and self._run.name == name:
+            self._run.stop(reason)
+
+    def _loop(self) -> asyncio.AbstractEventLoop:
+        if self._loop_thread is None:
+            self._loop_thread = LoopThread("hive-async")
+            self._loop_thread.loop.set_default_executor(self._thread_jobs)
+        return self._loop_thread.loop
+
+
+def flush_streams() -> None:
+    """Write buffered output: a fork would repeat it, and ``os._exit`` would lose it."""
+    for stream in (sys.stdout, sys.stderr):
+        try:  # noqa: SIM105 - runs after every task, and suppress() is slower
+            stream.flush()
+        except (AttributeError, OSError, ValueError):
+            pass

@@ -1,0 +1,175 @@
+"""Eager mode: ``submit()`` runs the task in place, without a node or a worker."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import itertools
+import json
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from typing import Any, Dict, Generator, Iterator, List, Mapping, cast
+
+from ..authoring import tasks
+from ..authoring.tasks import TaskFunction
+from ..client.handles import Handle
+from ..context import Context
+from ..durable.link import Link
+from ..durable.local import LocalLink
+from ..errors import InvalidArgumentError
+from ..messages.answers import JSON_TYPE, Task
+from ..messages.exchange import encode
+from ..messages.specs import Spec
+from ..reports.encoding import Report
+from .run import CANCELED, Run
+
+_ATTEMPTS = 3  # the node's default
+_numbers = itertools.count(1)
+
+Attempts = Generator[Run, Report, Task]
+"""Yields each attempt to run, is sent its report, and returns the ended task."""
+
+
+class _EagerRun(Run):
+    __slots__ = ("link",)
+    link: LocalLink
+
+    def _new_link(self) -> Link:
+        return self.link
+
+    def log(self, text: str, stream: str = "stdout") -> None:
+        Context.log(self, text, stream)
+
+    def failed(self, failure: BaseException) -> Report:
+        if isinstance(failure, KeyboardInterrupt):
+            raise failure
+        return super().failed(failure)
+
+
+@contextmanager
+def eager() -> Iterator[None]:
+    """Inside the block, ``submit`` and ``map`` of task functions run at once and return finished handles.
+
+    Arguments and results still travel as JSON, failures are retried without a delay, and ``result()`` raises
+    TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply. Other calls still need a node.
+    """
+    before = tasks.submit_hook, tasks.submit_hook_async
+    tasks.submit_hook, tasks.submit_hook_async = _submit, _submit_async
+    try:
+        yield
+    finally:
+        tasks.submit_hook, tasks.submit_hook_async = before
+
+
+def _submit(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
+    return _handle(function, run_in_place(function, spec))
+
+
+async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
+    return _handle(function, await _run_async(function, spec))
+
+
+def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
+    """Runs all attempts of a task, and returns the ended task."""
+    if function.is_async:
+        with ThreadPoolExecutor(1) as thread:  # this thread may be running an event loop
+            context = contextvars.copy_context()
+            return thread.submit(lambda: context.run(lambda: asyncio.run(_run_async(function, spec)))).result()
+    attempts = _attempts(function, spec)
+    try:
+        run = next(attempts)
+        while True:
+            with run:
+                report = run.execute()
+            run = attempts.send(report)
+    except StopIteration as end:
+        return cast(Task, end.value)
+
+
+async def _run_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
+    if not function.is_async:
+        return await asyncio.to_thread(run_in_place, function, spec)
+    attempts = _attempts(function, spec)
+    try:
+        run = next(attempts)
+        while True:
+            with run:
+                call = asyncio.ensure_future(run.execute_async())
+            try:
+                report = await asyncio.shield(call)  # the run would report the caller's cancellation as a failure
+            except asyncio.CancelledError:
+                run.stop(CANCELED)
+                raise
+            run = attempts.send(report)
+    except StopIteration as end:
+        return cast(Task, end.value)
+
+
+def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
+    handle = function.handle(task.id)
+    handle.ended = task
+    return handle
+
+
+def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec) -> Attempts:
+    sent = encode(spec)
+    fan_out = json.loads(sent).get("fan_out")
+    if fan_out is None:
+        return (yield from _attempts_of_one(function, sent, {}))
+    items = _items_of(fan_out)
+    ended = []
+    for index, item in enumerate(items):
+        place = {"item": item, "item_index": index, "item_count": len(items)}
+        ended.append((yield from _attempts_of_one(function, sent, place)))
+    failed = [task for task in ended if task.state != "completed"]
+    if len(failed) > fan_out.get("max_failures", len(items) * fan_out.get("max_failures_percent", 0) // 100):
+        return failed[0]
+    array = Task.of({"id": f"eager-{next(_numbers)}", "spec": json.loads(sent), "status": {"state": "completed"}})
+    counts = {"total": len(items), "completed": len(items) - len(failed), "failed": len(failed)}
+    array.update(item_counts=counts, result=[task.result for task in ended])
+    return array
+
+
+def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
+    if "range_first" in fan_out:
+        return list(range(fan_out["range_first"], fan_out["range_last"] + 1))
+    axes = {axis["name"]: axis["values"] for axis in fan_out.get("axes", ())}
+    lists = list(axes.values()) or [fan_out.get("items")]
+    if fan_out.keys() & {"include", "exclude"} or not all(isinstance(values, list) for values in lists):
+        raise InvalidArgumentError("must be a list, a range or a dict of lists in eager mode", field="items")
+    return [dict(zip(axes, values)) for values in itertools.product(*lists)] if axes else list(lists[0])
+
+
+def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: Mapping[str, Any]) -> Attempts:
+    task_id = f"eager-{next(_numbers)}"
+    spec = json.loads(sent)
+    attempts_max = spec.get("retry", {}).get("max_attempts") or _ATTEMPTS
+    link = LocalLink(max_attempts=attempts_max)
+    failures = 0
+    for attempt in itertools.count(1):
+        assignment = {"task_id": task_id, "attempt": attempt, "spec": json.loads(sent), **place}
+        if (page := link.page())["entries"] or page["generation"]:
+            assignment["journal"] = page
+        run = _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])
+        run.link = link
+        report = json.loads((yield run).encode(run.name))
+        if "restarted" in report:
+            link.restart()
+            sent = encode({**spec, "payload": None, **report["restarted"]})
+            continue
+        failures += 1
+        if failures == attempts_max or not report.get("failed", {}).get("is_retryable"):
+            break
+    return Task.of({"id": task_id, "spec": spec, **_outcome(report)})
+
+
+def _outcome(report: Mapping[str, Any]) -> Dict[str, Any]:
+    status = {"attempt": report["attempt"]}
+    if "completed" in report:
+        completed = report["completed"]
+        result = {"payload": completed.get("result"), "content_type": completed.get("content_type", JSON_TYPE)}
+        return {"status": {**status, "state": "completed"}, "result": result}
+    if "failed" in report:
+        failure = {"reason_text": report["failed"]["message"], "error": report["failed"].get("error")}
+        return {"status": {**status, "state": "failed", "reason": "handler_error", **failure}}
+    return {"status": {**status, "state": "canceled", "reason": "canceled_by_client"}}

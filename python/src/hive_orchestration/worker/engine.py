@@ -1,0 +1,490 @@
+"""What a started worker does: one thread takes tasks, one reports, and the slots run them.
+
+A thread that would only wait sends its report itself, and the answer to a task's end brings the next tasks. A step of
+a chain therefore costs one request, and no change of threads.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+import time
+from concurrent.futures import Future
+from contextlib import ExitStack
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set
+
+from ..authoring.tasks import TaskFunction
+from ..base.forks import renew_in_children
+from ..context.tracing import continuing_trace, has_opentelemetry
+from ..durable.link import Services
+from ..errors import HiveError, InternalError, InvalidArgumentError
+from ..reports.encoding import Report, name_of
+from ..reports.failures import DETAILS
+from ..resources.held_shares import HeldShares
+from .capture import capturing, capturing_all_threads, start_capture, stop_capture
+from .hooks import Around, Hooks
+from .options import WorkerOptions
+from .outbox import Batch, Outbox, Queued
+from .processes import Processes
+from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
+from .session import Registration
+from .slots import Slots
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_CLAIM_MAX = 1000
+_CLAIM_SECONDS = 10.0
+_LAST_CLAIM_SECONDS = 1.0  # the answer that nothing more comes may have been lost, and is said again after this time
+_NO_NEWS_SECONDS = 0.05
+_IN_LINE_SECONDS = 0.2  # what waits longer is given back, for another worker may be free
+_START_SECONDS = 0.005  # of a task that ends sooner only the end is told
+_LOOK_SECONDS = 0.05
+_ON_LOOP_SECONDS = 0.002  # how long an event loop waits for an answer, before it leaves that to the reporting thread
+_OVERTIME_SECONDS = 1.0  # the node ends a task whose time is over; so does the worker, if it cannot hear the node
+_STOP_SECONDS = 5.0
+_UNHURRIED_SECONDS = min(365 * 86_400.0, threading.TIMEOUT_MAX / 2)  # for the tasks of a worker that retires
+_UNCONNECTED_IDLE_SECONDS = 30.0  # a slow start or a failover must not look like a lack of work
+_NOT_OURS = ("failed_precondition", "not_found")  # another worker has the task, or it has ended
+_STARTED = Report("started", {})
+_RESULT_REFUSED = ("invalid_argument", "resource_exhausted")
+
+
+class Engine:
+    """The life of one worker, from :meth:`start` until ``done``."""
+
+    def __init__(
+        self,
+        spec: Mapping[str, Any],
+        functions: Mapping[str, TaskFunction[Any, Any, Any]],
+        hooks: Hooks,
+        options: WorkerOptions,
+    ) -> None:
+        """Runs the start hooks, and raises if one fails."""
+        settings = self._settings = options.settings()
+        self.active = threading.Event()
+        """Set once the worker has been registered."""
+        self.done = threading.Event()
+        """Set when it has ended."""
+        self.failure: Optional[HiveError] = None
+        """Why the nodes refuse this worker for good."""
+        self._name = spec["name"]
+        self._functions = dict(functions)
+        self._options = options
+        around: List[Around] = [continuing_trace] if has_opentelemetry() else []
+        if options.capture_output:
+            around.append(capturing_all_threads if options.processes else capturing)
+        self._hooks = Hooks(list(hooks.start), list(hooks.stop), around + hooks.around)
+        self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
+        self._outbox = Outbox()
+        self._has_omitted_details = False
+        self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
+        self._released: Set[str] = set()  # what has left _held since the current claim was sent
+        self._sending = threading.Lock()  # one batch of reports at a time, so that they stay in order
+        self._unanswered: Optional[Batch] = None  # left by an event loop for the next thread that sends
+        self._registration = Registration(settings, spec, lambda: list(self._held), self._stop_lost)
+        self._stops_at: Optional[float] = None  # once it ends: when what still runs is canceled
+        self._last_resort: Optional[threading.Timer] = None  # ends it where no node can be reached
+        self._busy_at = time.monotonic()
+        self._looks_at = 0.0  # for tasks that run too long
+        self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
+        self._slots = self._open_slots(HeldShares(spec.get("resources", {})))
+        self._around = self._hooks.around_on(self._slots.loop)
+        self._services = Services(
+            self.ask,
+            self.ask_soon,
+            self._registration.fetch,
+            lambda: self.is_ending or self._registration.is_drained_by_node(),
+            self._slots.is_full,
+            options.replay_always,
+        )
+        renew_in_children(self)
+
+    def _open_slots(self, shares: HeldShares) -> Slots:
+        options = self._options
+        with ExitStack() as undo:
+            if options.capture_output:
+                start_capture()
+                undo.callback(stop_capture)
+            processes = Processes(self._functions, self._hooks, options, self._fail) if options.processes else None
+            holds = self._registration.holds_leases
+            slots = Slots(options.slot_count, self._ended, options.prefetch_max, processes, shares, may_go_on=holds)
+            undo.callback(slots.close)
+            if processes is None:
+                self._hooks.run_start(slots.loop)
+                undo.callback(self._hooks.run_stop, slots.loop)
+            self._cleanup = undo.pop_all()
+        return slots
+
+    def start(self) -> None:
+        """Begins to connect and work."""
+        watching = (self._watch_node,) if self._registration.can_move else ()
+        retiring = (self._retire,) if self._options.idle_exit or self._options.lifetime else ()
+        for work in (self._take_tasks, self._tell, *watching, *retiring):
+            threading.Thread(target=self._guard, args=(work,), name=f"hive{work.__name__}", daemon=True).start()
+
+    def renew(self) -> None:
+        """In a forked process: the worker is the parent's, and over here."""
+        self.done = threading.Event()
+        self.done.set()
+        for run in self._held.values():
+            run.leave_worker()
+
+    @property
+    def is_ending(self) -> bool:
+        """Whether it takes nothing new any more."""
+        return self._stops_at is not None
+
+    def end_within(self, seconds: float) -> None:
+        """Takes nothing new from now on and cancels what still runs after so many seconds."""
+        if self.done.is_set():
+            return
+        now = time.monotonic()
+        self._stops_at = min(now + seconds, self._stops_at or float("inf"))
+        if self._last_resort is not None:
+            self._last_resort.cancel()
+        self._last_resort = threading.Timer(self._stops_at - now + self._stop_seconds, self._registration.close)
+        self._last_resort.daemon = True
+        self._last_resort.start()
+        self._outbox.poke()
+
+    def ask(self, run: Run, report: bytes) -> Dict[str, Any]:
+        """Sends a report at once, behind the earlier ones, and returns the node's answer to it. A refusal is in its
+        ``status``. Raises UnavailableError if the worker ends first."""
+        answer = self._put_question(run, report)
+        self._send_here(self._send_reports)
+        return answer.result()
+
+    def ask_soon(self, run: Run, report: bytes) -> Future[Dict[str, Any]]:
+        """As :meth:`ask`, without blocking."""
+        answer = self._put_question(run, report)
+        self._send_soon()
+        return answer
+
+    def _put_question(self, run: Run, report: bytes) -> Future[Dict[str, Any]]:
+        answer: Future[Dict[str, Any]] = Future()
+        answer.set_running_or_notify_cancel()  # the report is sent even if its caller stops waiting
+        self._outbox.put_quietly(Queued(run, "ask", report, answer))
+        return answer
+
+    def _retire(self) -> None:
+        """Drains the worker once it has been idle too long, or has reached its lifetime. Running tasks finish."""
+        options, was_connected = self._options, False
+        while not self.is_ending and not self.done.wait(_LOOK_SECONDS):
+            now, is_connected = time.monotonic(), self._registration.is_open
+            if self._held or (is_connected and not was_connected):
+                self._busy_at = now
+            was_connected = is_connected
+            idle_max = options.idle_exit if is_connected else max(options.idle_exit, _UNCONNECTED_IDLE_SECONDS)
+            is_idle = options.idle_exit and now - self._busy_at >= idle_max
+            if is_idle or 0 < options.lifetime <= self._registration.age:
+                _log.info("the worker %s name=%s", "is idle" if is_idle else "has reached its lifetime", self._name)
+                self.end_within(_UNHURRIED_SECONDS)
+        while not self.done.wait(_LOOK_SECONDS):
+            if all(run.has_ended for run in list(self._held.values())):
+                self.end_within(options.drain_timeout)  # in case no node takes the last reports
+                return
+
+    def _guard(self, work: Callable[[], None]) -> None:
+        """A fault in here must not leave a worker that looks alive."""
+        try:
+            work()
+        except Exception as fault:
+            self.failure = InternalError(f"internal error in hive_orchestration: {type(fault).__name__}: {fault}")
+            self.failure.__cause__ = fault
+            _log.exception("the worker has failed name=%s", self._name)
+            self.end_within(0.0)
+            self._registration.close()
+
+    def _fail(self, failure: HiveError) -> None:
+        _log.error("the worker cannot continue name=%s: %s", self._name, failure)
+        self.failure = failure
+        self.end_within(0.0)
+
+    # ---- takes tasks; always within a claim, which also tells the node that the worker lives
+
+    def _take_tasks(self) -> None:
+        while not self._registration.is_closed:
+            if not self._registration.is_open:
+                self._give_back(self._slots.take_waiting(), "the worker has lost its session")
+            try:
+                session = self._registration.open()
+            except HiveError as failure:
+                if not self._registration.is_closed:
+                    self._fail(failure)
+                return
+            if not self.active.is_set():
+                self._log_start(session.url)
+                self.active.set()
+            asked_at = time.monotonic()
+            wait = _LAST_CLAIM_SECONDS if self.is_ending else _CLAIM_SECONDS
+            self._released = set()
+            try:
+                answer = session.claim(_CLAIM_MAX, list(self._held), wait)
+            except HiveError as failure:
+                self._registration.note_failure(session, failure)
+                continue
+            with self._taking:
+                if self._registration.is_closed:
+                    return  # with the session the node has taken back what came here
+                has_news = self._heed_claim(answer)
+                session.is_drained = bool(answer.get("is_draining"))
+            if self.is_ending:
+                self._outbox.poke()
+            if not has_news and time.monotonic() - asked_at < _NO_NEWS_SECONDS:
+                self.done.wait(_NO_NEWS_SECONDS)  # the node repeats what is known here
+
+    def _stop_lost(self, kept: Set[str]) -> None:
+        for run in list(self._held.values()):
+            if run.name not in kept and not run.has_ended:
+                run.is_lost = True
+                self._slots.stop(run, CANCELED)
+
+    def _log_start(self, url: str) -> None:
+        unit = "processes" if self._options.processes else "slots"
+        types = ",".join(sorted(self._functions))
+        _log.info(
+            "the worker has started name=%s %s=%d url=%s types=%s",
+            self._name,
+            unit,
+            self._options.slot_count,
+            url,
+            types,
+        )
+
+    def _watch_node(self) -> None:
+        while not self._registration.is_closed:
+            if self._heed_cancels(self._registration.check_node()):
+                self._outbox.poke()
+
+    def _heed_cancels(self, attempts: Iterable[Mapping[str, Any]]) -> int:
+        """How many tasks were not stopping yet."""
+        count = 0
+        for attempt in attempts:
+            held = self._held.get(name_of(attempt))
+            if held is not None and not held.stop_reason:
+                self._slots.cancel(held)
+                count += bool(held.stop_reason)
+        return count
+
+    def _heed_claim(self, answer: Mapping[str, Any], keep: int = 0) -> bool:
+        """Whether there was anything new. ``keep``: as in :meth:`Slots.add`."""
+        arrived_at = time.monotonic()
+        ready: List[Run] = []
+        news = 0
+        tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._around
+        for assignment in answer["tasks"]:
+            function = self._functions[assignment["spec"]["type"]]
+            run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services)
+            run.settings = self._settings
+            if run.name in self._held or run.name in self._released:
+                continue  # it came with the answer to a report while the claim was on its way
+            news += 1
+            self._busy_at = arrived_at
+            self._held[run.name] = run
+            if "unreadable" in assignment:
+                self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
+            elif assignment.get("must_confirm_start"):
+                self._outbox.put(run, "confirm", _STARTED.encode(run.name))
+            else:
+                ready.append(run)
+        self._slots.add(ready, keep)
+        news += self._heed_cancels(answer.get("cancel", ()))
+        if news:
+            self._outbox.poke(_START_SECONDS)  # to look after them
+        return news > 0
+
+    def _ended(self, run: Run, report: Report, is_idle: bool = False) -> None:
+        """On the thread that ran it. ``is_idle``: that thread's slot has no next task."""
+        run.has_ended = True
+        if run.is_lost:  # a restored node can lease the same attempt number again, and must not get this outcome
+            report = Report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
+        self._outbox.put_quietly(Queued(run, "end", report.encode(run.name), None, report))
+        if is_idle:
+            self._send_here(lambda: self._send_reports(keep=1))
+        else:
+            self._send_soon()
+
+    # ---- tells the node, and looks after what is held
+
+    def _report_until_over(self) -> None:
+        is_drain_logged = False
+        while not self._is_over():
+            has_work = self._held or self.is_ending
+            self._outbox.wait(_START_SECONDS if self._slots.begun else _LOOK_SECONDS if has_work else None)
+            if self.is_ending:
+                if not is_drain_logged:
+                    is_drain_logged = True
+                    _log.info("the worker is draining name=%s tasks=%d", self._name, len(self._held))
+                self._registration.drain()
+                self._give_back(self._slots.take_waiting(), "the worker is stopping")
+            self._look_after_tasks()
+            if self._outbox or self._unanswered:
+                with self._sending:
+                    self._send_reports()
+
+    def _send_soon(self) -> None:
+        """Has the outbox sent. An event loop that runs the worker's only task does that itself."""
+        loop = asyncio._get_running_loop() if len(self._held) == 1 else None
+        if loop is None:
+            self._outbox.hand_over()
+        else:
+            loop.call_soon(self._send_here, self._send_on_loop)
+
+    def _send_here(self, send: Callable[[], None]) -> None:
+        """Sends one batch on this thread, unless another thread is sending. The reporting thread does the rest."""
+        if self._sending.acquire(blocking=False):
+            try:
+                self._guard(send)
+            finally:
+                self._sending.release()
+        self._outbox.hand_over()
+        if self.is_ending or self._unanswered:
+            self._outbox.poke()
+
+    def _tell(self) -> None:
+        self._guard(self._report_until_over)
+        self._guard(self._registration.end)
+        with self._sending:  # an event loop may be about to leave a batch
+            batch, self._unanswered = self._unanswered, None
+            if batch is not None:
+                self._outbox.put_back(batch.reports)
+                if batch.sent is not None:
+                    batch.sent[0].close()
+        self._outbox.close()
+        self._guard(self._cleanup.close)
+        if self._last_resort is not None:
+            self._last_resort.cancel()
+        _log.info("the worker has stopped name=%s tasks_unfinished=%d", self._name, len(self._held))
+        self.done.set()
+
+    def _is_over(self) -> bool:
+        """Whether there is nothing more to do. If so, no answer of a claim is heeded any more."""
+        if self._stops_at is None:
+            return False
+        with self._taking:
+            is_idle = not self._held and self._registration.is_drained()
+            if is_idle or time.monotonic() > self._stops_at + self._stop_seconds:
+                self._registration.close()
+            return self._registration.is_closed
+
+    def _look_after_tasks(self) -> None:
+        """Tells of those that have begun, gives back what waits too long, and stops what runs too long."""
+        now = time.monotonic()
+        begun = self._slots.begun
+        while begun and now - begun[0].began_at >= _START_SECONDS:
+            run = begun.popleft()
+            if not run.has_ended:
+                self._outbox.put(run, "started", _STARTED.encode(run.name))
+        late = self._slots.take_waiting(_IN_LINE_SECONDS)
+        if late:
+            self._slots.pace.slow_down()
+            self._give_back(late, "the task was prefetched, but no slot became free in time")
+        if now < self._looks_at:
+            return
+        self._looks_at = now + _LOOK_SECONDS
+        must_stop = self._stops_at is not None and now >= self._stops_at
+        for run in list(self._held.values()):
+            if run.has_ended or run.is_overdue:
+                continue
+            if run.stop_reason:
+                if run.began_at and now - run.stop_asked_at > self._options.kill_grace:
+                    run.is_overdue = True
+                    self._slots.force_stop(run)
+            elif run.seconds_over > _OVERTIME_SECONDS:
+                self._slots.stop(run, TIMED_OUT)
+            elif must_stop:
+                self._slots.stop(run, SHUT_DOWN)
+
+    def _give_back(self, runs: Sequence[Run], why: str) -> None:
+        for run in runs:
+            self._ended(run, Report("returned", {"why": why, "is_untouched": True}))
+
+    def _take_batch(self, wait: float) -> Optional[Batch]:
+        """The next request, if there are reports, and a session within ``wait`` seconds."""
+        reports = self._outbox.take_batch()
+        if not reports:
+            return None
+        session = self._registration.wait_open(wait)
+        if session is None:
+            self._outbox.put_back(reports)
+            return None
+        frees_slot = not self.is_ending and any(report.kind == "end" for report in reports)
+        prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
+        request = session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
+        return Batch(reports, session, request, time.monotonic())
+
+    def _send_reports(self, keep: int = 0) -> None:
+        batch, self._unanswered = self._unanswered or self._take_batch(_LOOK_SECONDS), None
+        if batch is not None:
+            self._exchange(batch, keep, may_pause=True)
+
+    def _send_on_loop(self) -> None:
+        batch = None if self._unanswered else self._take_batch(0.0)
+        if batch is None:
+            return
+        sent = batch.session.send_ahead(batch.request)
+        if sent is not None and sent[0].is_readable(_ON_LOOP_SECONDS):
+            self._exchange(batch._replace(sent=sent), 0, may_pause=False)
+        else:
+            self._unanswered = batch._replace(sent=sent)
+
+    def _exchange(self, batch: Batch, keep: int, *, may_pause: bool) -> None:
+        reports, session = batch.reports, batch.session
+        try:
+            answer = session.report(batch.request, batch.sent)
+        except InvalidArgumentError as failure:
+            answer = {"items": [{"status": {"code": failure.code, "message": failure.message}}]}
+            if len(reports) > 1:  # one of them, a result that is too large say, spoilt the request: tell each alone
+                self._outbox.put_back_singly(reports)
+                return
+        except HiveError as failure:
+            self._outbox.put_back(reports)
+            if may_pause:  # otherwise the reporting thread tries again, and meets the same failure
+                self._registration.note_failure(session, failure)
+            return
+        was_in_doubt = not self._registration.holds_leases()
+        session.heard_at = batch.made_at
+        if was_in_doubt and self._registration.holds_leases():
+            self._slots.add((), keep)
+        if answer.get("tasks"):
+            with self._taking:
+                if self._registration.is_current(session):
+                    self._heed_claim(answer, keep)
+        for report, item in zip(reports, answer["items"]):
+            if report.answer is None:
+                self._heed_answer(report, item.get("status"))
+                continue
+            if "warning" in item and item["journal"]["entry"]["key"]["count"] == 1:
+                name = item["journal"]["entry"]["key"]["name"]
+                _log.warning("a call may never start %s call=%s: %s", report.run.describe(), name, item["warning"])
+            report.answer.set_result(item)
+
+    def _omit_details(self, refusal: Mapping[str, Any]) -> None:
+        if not self._has_omitted_details:
+            _log.warning(
+                "the node refuses tracebacks and retry_after, which need rules level 20, so failures are reported"
+                " without them name=%s: %s",
+                self._name,
+                refusal.get("message"),
+            )
+            self._has_omitted_details = True
+
+    def _heed_answer(self, report: Queued, refusal: Optional[Mapping[str, Any]]) -> None:
+        run, end = report.run, report.end
+        if end is not None and refusal and refusal.get("code") in _RESULT_REFUSED:
+            if any(name in end.body for name in DETAILS):
+                self._omit_details(refusal)
+                end.body = {name: value for name, value in end.body.items() if name not in DETAILS}
+                self._outbox.put_quietly(report._replace(text=end.encode(run.name)))
+                return
+            failed = run.refused(f"the node rejected the result: {refusal.get('message')}")
+            self._outbox.put(run, "end", failed.encode(run.name))
+        elif report.kind == "end" or (report.kind == "confirm" and refusal):
+            self._released.add(run.name)
+            self._held.pop(run.name, None)
+        elif report.kind == "confirm":
+            run.arrived_at = time.monotonic()
+            self._slots.add([run])
+        elif refusal and refusal.get("code") in _NOT_OURS and not run.stop_reason:
+            self._slots.stop(run, CANCELED)

@@ -1,0 +1,153 @@
+"""The process that forks a worker's children.
+
+Forking a process with threads can copy a lock that nobody will release. So the worker forks once, before it starts its
+threads, and that single-threaded copy forks every child. Children see the program as it was then, closures included,
+and nothing is pickled or imported again. The forker also kills the children when the worker dies.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import socket
+import struct
+import threading
+import time
+import traceback
+from contextlib import suppress
+from typing import Callable, NoReturn, Sequence, Set
+
+from ..base.forks import renew_in_children
+from .child import flush_streams
+from .signals import ending_by_signals
+
+_NUMBER = struct.Struct("q")
+_FORK = 0  # any other request is the id of a child to end
+_FILES_MAX = 2
+_REAP_SECONDS = 1.0  # a process in an uninterruptible system call outlives SIGKILL
+
+
+class Forker:
+    """The worker's end. Thread-safe. Methods raise OSError if the forker has died."""
+
+    def __init__(self, child_main: Callable[[Sequence[int]], None], clean_up: Callable[[], None]) -> None:
+        """``child_main`` runs in each child, with the file descriptors that were given to :meth:`fork`. ``clean_up``
+        runs in the forker after the last child, even if the worker was killed."""
+        self._socket, theirs = socket.socketpair()
+        for end in (self._socket, theirs):
+            end.setblocking(True)  # whatever socket.setdefaulttimeout() says
+        self._lock = threading.Lock()
+        self.has_died = False
+        renew_in_children(self)
+        flush_streams()
+        with theirs:
+            self._pid = os.fork()
+            if self._pid == 0:
+                _run_detached(lambda: _serve(theirs, child_main, clean_up))
+
+    def renew(self) -> None:
+        """In a forked process: the forker must see its connection close when the worker dies."""
+        self._socket.close()
+
+    def fork(self, files: Sequence[int]) -> int:
+        """Start a child in a process group of its own, and return its id."""
+        pid = self._ask(_FORK, files)
+        if pid < 0:
+            raise OSError(-pid, os.strerror(-pid))
+        return pid
+
+    def end(self, pid: int) -> int:
+        """Kill what is left of a child and its group. Returns its exit code, or the negated number of a signal."""
+        return self._ask(pid, ())
+
+    def close(self) -> None:
+        """Kill all children, and wait for the forker to exit."""
+        with self._lock:
+            self._socket.close()
+        with suppress(ChildProcessError):
+            os.waitpid(self._pid, 0)
+
+    def _ask(self, request: int, files: Sequence[int]) -> int:
+        answer = b""
+        with self._lock, suppress(ConnectionError):
+            socket.send_fds(self._socket, [_NUMBER.pack(request)], files)
+            answer = self._socket.recv(_NUMBER.size, socket.MSG_WAITALL)
+        if not answer:
+            self.has_died = True
+            raise BrokenPipeError("the process that forks the worker's children has died")
+        return int(_NUMBER.unpack(answer)[0])
+
+
+def kill_group(pid: int) -> None:
+    """Kill a child and the processes that it started. Its id is not reused before :meth:`Forker.end`."""
+    for kill in (os.kill, os.killpg):  # a new child has no group yet
+        with suppress(ProcessLookupError, PermissionError):
+            kill(pid, signal.SIGKILL)
+
+
+def _run_detached(main: Callable[[], None]) -> NoReturn:
+    """The whole life of a forked process. Only the worker decides when it ends: Ctrl-C and a service manager's SIGTERM
+    reach all processes, and must not end tasks that may still finish."""
+    code = 1
+    try:
+        os.setsid()
+        signal.set_wakeup_fd(-1)
+        with ending_by_signals(lambda: None, lambda: None):
+            main()
+        code = 0
+    except BaseException:
+        traceback.print_exc()
+    finally:
+        flush_streams()
+        os._exit(code)
+
+
+def _serve(worker: socket.socket, child_main: Callable[[Sequence[int]], None], clean_up: Callable[[], None]) -> None:
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    children: Set[int] = set()
+    with suppress(OSError):
+        while True:
+            request, files, _, _ = socket.recv_fds(worker, _NUMBER.size, _FILES_MAX)
+            if not request:
+                break
+            (pid,) = _NUMBER.unpack(request)
+            if pid == _FORK:
+                answer = _fork(worker, files, child_main)
+                if answer > 0:
+                    children.add(answer)
+            else:
+                children.discard(pid)
+                answer = _reap(pid)
+            worker.sendall(_NUMBER.pack(answer))
+    for pid in children:
+        kill_group(pid)
+    for pid in children:
+        _reap(pid)
+    clean_up()
+
+
+def _fork(worker: socket.socket, files: Sequence[int], child_main: Callable[[Sequence[int]], None]) -> int:
+    """The child's id, or a negated errno."""
+    for file in files:
+        os.set_inheritable(file, False)
+    try:
+        pid = os.fork()
+    except OSError as failure:
+        pid = -(failure.errno or 1)
+    if pid == 0:
+        worker.close()
+        _run_detached(lambda: child_main(files))
+    for file in files:
+        os.close(file)
+    return pid
+
+
+def _reap(pid: int) -> int:
+    kill_group(pid)
+    deadline = time.monotonic() + _REAP_SECONDS
+    while time.monotonic() < deadline:
+        reaped, status = os.waitpid(pid, os.WNOHANG)
+        if reaped:
+            return os.waitstatus_to_exitcode(status)
+        time.sleep(0.001)
+    return -signal.SIGKILL

@@ -1,0 +1,100 @@
+"""The checked options of a worker."""
+
+from __future__ import annotations
+
+import math
+import os
+from dataclasses import dataclass
+from typing import Any, Dict, Optional, Sequence, Tuple, Union
+
+from ..client import chosen_client
+from ..errors import InvalidArgumentError
+from ..messages.exchange import milliseconds
+from ..resources.detection import detect_resources
+from ..transport.settings import Settings, read_settings, read_urls
+
+_SLOTS_MAX = 4096
+_PROCESSES_MAX = 256
+_PREFETCH_MAX = 1000
+
+
+@dataclass(frozen=True)
+class WorkerOptions:
+    """The arguments of :class:`Worker`, which describes them. Raises InvalidArgumentError for a wrong one."""
+
+    capabilities: Tuple[str, ...]
+    slots: int
+    role: str
+    labels: Dict[str, str]
+    queues: Tuple[str, ...]
+    url: Union[str, Sequence[str], None]
+    token: Optional[str]
+    drain_timeout: float
+    prefetch_max: int
+    grace: float
+    processes: int
+    tasks_per_process_max: int
+    process_memory_max: int
+    kill_grace: float
+    capture_output: bool
+    resources: Dict[str, str]
+    idle_exit: float
+    lifetime: float
+    cgroup: str
+    replay_always: bool = False
+
+    def __post_init__(self) -> None:
+        _check_range("slots", self.slots, 1, _SLOTS_MAX)
+        _check_range("prefetch_max", self.prefetch_max, 0, _PREFETCH_MAX)
+        _check_range("processes", self.processes, 0, _PROCESSES_MAX)
+        for name in ("grace", "kill_grace", "idle_exit", "lifetime", "tasks_per_process_max", "process_memory_max"):
+            value = getattr(self, name)
+            if not isinstance(value, (int, float)) or not 0 <= value < math.inf:
+                raise InvalidArgumentError(f"must be a number from 0, got {value!r}", field=name)
+        if self.url:
+            read_urls(self.url)
+        if self.processes and self.slots not in (1, self.processes):
+            raise InvalidArgumentError(
+                "must equal processes, because a process runs one task at a time", field="slots", next_step="omit it"
+            )
+        if self.processes and not hasattr(os, "fork"):
+            raise InvalidArgumentError("needs an operating system that can fork", field="processes")
+        for name in ("tasks_per_process_max", "process_memory_max"):
+            if getattr(self, name) and not self.processes:
+                raise InvalidArgumentError("only applies to process mode", field=name, next_step="also set processes")
+        if self.cgroup not in ("auto", "none") and not self.processes:
+            raise InvalidArgumentError("only applies to process mode", field="cgroup", next_step="also set processes")
+
+    @property
+    def slot_count(self) -> int:
+        """How many tasks run at a time."""
+        return self.processes or self.slots
+
+    def spec(self) -> Dict[str, Any]:
+        """The part of the registration that these options decide."""
+        spec: Dict[str, Any] = {
+            "role": self.role,
+            "capabilities": self.capabilities,
+            "labels": self.labels,
+            "slots": self.slot_count,
+            "queues": self.queues,
+            "supports_files": True,
+            "resources": {**detect_resources(), **self.resources},
+        }
+        if self.grace:
+            spec["grace_ms"] = milliseconds(self.grace, "grace")
+        if self.lifetime:
+            spec["lifetime_ms"] = milliseconds(self.lifetime, "lifetime")
+        return spec
+
+    def settings(self) -> Settings:
+        """Where to connect now: ``url``, else the client given to ``set_client``, else the environment."""
+        client = None if self.url else chosen_client()
+        if client is None:
+            return read_settings(self.url, self.token)
+        return client.settings if self.token is None else read_settings(client.settings.urls, self.token)
+
+
+def _check_range(name: str, value: int, lowest: int, highest: int) -> None:
+    if not isinstance(value, (int, float)) or not lowest <= value <= highest:
+        raise InvalidArgumentError(f"must be {lowest} to {highest}", field=name)

@@ -1,0 +1,389 @@
+"""Process mode, the parent's side: each slot's thread hands its task to a child and waits for the end."""
+
+from __future__ import annotations
+
+import functools
+import logging
+import marshal
+import os
+import signal
+import socket
+import threading
+import time
+from collections import deque
+from contextlib import suppress
+from multiprocessing.connection import Connection
+from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+
+from ..authoring.tasks import TaskFunction
+from ..base.forks import renew_in_children
+from ..durable.link import in_background
+from ..durable.relay import Relay
+from ..errors import HiveError, InternalError
+from ..reports.encoding import Report
+from ..resources import shares_of
+from ..resources.cgroups import MemoryGroup, MemoryGroups
+from ..resources.descendants import Descendants
+from ..resources.lingering import Lingering
+from .child import BROKEN, END, JOURNAL, LOG, PROGRESS, Child
+from .forker import Forker, kill_group
+from .hooks import Hooks
+from .options import WorkerOptions
+from .run import Run
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_STOP_HOOKS_SECONDS = 10.0
+_BROKEN_PAUSE_SECONDS = 1.0
+
+
+class _StartError(Exception):
+    """A start hook failed in a child. The message is its traceback."""
+
+
+class _TaskMessage(NamedTuple):
+    assignment: bytes
+    mark: str  # the assignment's process_mark; empty if the task has no resources
+
+
+class _Process:
+    """One child. Raises OSError or EOFError once it has died."""
+
+    def __init__(self, forker: Forker, grant: Any = None, group: Optional[MemoryGroup] = None) -> None:
+        """A child with a ``grant`` applies it before the start hooks, and runs only that task."""
+        self._forker = forker
+        self.tasks, their_tasks = _connected_pair()
+        self._stops, their_stops = _connected_pair()
+        renew_in_children(self)
+        with their_tasks, their_stops:
+            self._pid = forker.fork([their_tasks.fileno(), their_stops.fileno()])
+        self._lock = threading.Lock()  # guards _is_ended
+        self._notifying = threading.Lock()  # guards _stops
+        self._is_ended = False
+        self.is_ready = False
+        self.is_spent = False
+        """Whether the child takes no more tasks."""
+        self.descendants: Optional[Descendants] = None
+        """Set while the child runs a task with resources. They are killed with the child."""
+        try:
+            if group is not None:
+                group.add(self._pid)
+            self.reply(grant)
+        except OSError:
+            self.end(0.0)
+            raise
+
+    def renew(self) -> None:
+        self.tasks.close()
+        self._stops.close()
+
+    def wait_ready(self) -> None:
+        """Wait for the start hooks."""
+        kind, *details = marshal.loads(self.tasks.recv_bytes())
+        if kind == BROKEN:
+            raise _StartError(*details)
+        self.is_ready = True
+
+    def send_task(self, message: _TaskMessage) -> None:
+        self.descendants = Descendants(self._pid, message.mark) if message.mark else None
+        self.tasks.send_bytes(message.assignment)
+
+    def ask_to_stop(self, run: Run) -> None:
+        if self._notifying.locked():  # a large answer waits for the child to read it
+            in_background("hive-stop", lambda: self.notify(run.name, run.stop_reason))
+        else:
+            self.notify(run.name, run.stop_reason)
+
+    def notify(self, *notice: Any) -> None:
+        with self._notifying, suppress(OSError):
+            self._stops.send_bytes(marshal.dumps(notice))
+
+    def reply(self, answer: Any) -> None:
+        self.tasks.send_bytes(marshal.dumps(answer))
+
+    def ask_to_exit(self) -> None:
+        with suppress(OSError):
+            self.tasks.send_bytes(b"")
+
+    def kill(self) -> None:
+        with self._lock:
+            self.is_spent = True
+            if not self._is_ended:
+                if descendants := self.descendants:
+                    descendants.kill_tree()
+                kill_group(self._pid)
+
+    def end(self, seconds: float, await_group: Optional[Callable[[int], None]] = None) -> Optional[int]:
+        """Give the child this long to exit, then kill it. Returns its exit code if that is known. ``await_group`` gets
+        the id of the killed process group, while that id cannot be reused."""
+        with suppress(OSError):
+            self.tasks.poll(max(seconds, 0.0))
+        if await_group is not None:
+            self.kill()
+            await_group(self._pid)
+        if self._notifying.locked():
+            self.kill()  # or a notice that the child never reads would keep the lock
+        with self._notifying, self._lock:
+            self._is_ended = True
+            self.renew()
+        try:
+            return self._forker.end(self._pid)
+        except OSError:
+            if self._forker.has_died:
+                kill_group(self._pid)
+            return None
+
+
+class Processes:
+    """The children of one worker. Create it before the worker starts a thread."""
+
+    def __init__(
+        self,
+        functions: Mapping[str, TaskFunction[Any, Any, Any]],
+        hooks: Hooks,
+        options: WorkerOptions,
+        fail: Callable[[HiveError], None],
+    ) -> None:
+        """Returns when the start hooks have run in every child. Raises InternalError if a child cannot start.
+        ``fail`` is called later if no child can ever start again."""
+
+        def child_main(files: Sequence[int]) -> None:
+            Child((Connection(files[0]), Connection(files[1])), functions, hooks, options).serve()
+
+        self._fail = fail
+        _warn_of_threads()
+        groups = self._groups = MemoryGroups.find(options.cgroup)
+        self._forker = Forker(child_main, groups.remove_all if groups else lambda: None)
+        self._idle: Deque[_Process] = deque()
+        self._lock = threading.Lock()  # guards _busy and _killed
+        self._busy: Dict[Run, _Process] = {}
+        self._killed: Set[Run] = set()
+        self._lingering = Lingering()
+        try:
+            self._idle.extend(_Process(self._forker) for _ in range(options.processes))
+            for process in self._idle:
+                process.wait_ready()
+        except (_StartError, OSError, EOFError) as failure:
+            self.close()
+            raise InternalError(f"a worker process did not start: {str(failure) or 'it died'}") from None
+        except BaseException:
+            self._forker.close()
+            raise
+
+    def call(self, run: Run) -> Report:
+        """Run a task in a child, and return the report of its end. One call per slot at a time."""
+        return self._call(run, may_resend=True)
+
+    def _call(self, run: Run, *, may_resend: bool) -> Report:
+        mark = os.urandom(16).hex() if run.has_grant else ""
+        try:
+            assignment = dict(run.complete_assignment())
+            if mark:
+                assignment["process_mark"] = mark
+            message = _TaskMessage(marshal.dumps(assignment), mark)
+        except BaseException as failure:
+            return run.failed(failure)
+        grant = assignment.get("grant")
+        if grant is None:
+            return self._call_reused(run, message, may_resend=may_resend)
+        shares = shares_of(assignment)
+        if conflict := self._lingering.find_conflict(shares):
+            return Report("returned", {"why": conflict, "is_workers_cause": True})
+        group = self._groups.create(int(shares["memory"].amount)) if self._groups and "memory" in shares else None
+        # A process cannot change its GPUs once it has used one, and keeps their memory until it exits.
+        if group is None and "gpus" not in shares:
+            return self._call_reused(run, message, may_resend=may_resend)
+        try:
+            return self._call_alone(run, message, grant, group)
+        finally:
+            if group is not None:
+                group.remove()
+
+    def _call_reused(self, run: Run, message: _TaskMessage, *, may_resend: bool) -> Report:
+        try:
+            process = self._send(run, message)
+        except (_StartError, OSError, EOFError) as failure:
+            return self._give_back(run, failure)
+        if process is None:
+            return run.stopped()
+        try:
+            report = self._follow(run, process)
+        except (OSError, EOFError) as failure:
+            was_killed = self._release(run)
+            code = self._end(process, run, 0.0) if run.resources else process.end(0.0)
+            if isinstance(failure, ConnectionResetError) and may_resend:  # the child died before it read the task
+                return self._call(run, may_resend=False)
+            return run.stopped() if was_killed else run.crashed(_describe_exit(code))
+        if self._release(run) and run.resources:  # killed just as it reported
+            self._end(process, run, 0.0)
+        else:
+            process.descendants = None
+            self._idle.append(process)
+        return report
+
+    def _call_alone(self, run: Run, message: _TaskMessage, grant: Any, group: Optional[MemoryGroup]) -> Report:
+        """Run a task in a child of its own, which has ended when this returns."""
+        try:
+            process = _Process(self._forker, grant, group)
+        except OSError as failure:
+            return self._give_back(run, failure)
+        with self._lock:
+            self._busy[run] = process
+        report, broken = None, None
+        try:
+            process.wait_ready()
+            if not run.stop_reason:
+                process.send_task(message)
+                report = self._follow(run, process)
+        except _StartError as failure:
+            broken = failure
+        except (OSError, EOFError):
+            pass
+        was_killed = self._release(run)
+        if report and not was_killed and not run.was_stopped(report):
+            process.descendants = None  # a task that ends by itself may leave a daemon behind
+        code = self._end(process, run, _STOP_HOOKS_SECONDS if report else 0.0)
+        if report:
+            if report.usage and group and (peak_bytes := group.peak_bytes()):
+                report.usage["peak_memory_bytes"] = peak_bytes
+            return report
+        if was_killed or run.stop_reason:
+            return run.stopped()
+        if broken is not None:
+            return self._give_back(run, broken)
+        return run.crashed((group.describe_kill() if group else "") or _describe_exit(code))
+
+    def _end(self, process: _Process, run: Run, seconds: float) -> Optional[int]:
+        """As ``process.end``, but also waits for the child's subprocesses, which may still use the task's shares."""
+
+        def await_all(leader: int) -> None:
+            others = process.descendants.kill_marked() if process.descendants else ()
+            self._lingering.await_group(leader, run.resources, others)
+
+        return process.end(seconds, await_all)
+
+    def stop(self, run: Run) -> None:
+        """Pass on the request to stop."""
+        process = self._busy.get(run)
+        if process is not None:
+            process.ask_to_stop(run)
+
+    def kill(self, run: Run) -> None:
+        """Kill the child that runs the task."""
+        with self._lock:
+            if run in self._busy:
+                self._killed.add(run)
+                self._busy[run].kill()
+
+    def close(self) -> None:
+        """Let idle children run the stop hooks, and kill the others."""
+        for run in list(self._busy):
+            self.kill(run)
+        idle = list(self._idle)
+        self._idle.clear()
+        for process in idle:
+            process.ask_to_exit()
+        deadline = time.monotonic() + _STOP_HOOKS_SECONDS
+        for process in idle:
+            process.end(deadline - time.monotonic())
+        self._forker.close()
+
+    def _send(self, run: Run, message: _TaskMessage) -> Optional[_Process]:
+        """Hand the task to an idle child, or to a new one. A child that died while idle is not the task's fault.
+        Returns None if the task was asked to stop meanwhile."""
+        while True:
+            process = self._take_idle() or _Process(self._forker)
+            was_idle = process.is_ready
+            with self._lock:
+                self._busy[run] = process
+            try:
+                if not was_idle:
+                    process.wait_ready()
+                if run.stop_reason:  # a later request finds the child in _busy
+                    self._release(run)
+                    self._idle.append(process)
+                    return None
+                process.send_task(message)
+            except (_StartError, OSError, EOFError):
+                was_killed = self._release(run)
+                process.end(0.0)
+                if was_killed or not was_idle:
+                    raise
+            else:
+                return process
+
+    def _take_idle(self) -> Optional[_Process]:
+        try:
+            process = self._idle.pop()
+        except IndexError:
+            return None
+        if process.is_spent:
+            process.end(_STOP_HOOKS_SECONDS)
+            return None
+        return process
+
+    def _follow(self, run: Run, process: _Process) -> Report:
+        relay: Optional[Relay] = None
+        try:
+            while True:
+                kind, *details = marshal.loads(process.tasks.recv_bytes())
+                if kind == END:
+                    if details[1]:
+                        process.is_spent = True
+                    return Report.unpack(details[0])
+                if kind == LOG:
+                    run.log(*details)
+                elif kind == PROGRESS:
+                    run.tell("progress", details[0])
+                elif kind == JOURNAL:
+                    if relay is None:
+                        relay = Relay(run.node_link(), process.reply, functools.partial(process.notify, run.name))
+                        run.note_cancel = relay.note_cancel
+                    relay.serve(*details)
+        finally:
+            if relay is not None:
+                relay.close()
+
+    def _release(self, run: Run) -> bool:
+        """Whether the task's child was killed."""
+        with self._lock:
+            del self._busy[run]
+            was_killed = run in self._killed
+            self._killed.discard(run)
+        return was_killed
+
+    def _give_back(self, run: Run, failure: Exception) -> Report:
+        if run.stop_reason:
+            return run.stopped()
+        _log.error("a worker process did not start: %s", str(failure) or "it died")
+        if self._forker.has_died:
+            self._fail(InternalError(str(failure)))
+        time.sleep(_BROKEN_PAUSE_SECONDS)
+        return Report("returned", {"why": "the worker could not start a process", "is_workers_cause": True})
+
+
+def _warn_of_threads() -> None:
+    """The package's own threads and locks are renewed in a child. The program's are not."""
+    others = [one.name for one in threading.enumerate() if one is not threading.current_thread()]
+    names = [name for name in others if not name.startswith("hive")]
+    if names:
+        _log.warning(
+            "the worker forks a program that has threads; children lack them, and hang on a lock that one of them"
+            " holds now; start them in an on_start hook threads=%s",
+            ",".join(names),
+        )
+
+
+def _connected_pair() -> Tuple[Connection, Connection]:
+    ours, theirs = socket.socketpair()
+    for end in (ours, theirs):
+        end.setblocking(True)  # whatever socket.setdefaulttimeout() says
+    return Connection(ours.detach()), Connection(theirs.detach())
+
+
+def _describe_exit(code: Optional[int]) -> str:
+    if code is None:
+        return "the task's process died"
+    if code >= 0:
+        return f"the task's process exited with code {code}"
+    return f"the task's process was killed by signal {-code} ({signal.strsignal(-code)})"

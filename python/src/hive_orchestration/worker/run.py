@@ -1,0 +1,411 @@
+"""One attempt of a task at a worker: the context of its function, and the reports that tell the node of it."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import logging
+import os
+import threading
+import time
+from collections.abc import Coroutine
+from contextlib import AsyncExitStack, ExitStack, suppress
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
+
+from ..context import Context, TaskError, TaskStoppedError
+from ..durable.link import Link, NodeLink, Services
+from ..durable.values import failed_number
+from ..errors import InvalidArgumentError
+from ..files.attempt import AttemptFiles
+from ..messages.entries import has_history
+from ..reports.encoding import Report, name_of, to_json
+from ..reports.failures import failure_report, sendable, traceback_of
+from .hooks import Around, OnLoop
+
+if TYPE_CHECKING:
+    from ..authoring.tasks import TaskFunction
+    from ..durable.front import Front
+    from ..transport.settings import Settings
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_LOG_PIECE_MAX = 48 * 1024
+_STOPS = (TaskStoppedError, asyncio.CancelledError)
+
+# Why a task is asked to stop.
+CANCELED = "canceled"  # by the node, for any reason
+TIMED_OUT = "timed out"  # by the worker's own clock
+SHUT_DOWN = "shut down"  # the worker stops
+
+ReadInputs = Callable[["Run"], List[Mapping[str, Any]]]
+"""Fetches what a step needs from the node."""
+
+Tell = Callable[["Run", str, bytes], None]
+"""Takes a report on its way: the run, what kind of report, and its JSON."""
+
+
+class Run(Context):
+    """An assignment and what becomes of it."""
+
+    __slots__ = (
+        "_around",
+        "_files",
+        "_link",
+        "_log_bytes",
+        "_log_lock",
+        "_read_inputs",
+        "_services",
+        "_tell",
+        "arrived_at",
+        "began_at",
+        "function",
+        "has_ended",
+        "has_grant",
+        "is_lost",
+        "is_overdue",
+        "name",
+        "note_cancel",
+        "settings",
+        "stop_asked_at",
+        "stop_reason",
+        "task",
+        "thread_id",
+    )
+
+    def __init__(  # noqa: PLR0917 - one is made for every task, and keywords are slower
+        self,
+        assignment: Mapping[str, Any],
+        function: TaskFunction[Any, Any, Any],
+        arrived_at: float,
+        tell: Tell,
+        read_inputs: ReadInputs,
+        around: Sequence[Around] = (),
+        services: Optional[Services] = None,
+    ) -> None:
+        self._assign(assignment)
+        self.function = function
+        self.arrived_at = arrived_at
+        self.began_at = self.stop_asked_at = 0.0
+        self.name = name_of(assignment)
+        self.has_ended = False
+        self.has_grant = "grant" in assignment
+        self.stop_reason = ""
+        """Why the task was asked to stop; empty if it was not. Unlike is_canceled, reading it has no effect."""
+        self.is_lost = False
+        """Whether a new session of the worker has not kept it."""
+        self.is_overdue = False
+        """Whether the worker has dealt with its failure to stop."""
+        self.task: Optional[asyncio.Task[Any]] = None
+        """Of an async function, while it runs."""
+        self.thread_id = 0
+        self._tell: Optional[Tell] = tell
+        self._read_inputs = read_inputs
+        self._around = around
+        self._files: Optional[AttemptFiles] = None
+        self.settings: Optional[Settings] = None
+        """How the worker reaches its node, for files."""
+        self._services = services
+        self._link: Optional[NodeLink] = None
+        self.note_cancel: Optional[Callable[[int], None]] = None
+        """Tells the function's journal that a cancel is pending; None while it uses none."""
+        self._log_bytes = 0
+        self._log_lock = threading.Lock()
+
+    def execute(self) -> Report:
+        """Runs a plain function and returns the report of its end. Does not raise."""
+        self.thread_id = threading.get_ident()
+        try:
+            self.complete_assignment()
+            if self._declares_files():
+                self._stage_files()
+            if self._around:
+                value = None  # a hook may swallow the exception
+                with ExitStack() as hooks:
+                    for hook in self._around:
+                        hooks.enter_context(hook(self))
+                    value = self._begin()
+            else:
+                value = self._begin()
+            if self._durable is not None:
+                self._durable.finish()
+            report = self._last_report(value, None)
+        except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
+            if self._durable is not None and self._tell is not None:
+                self._durable.finish()
+            report = self._last_report(None, failure)
+        if self._has_files(report):
+            report = self._with_files(report)
+        if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
+            os._exit(0 if report.kind == "completed" else 1)
+        return report
+
+    async def execute_async(self) -> Report:
+        """The same for an async function."""
+        self.task = asyncio.current_task()
+        try:
+            if self._lacks_inputs() or self._lacks_entries():
+                await asyncio.to_thread(self.complete_assignment)
+            if self._declares_files():
+                await asyncio.to_thread(self._stage_files)
+            if self._around:
+                value = None
+                async with AsyncExitStack() as hooks:
+                    await self._enter_async(hooks)
+                    value = await self._begin()
+            else:
+                value = await self._begin()
+            if self._durable is not None:
+                await self._durable.finish_async()
+            report = self._last_report(value, None)
+        except BaseException as failure:
+            if self._durable is not None:
+                with suppress(asyncio.CancelledError):
+                    await self._durable.finish_async(failure)
+            report = self._last_report(None, failure)
+        finally:
+            self.task = None
+        return await asyncio.to_thread(self._with_files, report) if self._has_files(report) else report
+
+    def attempt_files(self) -> Optional[AttemptFiles]:
+        with self._log_lock:
+            if self._files is None and self.settings is not None:
+                self._files = AttemptFiles(self, self._assignment["spec"], self.settings)
+            return self._files
+
+    def _declares_files(self) -> bool:
+        spec = self._assignment["spec"]
+        return bool(spec.get("input_files") or spec.get("outputs"))
+
+    def _stage_files(self) -> None:
+        if files := self.attempt_files():
+            files.stage_inputs()
+
+    def _has_files(self, report: Report) -> bool:
+        return (self._files is not None or b'"$file"' in report.result) and self._tell is not None
+
+    def _with_files(self, report: Report) -> Report:
+        """Adds the attempt's files to its last report, and removes its folder. Does not raise."""
+        try:
+            if files := self.attempt_files():
+                files.add_to(report)
+            return report
+        except BaseException as failure:
+            failed = self.failed(failure)
+            failed.journal = report.journal
+            with suppress(Exception):
+                if self._files is not None:
+                    self._files.add_to(failed)
+            return failed
+        finally:
+            if self._files is not None:
+                self._files.close()
+
+    def _last_report(self, value: Any, failure: Optional[BaseException]) -> Report:
+        if self._durable is None:
+            return self._completed(value) if failure is None else self.failed(failure)
+        journal = self._durable.journal
+        kind, body = journal.ending or ("", {})
+        number = 0
+        if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
+            report = self.failed(failure)
+        elif kind == "stopped" or (not kind and journal.ledger.canceled_number and isinstance(failure, _STOPS)):
+            report = self.stopped()
+        elif kind:
+            report = self._failed(body) if kind == "failed" else Report(kind, body)
+        elif failure is None:
+            report = self._completed(value)
+        else:
+            report, number = self.failed(failure), failed_number(failure, with_causes=True)
+        journal.stop()  # for threads and tasks that the function has left behind
+        report.journal = journal.last_note(number)
+        return report
+
+    def node_link(self) -> NodeLink:
+        """The way from this attempt to its journal."""
+        assert self._services is not None
+        self._link = self._link or NodeLink(self._services, self)
+        return self._link
+
+    def _new_link(self) -> Link:
+        return self.node_link()
+
+    def _new_front(self, *_: Any) -> Front:
+        from ..durable.front import Front  # it needs task functions, which need this module
+        from ..durable.journal import Journal
+
+        page = self._assignment.get("journal", {})
+        journal = Journal(self, self._new_link(), page, fails_on_change=self.function.fails_on_change)
+        front = self._durable = Front(journal, self.function.signature, self.thread_id)
+        front.main = self.task
+        self.note_cancel = journal.note_cancel
+        if self.stop_reason:
+            journal.stop()
+        return front
+
+    def check_cancel(self, stop: Callable[[], None]) -> bool:
+        """Takes the node's notice of a cancel, if the task has a journal. Calls ``stop`` if the attempt is over."""
+        if self.note_cancel is None and not has_history(self._assignment):
+            return False
+        if not self.has_ended:
+            self.node_link().check_cancel(lambda number: self.note_cancel and self.note_cancel(number), stop)
+        return True
+
+    def _is_retryable(self, failure: BaseException) -> Optional[bool]:
+        if self._durable is not None and failed_number(failure, with_causes=False):
+            return False  # a replay would meet the same entry
+        return self.function.is_retryable(failure)
+
+    def stop(self, reason: str) -> None:
+        """Ask the function to stop: by its context, and by CancelledError if it is async. The first reason counts."""
+        if self.stop_reason:
+            return
+        self.stop_asked_at = time.monotonic()
+        self.stop_reason = reason
+        if self._durable is not None:
+            self._durable.journal.stop()
+        self.cancel()
+        task = self.task  # a function that has not begun checks for itself
+        if task is not None:
+            with suppress(RuntimeError):  # the loop is closed
+                task.get_loop().call_soon_threadsafe(self._cancel_task)
+
+    def _cancel_task(self) -> None:
+        if self.task is not None:
+            self._was_stop_seen = True
+            self.task.cancel()
+
+    async def _enter_async(self, hooks: AsyncExitStack) -> None:
+        for hook in self._around:
+            manager = hook(self)
+            if isinstance(manager, OnLoop):
+                await hooks.enter_async_context(manager.manager)
+            else:
+                hooks.enter_context(manager)
+
+    def _begin(self) -> Any:
+        self.raise_if_canceled()
+        function = self.function
+        if "journal" in self._assignment and has_history(self._assignment):
+            self._front()
+        return function.function(**function.signature.call_arguments(self, self.payload, self.inputs))
+
+    def _lacks_inputs(self) -> bool:
+        """Whether the results of earlier steps were too large to come with the assignment."""
+        assignment = self._assignment
+        inputs = assignment.get("inputs")
+        return bool(assignment.get("inputs_omitted") or (inputs and any(one.get("is_truncated") for one in inputs)))
+
+    def _lacks_entries(self) -> bool:
+        return "journal" in self._assignment and bool(self._assignment["journal"].get("next_page_token"))
+
+    def complete_assignment(self) -> Mapping[str, Any]:
+        """The assignment, with the inputs that did not come with it, and with the run time that is left now."""
+        if self._lacks_inputs():
+            self._assignment = {**self._assignment, "inputs": self._read_inputs(self), "inputs_omitted": 0}
+        if self._lacks_entries():
+            self._assignment = {**self._assignment, "journal": self.node_link().whole(self._assignment["journal"])}
+        if self._ends_at is None:
+            return self._assignment
+        return {**self._assignment, "run_limit_ms": max((self._ends_at - time.monotonic()) * 1000, 1)}
+
+    def _completed(self, value: Any) -> Report:
+        if value is None:
+            return self.stopped() if self._is_canceled and self._has_seen_stop() else Report("completed", {})
+        if isinstance(value, Coroutine):
+            value.close()
+            return self.refused("the function returned a coroutine: declare it as async def, or await what it calls")
+        try:
+            value = self.function.signature.encode_result(value)
+        except InvalidArgumentError as failure:  # whatever retry_on says
+            return self.refused(f"the result does not fit its annotation: {failure}")
+        if isinstance(value, (bytes, bytearray)):
+            encoded = to_json({"base64": base64.b64encode(value).decode()})
+            return Report("completed", {"content_type": "application/octet-stream"}, encoded)
+        try:
+            return Report("completed", {}, to_json(value))
+        except (TypeError, ValueError, RecursionError) as failure:
+            return self.refused(f"the result cannot be serialized as JSON: {failure}")
+
+    def refused(self, message: str) -> Report:
+        """The report of a failure that another attempt would repeat."""
+        return self._failed({"message": sendable(message), "is_retryable": False})
+
+    def failed(self, failure: BaseException) -> Report:
+        """The report of an end by ``failure``; its traceback goes into the task's log. Does not raise."""
+        try:
+            return self._report_of(failure)
+        except BaseException:  # an exception class can override anything
+            return Report("failed", {"message": sendable(type(failure).__name__), "is_retryable": True})
+
+    def _report_of(self, failure: BaseException) -> Report:
+        if self._is_canceled and isinstance(failure, _STOPS):
+            return self.stopped()
+        text = traceback_of(failure)
+        is_expected = isinstance(failure, TaskError) and failure.__cause__ is None
+        if not is_expected:
+            self.log(text, "stderr")
+        if self.stop_reason == TIMED_OUT or self._has_seen_stop():
+            return self.stopped()
+        is_retryable = None if isinstance(failure, TaskError) else self._is_retryable(failure)
+        return self._failed(failure_report(failure, text, is_retryable), None if is_expected else failure)
+
+    def _failed(self, body: Mapping[str, Any], failure: Optional[BaseException] = None) -> Report:
+        _log.warning("a task failed %s: %s", self.describe(), body["message"], exc_info=failure)
+        return Report("failed", body)
+
+    def stopped(self) -> Report:
+        """The report of a function that ended because it was asked to."""
+        if self.stop_reason == TIMED_OUT:
+            message = "the task exceeded its run timeout"
+            return self._failed({"message": message, "is_retryable": True, "is_time_over": True})
+        if self.stop_reason == SHUT_DOWN:
+            return Report("returned", {"why": "the worker stopped", "is_workers_cause": True})
+        return Report("canceled", {})
+
+    def was_stopped(self, report: Report) -> bool:
+        """Whether a cancel, a timeout or a shutdown cut the function short. ``report`` is its last one."""
+        if self.stop_reason:
+            return report.kind != "completed"
+        return report.kind == "canceled"  # a durable function learns of a cancel from its journal
+
+    def crashed(self, message: str) -> Report:
+        """The report of a function whose process died."""
+        return self._failed({"message": message, "is_retryable": True})
+
+    def describe(self) -> str:
+        """The task, for the worker's log."""
+        return f"task={self.task_id} type={self.task_type} attempt={self.attempt}"
+
+    def leave_worker(self) -> None:
+        """In a forked process nobody tells the node anything: logs go to stderr."""
+        self._tell = None
+
+    def tell(self, kind: str, report: bytes) -> None:
+        """Send a report on its way."""
+        if self._tell is not None:
+            self._tell(self, kind, report)
+
+    def progress(self, fraction: float, message: str = "") -> None:
+        self.tell("progress", self.progress_report(fraction, message))
+
+    def progress_report(self, fraction: float, message: str) -> bytes:
+        """The report of :meth:`progress`."""
+        ppm = round(min(max(fraction, 0.0), 1.0) * 1_000_000)
+        return Report("progress", {"ppm": ppm, "message": sendable(message)}).encode(self.name)
+
+    def log(self, text: str, stream: str = "stdout") -> None:
+        if self._tell is None:
+            super().log(text, stream)
+            return
+        if self._durable is not None and self._durable.journal.is_replaying:
+            return
+        for piece in _pieces(sendable(text if text.endswith("\n") else text + "\n")):
+            with self._log_lock:  # pieces leave in the order of their offsets, whichever threads log them
+                body: Dict[str, Any] = {"stream": stream, "data": piece, "offset": self._log_bytes, "has_offset": True}
+                self._log_bytes += len(piece.encode())
+                self._tell(self, "log", Report("log", body).encode(self.name))
+
+
+def _pieces(text: str) -> List[str]:
+    size = _LOG_PIECE_MAX if text.isascii() else _LOG_PIECE_MAX // 4
+    return [text[start : start + size] for start in range(0, len(text), size)]

@@ -1,0 +1,388 @@
+"""A worker's registration: opened at any node, and anew, with all that the worker holds, whenever it is lost."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import logging
+import math
+import threading
+import time
+from contextlib import suppress
+from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set
+
+from ..context import Context
+from ..errors import (
+    AlreadyExistsError,
+    HiveError,
+    InternalError,
+    InvalidArgumentError,
+    NotFoundError,
+    PermissionDeniedError,
+    ResourceExhaustedError,
+    UnavailableError,
+)
+from ..messages.exchange import API, Reply, Request, Steps, encode, get, in_path, once
+from ..reports.encoding import name_of
+from ..transport.blocking import BlockingConnections, Opened
+from ..transport.retries import Nodes, NotReachedError
+from ..transport.settings import Settings
+
+_log = logging.getLogger("hive_orchestration")
+
+_ANSWER_SECONDS = 5.0
+_GRACE_SECONDS = 2.0  # until a node has said what it is
+_PAUSE_FIRST = 0.05
+_PAUSE_MAX = 0.8
+_WARN_AFTER_SECONDS = 3.0
+_NEWER_FIELDS = ("type_modules", "supports_files", "resources")
+
+
+class Session:
+    """One registration at one node. Every method raises :class:`HiveError` when the session is lost."""
+
+    def __init__(self, connections: BlockingConnections, url: str, answer: Mapping[str, Any]) -> None:
+        """The session owns ``connections``."""
+        self._connections = connections
+        self.url = url
+        self._path = f"{API}/sessions/{in_path(answer['session_id'], 'session_id')}"
+        self.grace: float = answer["grace_ms"] / 1000
+        self.kept = {name_of(attempt) for attempt in answer.get("kept", ())}
+        """The runs from earlier sessions that the node still leases to this worker."""
+        self._silent_since: Optional[float] = None
+        self.heard_at = -math.inf
+        """When the last reports that the node has answered were sent."""
+        self.is_draining = False
+        """Whether the node was asked for nothing new."""
+        self.is_drained = False
+        """Whether the answer to the last claim said that nothing new comes."""
+
+    def is_silent(self) -> bool:
+        """Whether requests have failed for so long that the node has given this session up."""
+        return self._silent_since is not None and time.monotonic() - self._silent_since > self.grace
+
+    def claim(self, most: int, running: Sequence[str], wait: float) -> Dict[str, Any]:
+        """Waits for tasks, or for news of those that ``running`` names; for ``wait`` seconds at most."""
+        body = f'{{"max":{most},"running":{held_text(running)}}}'.encode()
+        return _read_claim(self._send(self._post(f"/claim?wait={wait:g}s", body), wait))
+
+    def report_request(self, reports: Sequence[bytes], prefetch: int, claim: int) -> Request:
+        """Reports, and how many tasks beyond its slots the worker wants. The answer has the outcome of each report in
+        ``items``, and up to ``claim`` new ``tasks``. Release 1.0.0 ignores ``claim``."""
+        body = b'{"reports":[%b],"prefetch":%d}' % (b",".join(reports), prefetch)
+        return self._post(f"/reports?claim={claim}" if claim else "/reports", body)
+
+    def send_ahead(self, request: Request) -> Optional[Opened]:
+        """See :meth:`BlockingConnections.send_ahead`."""
+        return self._connections.send_ahead(self.url, request)
+
+    def report(self, request: Request, sent: Optional[Opened]) -> Dict[str, Any]:
+        """The answer to a :meth:`report_request`."""
+        return _read_claim(self._send(request, sent=sent))
+
+    def heartbeat(self, timeout: float) -> Dict[str, Any]:
+        """The node answers at once, whatever the cluster is doing."""
+        request = Request("POST", self._path + "/heartbeat", b"{}")
+        answer: Dict[str, Any] = self._connections.send_to(self.url, request, timeout).json()
+        return answer
+
+    def abandon(self) -> None:
+        """Fail the requests that wait, and all later ones. The node keeps the worker's tasks for the grace."""
+        self._connections.abort()
+
+    def drain(self) -> None:
+        """Asks for nothing new."""
+        self._send(self._post("/drain", b"{}"))
+        self.is_draining = True
+
+    def end(self) -> None:
+        """Deregisters; what the worker still holds is queued again."""
+        self._connections.send_to(self.url, Request("DELETE", self._path), _ANSWER_SECONDS)
+
+    def _post(self, path: str, body: bytes) -> Request:
+        return Request("POST", self._path + path, body)
+
+    def _send(self, request: Request, wait: float = 0.0, sent: Optional[Opened] = None) -> Reply:
+        asked_at = time.monotonic()
+        try:
+            answer = self._connections.send_to(self.url, request, wait + _ANSWER_SECONDS, sent)
+        except HiveError:
+            if self._silent_since is None:  # a node that holds its answer back for ``wait`` seconds is not silent
+                self._silent_since = min(asked_at + wait, time.monotonic())
+            raise
+        self._silent_since = None
+        return answer
+
+
+class Registration:
+    """The session that a worker has now. One thread opens it, others use it. ``held`` names what the worker has.
+    ``on_opened`` gets the names that a new session has kept, before anything is reported in it."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        spec: Mapping[str, Any],
+        held: Callable[[], Sequence[str]],
+        on_opened: Callable[[Set[str]], None],
+    ) -> None:
+        self._settings = settings
+        self._nodes = Nodes(settings.urls)
+        self._connections = BlockingConnections(settings, self._nodes)
+        self._spec = dict(spec)
+        self._lifetime_ms: int = spec.get("lifetime_ms", 0)
+        self._began_at = time.monotonic()
+        encode(spec)  # a value that is not JSON raises here, in the caller's thread
+        self.can_move = len(settings.urls) > 1
+        """Whether the worker knows another node to move to."""
+        self._patience = _GRACE_SECONDS / 4  # how long a node may take to answer before the worker moves
+        self._held = held
+        self._on_opened = on_opened
+        self._changed = threading.Condition()
+        self._session: Optional[Session] = None
+        self.is_closed = False
+        """Whether no session will be opened any more."""
+
+    def open(self) -> Session:
+        """The session; a new one, however long that takes, if there is none.
+
+        Raises what the nodes refuse the worker for, and UnavailableError once this is closed.
+        """
+        session = self._session
+        if session is not None:
+            return session
+        session = self._open()
+        self._on_opened(session.kept)
+        with self._changed:
+            if not self.is_closed:
+                self._session = session
+                self._changed.notify_all()
+                return session
+        _deregister(session)  # the worker stopped while it was registering, so end() does not know this session
+        raise UnavailableError("the worker has stopped")
+
+    def is_current(self, session: Session) -> bool:
+        """Whether the worker still uses ``session``. The node takes back what an earlier one delivers late."""
+        return self._session is session and not self.is_closed
+
+    def holds_leases(self) -> bool:
+        """Whether the node has heard from the worker within the grace, and so cannot have taken its tasks back. An
+        answer counts from when its request was sent, because it may have waited in a frozen process."""
+        session = self._session
+        return session is not None and time.monotonic() - session.heard_at < session.grace
+
+    def wait_open(self, timeout: float) -> Optional[Session]:
+        """The session; None if there is none within ``timeout`` seconds."""
+        with self._changed:
+            self._changed.wait_for(lambda: self._session is not None, timeout)
+            return self._session
+
+    def note_failure(self, session: Session, failure: HiveError) -> None:
+        """A request of ``session`` failed. Returns after a pause if it may still live, as while a cluster elects a
+        leader; else another one is to be opened."""
+        is_gone = isinstance(failure, (NotFoundError, NotReachedError)) or session.is_silent()
+        if is_gone:
+            self._leave(session, failure)
+        else:
+            self._pause_within(session, failure.retry_after or _PAUSE_FIRST)
+
+    def check_node(self) -> List[Mapping[str, Any]]:
+        """After a pause, send a heartbeat, and leave a node that is silent or has lost the leader. A claim cannot tell:
+        its node is silent anyway. Returns the attempts that the node wants stopped.
+
+        The leader last heard of the worker up to a quarter of the grace before the node froze. The pause takes an
+        eighth and the timeout a quarter, which leaves more than a third to register elsewhere.
+        """
+        with self._changed:
+            self._changed.wait_for(lambda: self._session is not None or self.is_closed)
+            session = self._session
+        if session is None or not self._pause_within(session, session.grace / 8):
+            return []
+        try:
+            answer = session.heartbeat(self._patience)
+        except (UnavailableError, NotFoundError) as failure:
+            self._leave(session, failure)
+            return []
+        except HiveError:
+            return []  # the node is alive, and the claim meets the same refusal
+        if answer.get("should_move"):
+            self._leave(session, UnavailableError(f"{session.url} cannot reach the leader"))
+        return list(answer.get("cancel", ()))
+
+    def _pause_within(self, session: Session, seconds: float) -> bool:
+        """Whether ``session`` is still in use after the pause."""
+        with self._changed:
+            return not self._changed.wait_for(lambda: self.is_closed or self._session is not session, seconds)
+
+    def _leave(self, session: Session, failure: HiveError) -> None:
+        with self._changed:
+            if self._session is not session or self.is_closed:
+                return
+            self._session = None
+            if not isinstance(failure, NotFoundError):
+                self._nodes.leave(session.url)
+            self._changed.notify_all()
+        session.abandon()
+        _log.info("the worker is registering again: %s", failure)
+
+    def read_inputs(self, run: Context) -> List[Mapping[str, Any]]:
+        """The results of all steps that ``run`` needs, whole."""
+        return self._connections.run(_inputs_of(run.task_id, run.attempt))
+
+    def fetch(self, steps: Steps[Any]) -> Any:
+        """Carries out reads for a task, at any node."""
+        return self._connections.run(steps)
+
+    def drain(self) -> None:
+        """Asks the node for nothing new, once a session."""
+        session = self._session
+        if session is None or session.is_draining:
+            return
+        try:
+            session.drain()
+        except HiveError as failure:
+            self.note_failure(session, failure)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the worker has a session."""
+        return self._session is not None
+
+    @property
+    def age(self) -> float:
+        """Seconds since the worker started."""
+        return time.monotonic() - self._began_at
+
+    def is_drained(self) -> bool:
+        """Whether no node hands this worker anything more."""
+        session = self._session
+        return session is None or session.is_drained
+
+    def is_drained_by_node(self) -> bool:
+        """Whether the node has said that this worker drains, as it does when an operator asks."""
+        session = self._session
+        return session is not None and session.is_drained
+
+    def end(self) -> None:
+        """Deregisters, if the node can be reached, and ends attempts to register."""
+        self.close()
+        if self._session is not None:
+            _deregister(self._session)
+        self._connections.close()
+
+    def close(self) -> None:
+        """Ends attempts to register."""
+        with self._changed:
+            self.is_closed = True
+            self._changed.notify_all()
+
+    def _open(self) -> Session:
+        began = time.monotonic()
+        pause = 0.0
+        patience = self._patience
+        is_warned = False
+        for count in itertools.count(1):
+            if self.is_closed:
+                break
+            url = self._nodes.current
+            try:
+                return self._open_at(url, patience)
+            except HiveError as failure:
+                unknown = next((name for name in _NEWER_FIELDS if failure.field.startswith(name)), "")
+                if isinstance(failure, InvalidArgumentError) and self._spec.pop(unknown, None):  # an older node
+                    continue
+                if _is_refused_for_good(failure):
+                    raise
+                self._nodes.leave(url)
+                if not is_warned and time.monotonic() - began > _WARN_AFTER_SECONDS:
+                    is_warned = True
+                    _log.warning("the worker cannot register with any node; retrying: %s", failure)
+                if count % len(self._nodes.urls) == 0:
+                    pause = min(max(pause * 2, _PAUSE_FIRST), _PAUSE_MAX)
+                    patience = min(patience + self._patience, max(_ANSWER_SECONDS, self._patience))
+                    with self._changed:
+                        self._changed.wait_for(lambda: self.is_closed, pause)
+        raise UnavailableError("the worker has stopped")
+
+    def _open_at(self, url: str, patience: float) -> Session:
+        connections = BlockingConnections(self._settings, self._nodes, 2 * patience if self.can_move else math.inf)
+        try:
+            probe_seconds = self._probe(connections, url, patience) if self.can_move else 0.0
+            if self._lifetime_ms:  # the node counts from the registration
+                self._spec["lifetime_ms"] = max(1, self._lifetime_ms - int(self.age * 1000))
+            body = encode({**self._spec, "running": json.loads(held_text(self._held()))})
+            reply = connections.send_to(url, Request("POST", f"{API}/sessions", body), _ANSWER_SECONDS)
+            session = Session(connections, url, reply.json())
+        except BaseException:
+            connections.close()
+            raise
+        self._patience = max(session.grace / 4, 2 * probe_seconds)  # a distant node is not a silent one
+        return session
+
+    @staticmethod
+    def _probe(connections: BlockingConnections, url: str, timeout: float) -> float:
+        """How long the node takes to answer. Registering can take seconds during an election, so its timeout is too
+        long to skip a frozen node; and that node would still register the worker when it thaws."""
+        began = time.monotonic()
+        with suppress(NotFoundError, PermissionDeniedError):  # the registration explains a refusal
+            connections.send_to(url, get("/whoami"), timeout)
+        return time.monotonic() - began
+
+
+def _deregister(session: Session) -> None:
+    try:
+        session.end()
+    except HiveError as failure:
+        _log.warning("the worker stopped, but could not unregister: %s", failure)
+    finally:
+        session.abandon()
+
+
+def _read_claim(reply: Reply) -> Dict[str, Any]:
+    """Python refuses to read an integer of over 4,300 digits. That must fail one task, and not every claim."""
+    try:
+        answer: Dict[str, Any] = reply.json()
+    except InternalError as failure:
+        try:
+            answer = json.loads(reply.body, parse_int=_integer_or_error)
+        except ValueError:
+            raise failure from None
+        for assignment in answer.get("tasks", ()):
+            errors: List[ValueError] = []
+            json.dumps(assignment, default=errors.append)
+            if errors:
+                assignment["unreadable"] = str(errors[0])
+    return answer
+
+
+def _integer_or_error(digits: str) -> object:
+    try:
+        return int(digits)
+    except ValueError as failure:
+        return failure
+
+
+def _is_refused_for_good(failure: HiveError) -> bool:
+    if isinstance(failure, ResourceExhaustedError):
+        return failure.field == "quota"  # otherwise the node is only busy or full
+    if failure.field == "rules_level":
+        return False  # until all members are upgraded, or a new cluster has agreed on its level
+    return isinstance(failure, (InvalidArgumentError, PermissionDeniedError, AlreadyExistsError))
+
+
+def _inputs_of(task_id: str, attempt: int) -> Steps[List[Mapping[str, Any]]]:
+    inputs: List[Any] = []
+    place = {"first": 0, "first_item": 0}
+    while True:
+        answer = yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}/inputs", {**place, "attempt": attempt}))
+        more = answer["inputs"]
+        if place["first_item"]:  # of an array, which did not fit one answer
+            inputs[-1]["result"]["payload"] += more.pop(0)["result"]["payload"]
+        inputs += more
+        place = {"first": answer.get("next", 0), "first_item": answer.get("next_item", 0)}
+        if not any(place.values()):
+            return inputs
+
+
+def held_text(names: Sequence[str]) -> str:
+    """A list of TaskAttempts as JSON, from the names of runs."""
+    return "[" + ",".join([f"{{{name}}}" for name in names]) + "]"

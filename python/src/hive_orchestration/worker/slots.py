@@ -1,0 +1,267 @@
+"""Runs tasks, so many at a time: plain functions on threads, async ones on one event loop. In process mode
+every task has a thread, which waits for a child process.
+
+A slot travels with the task that uses it. Whoever ends a task, a thread or the loop, takes the next one from the line
+and goes on with it; so short tasks need no change of threads in between.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import logging
+import sys
+import threading
+import time
+import traceback
+from collections import deque
+from queue import SimpleQueue
+from typing import Callable, Deque, Iterable, List, Optional, Set
+
+from ..base.loop_thread import LoopThread
+from ..context import current
+from ..reports.encoding import Report
+from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
+from .processes import Processes
+from .run import CANCELED, Run
+from .thread_jobs import ThreadJobs
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_AHEAD_SECONDS = 0.02  # how much work is worth holding beyond the slots
+_SHORT_SECONDS = 0.005  # longer tasks are not held ahead at all
+_OVERHEAD_SECONDS = 0.00004  # what each task costs beside its function
+_SHARES_POLL_SECONDS = 0.02
+
+
+class Pace:
+    """How long tasks take here: a moving mean, good enough without a lock."""
+
+    def __init__(self, ahead_max: int) -> None:
+        self._ahead_max = ahead_max
+        self._mean = _SHORT_SECONDS * 2  # nothing ahead until some have shown that they are short
+
+    def note(self, seconds: float) -> None:
+        """One task took so long."""
+        self._mean += (seconds - self._mean) / 16
+
+    def slow_down(self) -> None:
+        """Tasks waited too long: as if one had taken that long."""
+        self._mean = max(self._mean, _SHORT_SECONDS * 2)
+
+    def tasks_ahead(self, slots: int) -> int:
+        """How many tasks beyond its slots the worker works off in 20 ms; 0 if they take more than a few."""
+        if self._mean > _SHORT_SECONDS:
+            return 0
+        return min(int(_AHEAD_SECONDS / max(self._mean / slots, _OVERHEAD_SECONDS)), self._ahead_max)
+
+
+class Slots:
+    """``count`` of them. ``ended`` is told of each task with the report of its end, on the thread that ran it,
+    and whether that thread has nothing else to do and may block. ``ahead_max``: tasks to hold beyond the slots, at
+    most. While ``may_go_on`` returns False, a slot that becomes free leaves the line for the next :meth:`add`."""
+
+    def __init__(
+        self,
+        count: int,
+        ended: Callable[[Run, Report, bool], None],
+        ahead_max: int,
+        processes: Optional[Processes],
+        shares: HeldShares,
+        *,
+        may_go_on: Callable[[], bool],
+    ) -> None:
+        self._may_go_on = may_go_on
+        self._shares = shares
+        self._processes = processes
+        self._has_loop = processes is None
+        self.pace = Pace(ahead_max)
+        self.begun: Deque[Run] = deque()
+        """What began, in order, for who tells the node of it."""
+        self._ended = ended
+        self._free = count
+        self._line: Deque[Run] = deque()
+        self._lock = threading.Lock()  # of _free; the line itself may be popped without it
+        self._plain: SimpleQueue[Optional[Run]] = SimpleQueue()
+        self._threads: List[threading.Thread] = []
+        self._idle = threading.Semaphore(0)
+        self._loop_thread: Optional[LoopThread] = None
+        self._thread_jobs = ThreadJobs()
+        self._tasks: Set[asyncio.Task[None]] = set()
+
+    def add(self, runs: Iterable[Run], keep: int = 0) -> None:
+        """Puts tasks in line and starts as many as there are free slots. ``keep`` of them stay in line, for a caller
+        whose own slot is about to become free."""
+        begun: List[Run] = []
+        with self._lock:
+            self._line.extend(runs)
+            while self._free and len(self._line) > keep:
+                run = self._pop()
+                if run is None:
+                    break
+                self._free -= 1
+                begun.append(run)
+        for run in begun:
+            self._start(run)
+
+    def take_waiting(self, older_than: float = 0.0) -> List[Run]:
+        """Takes those out of the line that have waited for more than so many seconds."""
+        taken: List[Run] = []
+        latest = time.monotonic() - older_than
+        while True:
+            run = self._pop()
+            if run is None:
+                return taken
+            if run.arrived_at > latest:
+                self._line.appendleft(run)
+                return taken
+            taken.append(run)
+
+    def is_full(self) -> bool:
+        """Whether every slot is in use."""
+        return not self._free
+
+    def cancel(self, run: Run) -> None:
+        """Pass on the node's notice of a cancel. A durable function may get time to undo its work."""
+        if not run.check_cancel(lambda: self.stop(run, CANCELED)):
+            self.stop(run, CANCELED)
+
+    def stop(self, run: Run, reason: str) -> None:
+        """Ask a task to stop."""
+        run.stop(reason)
+        if self._processes is not None:
+            self._processes.stop(run)
+
+    def force_stop(self, run: Run) -> None:
+        """Kill the process of a task that did not stop when asked. A thread cannot be killed, so log where it is."""
+        if self._processes is not None:
+            _log.warning("killing the process of a task that did not stop %s", run.describe())
+            self._processes.kill(run)
+            return
+        frame = sys._current_frames().get(run.thread_id)
+        place = "\n" + "".join(traceback.format_stack(frame)).rstrip() if frame else ""
+        _log.warning("a task does not stop and keeps its slot; process mode can kill it %s%s", run.describe(), place)
+
+    def close(self) -> None:
+        """Ends the threads that are idle and the loop. To be called when no task runs any more, or none that
+        matters."""
+        if self._processes is not None:
+            self._processes.close()
+        for _ in self._threads:
+            self._plain.put(None)
+        if self._loop_thread is not None:
+            self._loop_thread.close()
+
+    def _pop(self) -> Optional[Run]:
+        try:
+            return self._line.popleft()
+        except IndexError:
+            return None
+
+    def _next(self) -> Optional[Run]:
+        """The next task for a slot that became free; None: it stays free."""
+        run = self._pop() if self._may_go_on() else None
+        if run is None:
+            with self._lock:
+                run = self._pop() if self._may_go_on() else None
+                if run is None:
+                    self._free += 1
+        return run
+
+    def _start(self, run: Run) -> None:
+        if run.function.is_async and self._has_loop:
+            self.loop().call_soon_threadsafe(self._start_async, run)
+            return
+        if not self._idle.acquire(blocking=False):
+            thread = threading.Thread(target=self._work, name=f"hive-slot-{len(self._threads)}", daemon=True)
+            self._threads.append(thread)
+            thread.start()
+        self._plain.put(run)
+
+    def _work(self) -> None:
+        """A thread: waits for a task, runs it and all that follow in its slot."""
+        call = Run.execute if self._processes is None else self._processes.call
+        run = self._plain.get()
+        while run is not None:
+            while run is not None and not (run.function.is_async and self._has_loop):
+                self._note_start(run)
+                self._note_end(run, self._call_with_shares(run, call) if run.has_grant else call(run), may_block=True)
+                run = self._next()
+            if run is not None:
+                self._start(run)
+            self._idle.release()
+            run = self._plain.get()
+
+    def _start_async(self, run: Run) -> None:
+        # The caller is often the previous task, whose context variables must not reach this one.
+        task = contextvars.Context().run(lambda: asyncio.create_task(self._work_async(run)))
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def _work_async(self, run: Run) -> None:
+        self._note_start(run)
+        report = await (self._execute_with_shares(run) if run.has_grant else run.execute_async())
+        self._note_end(run, report, may_block=False)
+        following = self._next()
+        if following is None:
+            return
+        if following.function.is_async:
+            self._start_async(following)
+        else:
+            self._start(following)
+
+    def _call_with_shares(self, run: Run, call: Callable[[Run], Report]) -> Report:
+        shares = run.resources
+        while not self._shares.take(shares):
+            if report := _give_up_waiting(run):
+                return report
+            time.sleep(_SHARES_POLL_SECONDS)
+        try:
+            return call(run)
+        finally:
+            self._shares.release(shares)
+
+    async def _execute_with_shares(self, run: Run) -> Report:
+        shares = run.resources
+        while not self._shares.take(shares):
+            if report := _give_up_waiting(run):
+                return report
+            await asyncio.sleep(_SHARES_POLL_SECONDS)
+        try:
+            report = await run.execute_async()
+            if run.was_stopped(report):
+                # The report frees the shares at the node, so it waits for the threads that may still use them.
+                jobs_ended = threading.Event()
+                self._thread_jobs.call_after(run, jobs_ended.set)
+                while not jobs_ended.is_set():
+                    await asyncio.sleep(_SHARES_POLL_SECONDS)
+            return report
+        finally:
+            self._shares.release(shares)
+
+    def _note_start(self, run: Run) -> None:
+        current.set(run)
+        run.began_at = time.monotonic()
+        self.begun.append(run)
+
+    def _note_end(self, run: Run, report: Report, *, may_block: bool) -> None:
+        self.pace.note(time.monotonic() - run.began_at)
+        self._ended(run, report, may_block and not self._line)
+
+    def loop(self) -> asyncio.AbstractEventLoop:
+        """Of the async functions; begins with the first of them."""
+        with self._lock:
+            if self._loop_thread is None:
+                self._loop_thread = LoopThread("hive-async")
+                self._loop_thread.loop.set_default_executor(self._thread_jobs)
+            return self._loop_thread.loop
+
+
+def _give_up_waiting(run: Run) -> Optional[Report]:
+    """The last report of a task that is to wait no longer for its shares; otherwise None."""
+    if run.stop_reason:
+        return run.stopped()
+    if time.monotonic() - run.began_at < PATIENCE_SECONDS:
+        return None
+    why = "an attempt that did not stop still uses its resources"
+    return Report("returned", {"why": why, "is_workers_cause": True})

@@ -1,0 +1,118 @@
+import { DurableCalls } from "../durable/calls.js";
+import { invalid } from "../base/errors.js";
+import type { Files } from "../files/transfer.js";
+import type { Attempt } from "../worker/attempt.js";
+
+/** The part of one of the worker's pools that an attempt may use. Nothing enforces it. */
+export interface Share {
+  /** Memory counts bytes. */
+  amount: number;
+  /** Of an indexed pool, such as core numbers or GPU ids. */
+  items: string[];
+}
+
+/** What a handler knows about its task. Its journal calls, such as `step`, make the handler a durable function. */
+export class Context extends DurableCalls {
+  readonly #attempt: Attempt;
+
+  constructor(attempt: Attempt) {
+    super(attempt);
+    this.#attempt = attempt;
+  }
+
+  get taskId(): string {
+    return this.#attempt.assignment.task_id;
+  }
+
+  get taskType(): string {
+    return this.#attempt.task.type;
+  }
+
+  get title(): string {
+    return this.#attempt.spec.title ?? "";
+  }
+
+  /** In a plan, the name of the step; empty for other tasks. */
+  get stepName(): string {
+    return this.#attempt.assignment.step_name ?? "";
+  }
+
+  /** The attempt's number, from 1. It also rises after a suspension, and after a worker has given the task back. */
+  get attempt(): number {
+    return this.#attempt.assignment.attempt;
+  }
+
+  get labels(): Record<string, string> {
+    return this.#attempt.spec.labels ?? {};
+  }
+
+  /**
+   * Aborts after a cancel, a timeout, or the end of the worker's drain. A handler that has read this property, and then
+   * throws or returns undefined, counts as stopped. After a drain, its task is queued again without using up a retry.
+   *
+   * A durable function should read it inside each step. It gets a new signal for the steps that undo its work.
+   */
+  get abortSignal(): AbortSignal {
+    return this.#attempt.abortSignal;
+  }
+
+  /** The milliseconds until the attempt's timeout; Infinity if it has none. */
+  get timeLeft(): number {
+    return Math.max(this.#attempt.timeLeftMs, 0);
+  }
+
+  /** In a plan, the results of the needed steps by name. */
+  get inputs(): Record<string, unknown> {
+    return this.#attempt.inputs;
+  }
+
+  /** In an array, the item's value. */
+  get item(): unknown {
+    return this.#attempt.assignment.item;
+  }
+
+  /** The item's number, from 0. */
+  get itemIndex(): number {
+    return this.#attempt.assignment.item_index;
+  }
+
+  /** How many items the array has; 0 for other tasks. */
+  get itemCount(): number {
+    return this.#attempt.assignment.item_count;
+  }
+
+  /** The attempt's W3C trace context, if the task is traced. */
+  get traceParent(): string | undefined {
+    return this.#attempt.assignment.trace_parent;
+  }
+
+  /** The resources that the attempt was given, by pool. */
+  get resources(): Record<string, Share> {
+    const shares = this.#attempt.assignment.grant?.shares ?? [];
+    return Object.fromEntries(
+      shares.map(({ name, amount, items }) => [name, { amount: Number(amount), items: items ?? [] }]),
+    );
+  }
+
+  /** A temporary folder with the task's `files`. Its `outputs` are taken from there. */
+  get folder(): string {
+    return this.#attempt.folder.path;
+  }
+
+  /** The file store, with the rights of this attempt. */
+  get files(): Files {
+    return this.#attempt.files;
+  }
+
+  /** Reports progress, from 0 to 1. */
+  progress(fraction: number, message = ""): void {
+    if (this.#attempt.phase === "running") this.#attempt.reporter.progress(fraction, message);
+  }
+
+  /** Writes a line to the task's log. A durable function does not write it again when it is replayed. */
+  log(text: string, stream: "stdout" | "stderr" = "stdout"): void {
+    if (stream !== "stdout" && stream !== "stderr") throw invalid("stream", 'must be "stdout" or "stderr"');
+    if (this.#attempt.phase === "running" && !this.#attempt.isReplaying)
+      this.#attempt.reporter.log(String(text), stream);
+  }
+}

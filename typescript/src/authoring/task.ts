@@ -1,0 +1,99 @@
+import { getClient } from "../client/client.js";
+import type { Handle } from "../client/handle.js";
+import { invalid } from "../base/errors.js";
+import type { ArrayOptions, Items, TaskOptions } from "../base/options.js";
+import type { Schema, Stored } from "../base/values.js";
+import type { Context } from "./context.js";
+
+/** The code of a task. It gets the payload, and returns the result. */
+export type Handler<Input, Output> = (input: Input, ctx: Context) => Output | PromiseLike<Output>;
+
+/** The schemas and default options of a task function. */
+export interface TaskConfig<Input = unknown, Result = unknown, Parsed = Input, Output = Result> extends TaskOptions {
+  /** Checks the payload at the caller, and parses it for the handler. */
+  input?: Schema<Input, Parsed>;
+  /** Checks the result at the worker, and parses it for the caller. */
+  output?: Schema<Output, Result>;
+  /** Whether an error other than a TaskError is retried. By default it is, unless it says that a request was wrong. */
+  retryIf?: (error: unknown) => boolean;
+  /** What a durable function does when it starts new work but has skipped recorded entries. Default: `"warn"`. */
+  onChange?: "warn" | "fail";
+}
+
+declare const types: unique symbol;
+
+/** What clients, plans and workers need of a task function. */
+export interface TaskRef<Input = never, Result = unknown> {
+  readonly type: string;
+  readonly options: TaskOptions;
+  readonly config: Pick<TaskConfig, "input" | "output" | "retryIf" | "onChange">;
+  readonly handler: Handler<never, unknown> | undefined;
+  /** Only for the type checker. */
+  readonly [types]?: (input: Input) => Result;
+}
+
+/** A task function, or the name of a type. */
+export type Target<Input, Result> = TaskRef<Input, Result> | string;
+
+/** A kind of task, defined once for its callers and its workers. Create one with {@link task}. */
+export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implements TaskRef<Input, Result> {
+  readonly options: TaskOptions;
+  readonly config: TaskRef["config"];
+  declare readonly [types]?: (input: Input) => Result;
+
+  constructor(
+    readonly type: string,
+    config: TaskConfig<Input, Result, Parsed, Output>,
+    readonly handler: Handler<Parsed, Output> | undefined,
+  ) {
+    if (typeof type !== "string" || !type) throw invalid("type", "must be a string that names the task");
+    const { input, output, retryIf, onChange, ...options } = config;
+    this.config = { input, output, retryIf, onChange };
+    this.options = options;
+  }
+
+  /** The same task with a handler. Callers then need not import the worker's code. */
+  implement(handler: Handler<Parsed, Output>): TaskFunction<Input, Result, Parsed, Output> {
+    const config = { ...this.config, ...this.options } as TaskConfig<Input, Result, Parsed, Output>;
+    return new TaskFunction(this.type, config, handler);
+  }
+
+  /** Creates a task with the default client. Resolves once it is durable. */
+  submit(input: Input, options?: TaskOptions): Promise<Handle<Result>> {
+    return getClient().submit(this, input, options);
+  }
+
+  /** Creates a task, and waits for its result. */
+  async run(input: Input, options?: TaskOptions): Promise<Result> {
+    return (await this.submit(input, options)).result();
+  }
+
+  /** Creates an array, which runs the task once for each item. */
+  submitArray(items: Items<Input>, options?: ArrayOptions): Promise<Handle<Result[]>> {
+    return getClient().submitArray(this, items, options);
+  }
+
+  /** Finds a task of this kind again. */
+  handle(taskId: string): Handle<Result> {
+    return getClient().handle(taskId, this);
+  }
+}
+
+/**
+ * Defines a task. Without a handler it only declares one that is implemented elsewhere, in any language:
+ * `task<Input, Result>("resize")`.
+ */
+export function task<Input = void, Output = void>(
+  type: string,
+  handler: Handler<Input, Output>,
+): TaskFunction<Input, Stored<Output>, Input, Output>;
+export function task<Parsed = void, Output = void, Input = Parsed, Result = Stored<Output>>(
+  type: string,
+  config?: TaskConfig<Input, Result, Parsed, Output>,
+  handler?: Handler<Parsed, Output>,
+): TaskFunction<Input, Result, Parsed, Output>;
+export function task(type: string, second?: TaskConfig | Handler<unknown, unknown>, third?: Handler<unknown, unknown>) {
+  return typeof second === "function"
+    ? new TaskFunction(type, {}, second)
+    : new TaskFunction(type, second ?? {}, third);
+}

@@ -1,0 +1,141 @@
+import type * as Api from "../generated/api.js";
+
+/** The API's error codes, and those of failed work. */
+export type ErrorCode =
+  | "invalid_argument"
+  | "not_found"
+  | "already_exists"
+  | "failed_precondition"
+  | "resource_exhausted"
+  | "unavailable"
+  | "not_leader"
+  | "deadline_exceeded"
+  | "permission_denied"
+  | "data_loss"
+  | "internal"
+  | "task_failed"
+  | "task_canceled"
+  | "step_failed";
+
+interface Details extends ErrorOptions {
+  field?: string;
+  nextStep?: string;
+  retryAfter?: number;
+}
+
+/** A call has failed. After `unavailable`, a change may have been applied all the same. */
+export class HiveError extends Error {
+  override name = "HiveError";
+  readonly code: ErrorCode;
+  /** The input that is at fault; empty if there is none. */
+  readonly field: string;
+  /** A suggested fix; empty if there is none. */
+  readonly nextStep: string;
+  /** The milliseconds after which the node wants to be asked again; 0 if it does not say. */
+  readonly retryAfter: number;
+
+  constructor(code: ErrorCode, message: string, details: Details = {}) {
+    super(details.nextStep ? `${message}; ${details.nextStep}` : message, details);
+    this.code = code;
+    this.field = details.field ?? "";
+    this.nextStep = details.nextStep ?? "";
+    this.retryAfter = details.retryAfter ?? 0;
+  }
+}
+
+type RemoteError = Pick<Api.TaskError, "type" | "traceback">;
+
+/** The worker's stack trace, as a cause, so that Node.js prints it below the local one. */
+function causeOf(remote: RemoteError | undefined): ErrorOptions {
+  if (!remote?.traceback) return {};
+  return { cause: Object.assign(new Error("on the worker"), { stack: `On the worker:\n${remote.traceback}` }) };
+}
+
+/** The task whose result was wanted has failed. */
+export class TaskFailedError extends HiveError {
+  override name = "TaskFailedError";
+  readonly taskId: string;
+  /** Such as `handler_error` or `run_timeout`. */
+  readonly reason: string;
+  /** The class of the error on the worker; empty if no error ended the task. */
+  readonly errorType: string;
+
+  constructor(message: string, task: { id: string; reason?: string; error?: RemoteError }) {
+    super("task_failed", message, causeOf(task.error));
+    this.taskId = task.id;
+    this.reason = task.reason ?? "";
+    this.errorType = task.error?.type ?? "";
+  }
+}
+
+/** The task whose result was wanted was canceled, or is a step that its plan has skipped. */
+export class TaskCanceledError extends TaskFailedError {
+  override name = "TaskCanceledError";
+  override readonly code = "task_canceled";
+}
+
+/** A step has failed its last try. The error is the same live and on replay, so it is never the step's own. */
+export class StepFailed extends HiveError {
+  override name = "StepFailed";
+  /** The step's name and count, such as `charge#2`. */
+  readonly step: string;
+  /** The class of the step's error. */
+  readonly errorType: string;
+
+  constructor(step: string, message: string, remote?: RemoteError) {
+    super("step_failed", `the step ${step} failed: ${message}`, causeOf(remote));
+    this.step = step;
+    this.errorType = remote?.type ?? "";
+  }
+}
+
+/** The reason of `ctx.abortSignal`, and what a journal call throws when its task is canceled. */
+export class TaskStoppedError extends Error {
+  override name = "TaskStoppedError";
+}
+
+/** An error about one input. */
+export function invalid(field: string, problem: string, nextStep?: string): HiveError {
+  return new HiveError("invalid_argument", `${field}: ${problem}`, { field, nextStep });
+}
+
+/** Whether `error` is a HiveError with one of these codes. */
+export function hasCode(error: unknown, ...codes: ErrorCode[]): error is HiveError {
+  return error instanceof HiveError && codes.includes(error.code);
+}
+
+// For responses that do not come from a node, such as those of a proxy.
+const CODE_OF_STATUS: Record<number, ErrorCode> = {
+  400: "invalid_argument",
+  401: "permission_denied",
+  403: "permission_denied",
+  404: "not_found",
+  413: "invalid_argument",
+  429: "resource_exhausted",
+  502: "unavailable",
+  503: "unavailable",
+  504: "deadline_exceeded",
+};
+
+/** A problem document, or the status of one item of a batch. */
+export interface Refusal {
+  code?: string;
+  detail?: string;
+  message?: string;
+  field?: string;
+  next?: string;
+}
+
+/** The error that a refusal stands for. */
+export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
+  const code = (refusal.code as ErrorCode | undefined) ?? CODE_OF_STATUS[status] ?? "internal";
+  const message = refusal.detail ?? refusal.message ?? `the node answered with HTTP status ${status}`;
+  const field = refusal.field?.replace(/^(\[0\]\.|spec\.)/, "");
+  // The node's text often has no subject, as in "must be an integer".
+  const lacksField = field && code === "invalid_argument" && !message.startsWith(`${field}: `);
+  return new HiveError(code, lacksField ? `${field}: ${message}` : message, {
+    field,
+    nextStep: refusal.next,
+    retryAfter,
+  });
+}

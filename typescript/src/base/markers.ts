@@ -1,0 +1,59 @@
+// Placeholders in a payload for values that exist only when the task runs. Python workers read the same ones.
+import { invalid } from "./errors.js";
+import type * as Api from "../generated/api.js";
+import { isRecord, parse } from "./json.js";
+import { decode } from "./values.js";
+
+export const RESULT_OF = "hive_result_of";
+export const VALUES_OF = "hive_values_of";
+const ITEM = "hive_item";
+
+/** Stands for the current item of an array. */
+export const ITEM_MARKER = { [ITEM]: true };
+
+/** The results of the steps that a task needs, by name. */
+export function inputsOf(inputs: readonly Api.StepInput[]): Record<string, unknown> {
+  return Object.fromEntries(
+    inputs.map((input) => {
+      const value = decode(input.result?.payload, input.result?.content_type);
+      if (!input.is_array) return [input.step_name, value];
+      const lines = String(value ?? "").split("\n");
+      return [input.step_name, lines.filter(Boolean).map(parse)];
+    }),
+  );
+}
+
+/** A payload with values in place of its markers. `item` holds the current item, if the task is one. */
+export function withValues(payload: unknown, inputs: Record<string, unknown>, item: [unknown] | []): unknown {
+  if (Array.isArray(payload)) return payload.map((part) => withValues(part, inputs, item));
+  if (!isRecord(payload) || payload instanceof Uint8Array) return payload;
+  const path = Array.isArray(payload.path) ? (payload.path as (string | number)[]) : undefined;
+  const isMarkerSize = Object.keys(payload).length === (path ? 2 : 1);
+  const kind = isMarkerSize && [RESULT_OF, VALUES_OF, ITEM].find((key) => Object.hasOwn(payload, key));
+  if (!kind) {
+    return Object.fromEntries(Object.entries(payload).map(([key, part]) => [key, withValues(part, inputs, item)]));
+  }
+  if (kind === ITEM) return item.length > 0 ? item[0] : payload;
+  const step = String(payload[kind]);
+  let value = Object.hasOwn(inputs, step) ? inputs[step] : undefined;
+  if (kind === VALUES_OF && Array.isArray(value)) value = value.map(valueOfItem);
+  for (const given of path ?? []) {
+    const key = Array.isArray(value) && typeof given === "number" && given < 0 ? value.length + given : given;
+    if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) {
+      throw invalid("payload", `the result of the step ${step} has no ${JSON.stringify(path)}`);
+    }
+    value = (value as Record<string, unknown>)[key];
+  }
+  return value;
+}
+
+function valueOfItem(record: { state?: string; output?: string | null; json?: unknown } | null): unknown {
+  if (record?.state !== "completed") return null;
+  const { output, json } = record;
+  if (json === null || json === undefined) return output && output !== "null" ? output : null;
+  try {
+    return parse(output ?? ""); // unlike `json`, the text keeps every digit and the order of keys
+  } catch {
+    return json;
+  }
+}

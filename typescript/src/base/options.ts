@@ -1,0 +1,242 @@
+// The options of a task, and their form in the API.
+import { randomBytes } from "node:crypto";
+import { type Duration, milliseconds } from "./duration.js";
+import { invalid } from "./errors.js";
+import type * as Api from "../generated/api.js";
+import { encode, type FileRef } from "./values.js";
+
+export interface RetryOptions {
+  /** Attempts in all. Default: 3. */
+  maxAttempts?: number;
+  /** The pause before the first retry. Default: 1 s. */
+  backoff?: Duration;
+  /** Default: 2. */
+  backoffMultiplier?: number;
+  /** Default: 1 minute. */
+  backoffMax?: Duration;
+  /** The part of a pause that may be taken off at random, from 0 to 1. */
+  backoffJitter?: number;
+}
+
+/** Amounts by name, such as `{ cpus: 0.5, memory: "4GiB" }`. */
+export type Amounts = Record<string, number | string>;
+
+export interface TaskOptions extends RetryOptions {
+  title?: string;
+  description?: string;
+  /** Higher goes first. Default: 0. */
+  priority?: number;
+  queue?: string;
+  labels?: Record<string, string>;
+  /** Start no sooner than this long after the creation. */
+  delay?: Duration;
+  /** Start no sooner than this time. */
+  startAt?: Date;
+  /** The longest wait for a worker, per attempt. */
+  queueTimeout?: Duration;
+  /** The longest run time of one attempt. */
+  runTimeout?: Duration;
+  /** The longest time from the creation to the end. */
+  totalTimeout?: Duration;
+  /** The same key creates the task only once. Default: a new key, which makes the client's own retries safe. */
+  idempotencyKey?: string;
+  /** Only one unfinished task has this key at a time. By default, creating another returns that one. */
+  unique?: string | Api.Unique;
+  /** Concurrency and rate limits, each as `"name"`, `"name:key"` or an object. */
+  limits?: readonly (string | Api.LimitUse)[];
+  /** Tasks with different keys, such as tenants, take turns. */
+  fairKey?: string;
+  fairWeight?: number;
+  requiredCapabilities?: readonly string[];
+  /** Labels that the worker must have. */
+  workerSelector?: Record<string, string>;
+  /** Labels of the workers to choose first. */
+  prefer?: Record<string, string>;
+  /** What the task holds on its worker while it runs. */
+  resources?: Amounts;
+  /** Alternatives that add to `resources`. The task gets the first that has room. */
+  resourceVariants?: readonly Amounts[];
+  /** What to put into `ctx.folder`, by path. In a plan, a string is a template that gives the file. */
+  files?: Record<string, FileRef | string>;
+  /** Paths in `ctx.folder` to store after the task, by name. */
+  outputs?: Record<string, string | { path: string; optional?: boolean; always?: boolean }>;
+  /** The content type of a payload that is not JSON. */
+  contentType?: string;
+  /** A W3C trace context, such as `ctx.traceParent`. */
+  traceParent?: string;
+}
+
+export interface ArrayOptions extends TaskOptions {
+  /** How many items run at a time. Default: any number. */
+  maxParallel?: number;
+  /** How many items may fail without failing the array. Default: none. */
+  maxFailures?: number | `${number}%`;
+}
+
+/** A list of items, the integers of a range with both ends, or every combination of some lists. */
+export type Items<Item> =
+  | readonly Item[]
+  | (number extends Item ? { first: number; last: number } : never)
+  | { axes: { [Key in keyof Item]: readonly Item[Key][] } };
+
+/** Options of other task queues, and their names here. */
+const OTHER_NAMES = new Map([
+  ["attempts", "maxAttempts"],
+  ["maximumAttempts", "maxAttempts"],
+  ["concurrency", "slots"],
+  ["jobId", "idempotencyKey or unique"],
+  ["workflowId", "idempotencyKey or unique"],
+  ["deduplication", "unique"],
+  ["startToCloseTimeout", "runTimeout"],
+]);
+
+/** Throws for leftover options, because a misspelled one would otherwise be ignored. */
+export function refuseUnknown(rest: object): void {
+  for (const name in rest) {
+    const ours = OTHER_NAMES.get(name);
+    throw invalid(name, "is not an option here", ours && `hive calls it ${ours}`);
+  }
+}
+
+function ifAny<Fields extends object>(fields: Fields): Fields | undefined {
+  return Object.values(fields).some((value) => value !== undefined) ? fields : undefined;
+}
+
+function permille(value: number | undefined): number | undefined {
+  return value === undefined ? undefined : Math.round(value * 1000);
+}
+
+/** The retry policy, and the other options. */
+export function splitRetry<Options extends RetryOptions>(options: Options) {
+  const { maxAttempts, backoff, backoffMultiplier, backoffMax, backoffJitter, ...rest } = options;
+  const retry: Api.RetryPolicy | undefined = ifAny({
+    max_attempts: maxAttempts,
+    backoff_initial_ms: milliseconds(backoff, "backoff"),
+    backoff_multiplier_permille: permille(backoffMultiplier),
+    backoff_max_ms: milliseconds(backoffMax, "backoffMax"),
+    jitter_permille: permille(backoffJitter),
+  });
+  return [retry, rest] as const;
+}
+
+/** Amounts and lists of items as the API takes them. The node checks the texts. */
+export function amountTexts(amounts: Record<string, number | string | readonly (number | string)[]>) {
+  const textOf = (name: string, amount: number | string | readonly (number | string)[]) => {
+    if (typeof amount !== "number") return typeof amount === "string" ? amount : `[${amount.join(",")}]`;
+    if (amount !== 0 && !(amount >= 0.0001)) throw invalid(`resources.${name}`, "must be at least 0.0001");
+    return String(Number(amount.toFixed(4)));
+  };
+  return Object.fromEntries(Object.entries(amounts).map(([name, amount]) => [name, textOf(name, amount)]));
+}
+
+export function limitUse(limit: string | Api.LimitUse): Api.LimitUse {
+  if (typeof limit !== "string") return limit;
+  const [name = "", ...key] = limit.split(":");
+  return { name, key: key.join(":") };
+}
+
+export function timeText(time: Date, field: string): string {
+  if (!(time instanceof Date) || Number.isNaN(time.getTime())) throw invalid(field, "must be a valid Date");
+  return time.toISOString();
+}
+
+function inputFiles(files: NonNullable<TaskOptions["files"]>): Api.FileInput[] {
+  return Object.entries(files).map(([path, file]) =>
+    typeof file === "string" ? { path, source: file } : { path, file: { tree: file.$file, bytes: file.bytes } },
+  );
+}
+
+function outputSpecs(outputs: NonNullable<TaskOptions["outputs"]>): Api.OutputSpec[] {
+  return Object.entries(outputs).map(([name, output]) =>
+    typeof output === "string"
+      ? { name, path: output }
+      : { name, path: output.path, is_optional: output.optional, is_always: output.always },
+  );
+}
+
+type SetByTheNode = "plan_id" | "step_index" | "made_for" | "required_worker_id" | "preferred_worker_id";
+type SetByCallers = "type" | "payload" | "files" | "fan_out" | "cache";
+type WithoutOption = "stage" | "annotations" | "trace_state";
+/** Every other field is required, so the compiler reports a new field of the schema that has no option. */
+type OptionFields = {
+  [Field in Exclude<keyof Api.TaskSpec, SetByTheNode | SetByCallers | WithoutOption>]: Api.TaskSpec[Field];
+};
+
+function optionFields(options: TaskOptions): OptionFields {
+  const [retry, others] = splitRetry(options);
+  const { title, description, priority, queue, labels, delay, startAt, idempotencyKey, unique, ...more } = others;
+  const { queueTimeout, runTimeout, totalTimeout, limits, fairKey, fairWeight, traceParent, ...placing } = more;
+  const { requiredCapabilities, workerSelector, prefer, resources, resourceVariants, ...content } = placing;
+  const { files, outputs, contentType, ...unknown } = content;
+  refuseUnknown(unknown);
+  return {
+    title,
+    description,
+    priority,
+    queue,
+    labels,
+    retry,
+    prefer,
+    delay_ms: milliseconds(delay, "delay"),
+    not_before_at: startAt && timeText(startAt, "startAt"),
+    timeouts: ifAny({
+      queue_ms: milliseconds(queueTimeout, "queueTimeout"),
+      run_ms: milliseconds(runTimeout, "runTimeout"),
+      total_ms: milliseconds(totalTimeout, "totalTimeout"),
+    }),
+    idempotency_key: idempotencyKey,
+    unique: typeof unique === "string" ? { key: unique } : unique,
+    limits: limits?.map(limitUse),
+    fairness: fairKey === undefined ? undefined : { key: fairKey, weight: fairWeight },
+    required_capabilities: requiredCapabilities?.slice(),
+    worker_selector: workerSelector,
+    resources: resources && amountTexts(resources),
+    resource_variants: resourceVariants?.map((variant) => ({ resources: amountTexts(variant) })),
+    input_files: files && inputFiles(files),
+    outputs: outputs && outputSpecs(outputs),
+    content_type: contentType,
+    trace_parent: traceParent,
+  };
+}
+
+/** A task as the API takes it, with a snapshot of its payload. */
+export function taskSpec(type: string, payload: unknown, options: TaskOptions): Api.TaskSpec {
+  const content = encode(payload, "payload");
+  const spec: Api.TaskSpec = Object.keys(options).length > 0 ? optionFields(options) : {};
+  spec.type = type;
+  spec.payload = content.value;
+  spec.content_type ??= content.contentType;
+  spec.files = content.files;
+  return spec;
+}
+
+/** The same for an array. In a plan, `items` can be a template that gives the list. */
+export function arraySpec(type: string, payload: unknown, items: unknown, options: ArrayOptions): Api.TaskSpec {
+  const { maxParallel, maxFailures, ...others } = options;
+  const spec = taskSpec(type, payload, others);
+  const snapshot = (list: unknown) => {
+    const { value, files = [] } = encode(list, "items");
+    if (files.length > 0) spec.files = [...(spec.files ?? []), ...files];
+    return value;
+  };
+  const fanOut: Api.FanOut = { max_parallel: maxParallel };
+  const { axes, first, last } = Object(items) as { axes?: object; first?: number; last?: number };
+  if (Array.isArray(items) || typeof items === "string") fanOut.items = snapshot(items);
+  else if (axes) fanOut.axes = Object.entries(axes).map(([name, values]) => ({ name, values: snapshot(values) }));
+  else if (first !== undefined && last !== undefined) Object.assign(fanOut, { range_first: first, range_last: last });
+  else throw invalid("items", "must be an array, { first, last } or { axes }");
+  if (typeof maxFailures !== "string") fanOut.max_failures = maxFailures;
+  else if (/^\d+%$/.test(maxFailures)) fanOut.max_failures_percent = Number.parseInt(maxFailures, 10);
+  else throw invalid("maxFailures", `must be a number, or a whole percentage such as "5%", got ${maxFailures}`);
+  spec.fan_out = fanOut;
+  return spec;
+}
+
+let keyPrefix = "";
+let keyCount = 0;
+
+/** A new idempotency key. With one, a call whose response was lost can be repeated and still takes effect once. */
+export function newKey(): string {
+  keyPrefix ||= randomBytes(10).toString("hex");
+  return `${keyPrefix}-${keyCount++}`;
+}

@@ -1,0 +1,94 @@
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { HiveError, hasCode } from "../base/errors.js";
+import type * as Api from "../generated/api.js";
+import { Queue } from "../base/queue.js";
+import { Bell } from "./bell.js";
+
+const BATCH_MAX = 1000;
+const BATCH_CHARACTERS_MAX = 1 << 20;
+// A record can create a child, and the node serves nobody else while it applies a batch. This weight allows 200.
+const RECORD_CHARACTERS_MIN = BATCH_CHARACTERS_MAX / 200;
+const RESEND_MS = 50;
+
+/** The node's answer to one report. It has a `status` if the report was refused. */
+export type Answer = Partial<Api.TaskResultItem>;
+
+export interface Report {
+  kind: "end" | "record" | "other";
+  /** The JSON of a TaskReport. It can be replaced until `onTaken` is called. */
+  text: string;
+  onTaken?(): void;
+  onAnswer?(answer: Answer): void;
+}
+
+/** Sends one request. Undefined means that the worker has stopped. */
+export type SendReports = (batch: Report[]) => Promise<Answer[] | undefined>;
+
+function weigh({ kind, text }: Report): number {
+  return Math.max(text.length, kind === "record" ? RECORD_CHARACTERS_MIN : 0);
+}
+
+/** Whether the node may accept the same report a moment later. */
+function isPassing({ kind }: Report, { status }: Answer): boolean {
+  if (status?.code === "resource_exhausted") return kind === "record" && status.field !== "journal";
+  return status?.code === "unavailable" || status?.code === "not_leader";
+}
+
+/** Reports on their way to the node, in order. While one batch travels, the next gathers. */
+export class Outbox {
+  readonly #line = new Queue<Report>();
+  readonly #filled = new Bell();
+  #isClosed = false;
+
+  constructor(readonly send: SendReports) {}
+
+  put(report: Report): void {
+    this.#line.push(report);
+    this.#filled.ring();
+  }
+
+  /** Sends until {@link close} is called. */
+  async run(): Promise<void> {
+    while (!this.#isClosed) {
+      if (this.#line.size === 0) await this.#filled.wait();
+      await nextTurn(); // short tasks that have just arrived join this batch
+      const batch = this.#line.take(BATCH_MAX, BATCH_CHARACTERS_MAX, weigh);
+      for (const report of batch) report.onTaken?.();
+      await this.#deliver(batch);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#filled.ring();
+  }
+
+  async #deliver(batch: Report[]): Promise<void> {
+    for (let left = batch; left.length > 0 && !this.#isClosed; ) {
+      const answers = await this.#ask(left);
+      if (!answers) return;
+      left = left.filter((report, index) => {
+        const answer = answers[index] as Answer;
+        if (isPassing(report, answer)) return true;
+        report.onAnswer?.(answer);
+        return false;
+      });
+      if (left.length > 0) await sleep(RESEND_MS);
+    }
+  }
+
+  async #ask(batch: Report[]): Promise<Answer[] | undefined> {
+    try {
+      return await this.send(batch);
+    } catch (error) {
+      if (!(error instanceof HiveError)) throw error;
+      const code = hasCode(error, "invalid_argument") ? "invalid_argument" : "unavailable";
+      if (code === "unavailable" || batch.length === 1)
+        return batch.map(() => ({ status: { code, message: error.message } }));
+      // One report, such as a result that is too large, has spoiled the whole request. Halving finds it.
+      await this.#deliver(batch.slice(0, batch.length >> 1));
+      await this.#deliver(batch.slice(batch.length >> 1));
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import type * as Api from "../generated/api.js";
+import { stringify } from "../base/json.js";
+import type { Answer, Outbox, Report } from "./outbox.js";
+
+const LOG_PIECE_BYTES = 48 << 10;
+const LOG_UNSENT_BYTES_MAX = 16 << 20;
+const LOG_PIECE_COST_BYTES = 512; // the memory of a report beside its text
+
+type Stream = "stdout" | "stderr";
+
+/** Log text that becomes one report. */
+interface Piece {
+  stream: Stream;
+  data: string;
+  bytes: number;
+}
+
+/** A TaskReport without the attempt's name. */
+export type Body = Omit<Api.TaskReport, "task_id" | "attempt">;
+
+/** The members of a TaskAttempt as JSON. The same text identifies the attempt in the worker. */
+export function nameOf({ task_id, attempt }: { task_id?: string; attempt?: number }): string {
+  return `"task_id":"${task_id}","attempt":${attempt}`;
+}
+
+/** Whether the answer says that another worker has the task, or that it has ended. */
+export function isNotOurs({ status }: Answer): boolean {
+  return (status?.code === "failed_precondition" && status.field !== "rules_level") || status?.code === "not_found";
+}
+
+/** Writes the reports of one attempt. */
+export class Reporter {
+  #progress: Report | undefined;
+  /** The last piece of the log, while it waits to be sent and can still grow. */
+  #piece: Piece | undefined;
+  #logBytes = 0;
+  #unsentBytes = 0;
+  #isDropping = false;
+
+  constructor(
+    readonly name: string,
+    readonly outbox: Outbox,
+    readonly onLost: () => void,
+  ) {}
+
+  put(kind: Report["kind"], body: Body, onAnswer: (answer: Answer) => void = (answer) => this.#check(answer)): Report {
+    const report = { kind, text: this.#text(body), onAnswer };
+    this.outbox.put(report);
+    return report;
+  }
+
+  /** Of the updates that wait to be sent, only the newest goes out. */
+  progress(fraction: number, message: string): void {
+    const ppm = Math.round(Math.min(Math.max(fraction || 0, 0), 1) * 1e6);
+    const body = { progress: { ppm, message: message.slice(0, 1024).toWellFormed() } };
+    if (this.#progress) {
+      this.#progress.text = this.#text(body);
+      return;
+    }
+    this.#progress = this.put("other", body);
+    this.#progress.onTaken = () => {
+      this.#progress = undefined;
+    };
+  }
+
+  /** A synchronous caller cannot be slowed down, so lines are dropped while too many wait to be sent. */
+  log(text: string, stream: Stream): void {
+    const isFull = this.#unsentBytes > LOG_UNSENT_BYTES_MAX;
+    if (!isFull) this.#write(text.endsWith("\n") ? text : `${text}\n`, stream);
+    else if (!this.#isDropping) this.#write("hive: log lines were dropped, because they came too fast\n", "stderr");
+    this.#isDropping = isFull;
+  }
+
+  #write(text: string, stream: Stream): void {
+    const bytes = Buffer.from(text);
+    for (let start = 0, end = 0; start < bytes.length; start = end) {
+      end = Math.min(start + LOG_PIECE_BYTES, bytes.length);
+      while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--; // not within a character
+      const size = end - start;
+      if (this.#piece?.stream !== stream || this.#piece.bytes + size > LOG_PIECE_BYTES) {
+        this.#piece = this.#open(stream);
+      }
+      this.#piece.data += bytes.toString("utf8", start, end);
+      this.#piece.bytes += size;
+      this.#logBytes += size;
+      this.#unsentBytes += size;
+    }
+  }
+
+  /** Queues a report, which gathers lines until the outbox takes it. */
+  #open(stream: Stream): Piece {
+    const piece = { stream, data: "", bytes: 0 };
+    // With the offset, the node ignores a piece that is repeated after a lost response.
+    const offset = this.#logBytes;
+    const write = () => this.#text({ log: { stream, data: piece.data, offset, has_offset: true } });
+    this.#unsentBytes += LOG_PIECE_COST_BYTES;
+    this.outbox.put({
+      kind: "other",
+      get text() {
+        return write();
+      },
+      onTaken: () => {
+        if (this.#piece === piece) this.#piece = undefined;
+      },
+      onAnswer: (answer) => {
+        this.#unsentBytes -= piece.bytes + LOG_PIECE_COST_BYTES;
+        this.#check(answer);
+      },
+    });
+    return piece;
+  }
+
+  #check(answer: Answer): void {
+    if (isNotOurs(answer)) this.onLost();
+  }
+
+  #text(body: Body): string {
+    return `{${this.name},${stringify(body, "report").slice(1)}`;
+  }
+}
