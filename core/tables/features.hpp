@@ -26,6 +26,7 @@ enum class feature : std::uint32_t {
   item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
   item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error
   large_listings = 21,        // a tree's listing may exceed level_20_listing_bytes_max
+  marked_item_source = 21,    // an item's cache key covers the step that listed it, if a marker names that step
   own_sub_plan_pauses = 21,   // a client's pause of a sub-plan is independent of the plan above it
   paced_hold_checks = 21,     // the queue timeout of a held task is rechecked at most once a second
   quote_by_value = 21,        // quote() judges each value, instead of refusing an unsafe place
