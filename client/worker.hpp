@@ -243,6 +243,8 @@ struct worker_options {
   // The worker drains this long after its start, and takes no task whose run timeout ends later; 0: never.
   // drain_timeout does not apply, so running tasks finish.
   milliseconds lifetime{0};
+  // Handlers get the payload as it is stored: markers such as {"hive_result_of": "fetch"} are not replaced by values.
+  bool keeps_markers = false;
 };
 
 enum class worker_status { idle, connecting, active, draining, stopped };
