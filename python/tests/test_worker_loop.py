@@ -26,7 +26,7 @@ def serve_plain(name):
 
 @pytest.mark.parametrize("earlier", [serve_async, serve_plain], ids=["async", "plain"])
 def test_an_async_task_does_not_inherit_the_context_variables_of_the_task_before(hive_server, monkeypatch, earlier):
-    monkeypatch.setattr("hive_orchestration.worker.engine._ON_LOOP_SECONDS", SECONDS)  # as with a fast node
+    monkeypatch.setattr("hive_orchestration.worker.sender._ON_LOOP_SECONDS", SECONDS)  # as with a fast node
     handles = [function.submit(f"tenant-{number}") for number, function in enumerate([earlier, serve_async] * 3)]
     with Worker(tasks=[serve_async, serve_plain], slots=1):
         assert [handle.result(timeout=SECONDS) for handle in handles] == [None] * 6

@@ -17,7 +17,8 @@ TASK = {"task_id": "task-0000000000001", "attempt": 1, "spec": {"type": "work"}}
 class Scene:
     """A node with one task, and what happened there. Claims after the first are held back until ``may_claim``."""
 
-    def __init__(self) -> None:
+    def __init__(self, grace_ms: int = 60_000) -> None:
+        self.grace_ms = grace_ms
         self.opened: List[Any] = []
         self.refusals: List[Tuple[int, str]] = []
         """For the reports of an end, one after the other."""
@@ -28,7 +29,7 @@ class Scene:
     def answer(self, _action: str, place: str, body: Any) -> Tuple[int, Any]:
         if place == "sessions":
             self.opened.append(body)
-            return 201, {"session_id": f"s{len(self.opened)}", "grace_ms": 200}
+            return 201, {"session_id": f"s{len(self.opened)}", "grace_ms": self.grace_ms}
         if place == "claim":
             claim = next(self.claims, None)
             if claim is None:
@@ -48,7 +49,7 @@ class Scene:
     ("refusal", "sessions"), [((503, "unavailable"), 1), ((404, "not_found"), 2)], ids=["no leader", "no session"]
 )
 def test_a_result_that_a_node_could_not_take_is_told_again_at_once(refusal: Tuple[int, str], sessions: int) -> None:
-    scene = Scene()
+    scene = Scene(grace_ms=200)
     scene.refusals = [refusal]
     with FakeNode(scene.answer) as node:
         worker = Worker(url=node.url)

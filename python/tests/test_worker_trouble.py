@@ -84,8 +84,7 @@ def test_prefetched_tasks_that_arrive_after_the_grace_do_not_start(strict_server
                 assert time.monotonic() < deadline
             thawed.set()
             wait_all(handles, 3 * SECONDS)
-    # Only a task that finds a free slot starts at once.
-    assert len(set(late) & set(first_attempts)) <= 2
+    assert not set(late) & set(first_attempts)
 
 
 def test_the_cpp_worker_starts_no_task_that_it_reads_after_the_grace(strict_server: Server, tmp_path: Path) -> None:

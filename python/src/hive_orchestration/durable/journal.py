@@ -14,9 +14,10 @@ from ..context import TaskError
 from ..errors import HiveError
 from ..files.renewal import renew_for_journal
 from ..messages.entries import CALL, SIGNAL, STEP, TIMEOUT, Key, check_name
+from ..reports.advice import FAIL_STEP, STOP_ATTEMPT
 from ..reports.encoding import Report, name_of
 from .ledger import Ledger
-from .link import NOT_OURS, Item, Link, answer_of, in_background, refusal_of
+from .link import Item, Link, answer_of, in_background, refusal_of
 from .outcomes import Suspended
 from .waits import Agenda, Single, Wait, Waits
 
@@ -26,9 +27,7 @@ if TYPE_CHECKING:
 _LINGER_SECONDS = 1.0  # how long a function may keep its slot while it only waits
 _SIGNAL_LINGER_SECONDS = 0.25
 _POLL_PAUSE_SECONDS = 0.02
-_RESEND_SECONDS = 0.05
 _NAMES_TOLD = 20
-_PASSING = ("unavailable", "not_leader", "resource_exhausted")
 
 in_step: contextvars.ContextVar[tuple[Journal | None, Key] | None] = contextvars.ContextVar("hive_step", default=None)
 """The step whose body runs here."""
@@ -56,7 +55,7 @@ class Work:
         """Asks a running step to stop."""
 
     def after_refusal(self, message: str) -> Mapping[str, Any] | None:  # noqa: ARG002 - steps use it
-        """What to record instead when the node refuses the record as invalid; None: the task fails."""
+        """What to record instead when the node advises to fail the step; None: the task fails."""
         return None
 
 
@@ -339,7 +338,7 @@ class Journal:
             item = self.link.ask(report)
         except HiveError as failure:
             item = refusal_of(failure)
-        self._answered(work, report, item, is_quiet)
+        self._answered(work, item, is_quiet)
 
     def last_note(self, failed_number: int) -> Mapping[str, Any] | None:
         """The JournalNote for the attempt's last report, if there is anything to note."""
@@ -358,32 +357,28 @@ class Journal:
 
     def _ask_soon(self, work: Work | None, report: bytes, is_quiet: bool) -> None:
         asked = self.link.ask_soon(report)
-        asked.add_done_callback(lambda done: self._answered(work, report, answer_of(done), is_quiet))
+        asked.add_done_callback(lambda done: self._answered(work, answer_of(done), is_quiet))
 
-    def _answered(self, work: Work | None, report: bytes, item: Item, is_quiet: bool) -> None:
+    def _answered(self, work: Work | None, item: Item, is_quiet: bool) -> None:
         if "status" not in item:
             with self.lock:
                 self._loud_records -= not is_quiet
                 self._heed(self.ledger.add_answer(item.get("journal", {}), is_quiet=is_quiet), wakes=False)
                 self.release(work)
             return
-        code, message = item["status"].get("code"), item["status"].get("message", "")
-        if code in _PASSING and item["status"].get("field") != "journal" and self.ending is None:
-            again = threading.Timer(_RESEND_SECONDS, self._ask_soon, (work, report, is_quiet))
-            again.daemon = True
-            again.start()
-            return
         with self.lock:
             self._loud_records -= not is_quiet
             self._told_signals.clear()  # the node has ignored the record's note too
-        instead = work.after_refusal(message) if work is not None and code == "invalid_argument" else None
-        if work is not None and instead is not None:
+        advice = item["advice"]
+        if work and advice["action"] == FAIL_STEP and (instead := work.after_refusal(advice.get("message", ""))):
             self.send(work, instead)
             return
-        if code in NOT_OURS and item["status"].get("field") != "rules_level":
+        if advice["action"] == STOP_ATTEMPT:
             self.stop()
         else:
-            self.fail(f"the node refused {f'the {work.key.kind} {work.key}' if work else 'the journal'}: {message}")
+            what = f"the {work.key.kind} {work.key}" if work else "the journal"
+            message = f"the node refused {what}: {item['status'].get('message', '')}"
+            self.end("failed", {"message": message, "is_retryable": bool(advice.get("is_retryable"))})
         self.release(None)
 
     def _heed(self, closed: list[Key], *, wakes: bool = True) -> None:

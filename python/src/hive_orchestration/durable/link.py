@@ -12,12 +12,11 @@ from typing import Any, Callable, Protocol
 from ..errors import HiveError
 from ..messages.entries import Key
 from ..messages.exchange import QueryValue, Request, Steps, get, in_path, once
+from ..reports.advice import STOP_ATTEMPT
 from ..reports.encoding import Report
 
 Item = Mapping[str, Any]
-"""The node's answer to one report: ``journal``, or ``status`` if it was refused."""
-
-NOT_OURS = ("failed_precondition", "not_found")
+"""The node's answer to one report: ``journal``, or ``status`` and ``advice`` if it was refused."""
 
 _NUMBER_MAX = 2**32 - 1
 _CHECK_SECONDS = 0.25
@@ -111,7 +110,7 @@ class NodeLink:
 
         def heed(answered: Future[Any]) -> None:
             item = answer_of(answered)
-            if item.get("status", {}).get("code") in (*NOT_OURS, "invalid_argument"):
+            if "status" in item:
                 stop()
             elif item.get("journal", {}).get("is_cancel_pending"):
                 undo(item["journal"].get("last_number", 0))
@@ -149,4 +148,4 @@ def answer_of(done: Future[Any]) -> Item:
 
 def refusal_of(failure: HiveError) -> Item:
     """The answer that stands for a request that could not be made."""
-    return {"status": {"code": "not_found", "message": str(failure)}}
+    return {"status": {"code": "not_found", "message": str(failure)}, "advice": {"action": STOP_ATTEMPT}}

@@ -60,7 +60,7 @@ class Step(Work):
         if self._is_refused:
             return None
         self._is_refused = True
-        return self._record(_final(f"the node rejected the result: {message}"))
+        return self._record(_final(message))
 
     def _call(self) -> Any:
         in_step.set((self.journal, self.key))

@@ -18,9 +18,6 @@ from ..errors import (
     PermissionDeniedError,
 )
 
-DETAILS = ("error", "retry_after_ms")
-"""The fields of a failure report that nodes below rules level 20 refuse."""
-
 _MESSAGE_MAX = 4000
 _TRACEBACK_BYTES_MAX = 8000
 _WAITS_MS_MAX = {"hold_limits": 3_600_000, "retry_after": 30 * 86_400_000}

@@ -21,6 +21,7 @@ from .settings import Settings
 T = TypeVar("T")
 
 _IDLE_MAX = 64
+_SLOW_BYTES_PER_SECOND = 32_000  # a socket takes megabytes at once, so a sender cannot see its progress
 _AHEAD_BYTES_MAX = 8 * 1024  # fits the empty buffer of a socket, so sending does not block
 
 Opened = Tuple[HttpConnection, Credentials]
@@ -29,7 +30,12 @@ Opened = Tuple[HttpConnection, Credentials]
 class BlockingConnections:
     """Kept-alive connections to the nodes of ``settings``."""
 
-    def __init__(self, settings: Settings, nodes: Nodes, connect_timeout: float = math.inf) -> None:
+    def __init__(
+        self, settings: Settings, nodes: Nodes, connect_timeout: float = math.inf, *, allows_slow_link: bool = False
+    ) -> None:
+        """With ``allows_slow_link``, a request gets extra time for its size, and an answer may take as long as its
+        bytes keep coming."""
+        self._allows_slow_link = allows_slow_link
         self._settings = settings
         self._nodes = nodes
         self._connect_timeout = connect_timeout
@@ -75,11 +81,14 @@ class BlockingConnections:
     def send_to(self, url: str, request: Request, timeout: float, sent: Optional[Opened] = None) -> Reply:
         """One try at one node, within ``timeout`` seconds."""
         connection, credentials = sent or self._connect(url, timeout)
+        if self._allows_slow_link and request.body:
+            timeout += len(request.body) / _SLOW_BYTES_PER_SECOND
         self._busy.add(connection)
         try:
             if self._is_aborted:
                 connection.interrupt()
-            status, headers, body = connection.exchange(b"" if sent else _text(url, request, credentials), timeout)
+            text = b"" if sent else _text(url, request, credentials)
+            status, headers, body = connection.exchange(text, timeout, is_total=not self._allows_slow_link)
         except OSError as failure:
             connection.close()
             raise UnavailableError(f"lost the connection to {url}: {failure}") from None

@@ -70,10 +70,10 @@ class HttpConnection:
         """Sends a small request now. An :meth:`exchange` of no bytes then reads the answer."""
         self._socket.sendall(request)
 
-    def exchange(self, request: bytes, timeout: float) -> Tuple[int, Headers, bytes]:
+    def exchange(self, request: bytes, timeout: float, *, is_total: bool = True) -> Tuple[int, Headers, bytes]:
         """Sends a request, head and body, and returns status, headers and body of the answer, within ``timeout``
-        seconds."""
-        self._ends_at = time.monotonic() + timeout
+        seconds. Without ``is_total``, each part of the answer has that time."""
+        self._ends_at = time.monotonic() + timeout if is_total else None
         status, headers = self.begin(request, timeout)
         body = b"".join(self.read_body(status, headers))
         self._ends_at = None

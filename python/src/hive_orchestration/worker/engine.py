@@ -1,12 +1,10 @@
-"""What a started worker does: one thread takes tasks, one reports, and the slots run them.
+"""What a started worker does: one thread takes tasks, one reports, one sends heartbeats, and the slots run them.
 
-A thread that would only wait sends its report itself, and the answer to a task's end brings the next tasks. A step of
-a chain therefore costs one request, and no change of threads.
+The answer to a task's end brings the next tasks, so a step of a chain costs one request.
 """
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import threading
 import time
@@ -18,17 +16,19 @@ from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
 from ..context.tracing import continuing_trace, has_opentelemetry
 from ..durable.link import Services
-from ..errors import HiveError, InternalError, InvalidArgumentError
+from ..errors import HiveError, InternalError
+from ..messages.exchange import Request
+from ..reports.advice import DROP, STOP_ATTEMPT
 from ..reports.encoding import Report, name_of
-from ..reports.failures import DETAILS
 from ..resources.held_shares import HeldShares
 from .capture import capturing, capturing_all_threads, start_capture, stop_capture
 from .hooks import Around, Hooks
 from .options import WorkerOptions
-from .outbox import Batch, Outbox, Queued
+from .outbox import Queued
 from .processes import Processes
 from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
-from .session import Registration
+from .sender import Sender
+from .session import Registration, Session
 from .slots import Slots
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -40,14 +40,11 @@ _NO_NEWS_SECONDS = 0.05
 _IN_LINE_SECONDS = 0.2  # what waits longer is given back, for another worker may be free
 _START_SECONDS = 0.005  # of a task that ends sooner only the end is told
 _LOOK_SECONDS = 0.05
-_ON_LOOP_SECONDS = 0.002  # how long an event loop waits for an answer, before it leaves that to the reporting thread
 _OVERTIME_SECONDS = 1.0  # the node ends a task whose time is over; so does the worker, if it cannot hear the node
 _STOP_SECONDS = 5.0
 _UNHURRIED_SECONDS = min(365 * 86_400.0, threading.TIMEOUT_MAX / 2)  # for the tasks of a worker that retires
 _UNCONNECTED_IDLE_SECONDS = 30.0  # a slow start or a failover must not look like a lack of work
-_NOT_OURS = ("failed_precondition", "not_found")  # another worker has the task, or it has ended
 _STARTED = Report("started", {})
-_RESULT_REFUSED = ("invalid_argument", "resource_exhausted")
 
 
 class Engine:
@@ -76,13 +73,12 @@ class Engine:
             around.append(capturing_all_threads if options.processes else capturing)
         self._hooks = Hooks(list(hooks.start), list(hooks.stop), around + hooks.around)
         self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
-        self._outbox = Outbox()
-        self._has_omitted_details = False
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._released: Set[str] = set()  # what has left _held since the current claim was sent
-        self._sending = threading.Lock()  # one batch of reports at a time, so that they stay in order
-        self._unanswered: Optional[Batch] = None  # left by an event loop for the next thread that sends
+        self._imposed: Dict[str, Report] = {}  # by Run.name: the failures that the node has asked for
         self._registration = Registration(settings, spec, lambda: list(self._held), self._stop_lost)
+        self._sender = Sender(self._registration, self)
+        self._outbox = self._sender.outbox
         self._stops_at: Optional[float] = None  # once it ends: when what still runs is canceled
         self._last_resort: Optional[threading.Timer] = None  # ends it where no node can be reached
         self._busy_at = time.monotonic()
@@ -118,10 +114,10 @@ class Engine:
 
     def start(self) -> None:
         """Begins to connect and work."""
-        watching = (self._watch_node,) if self._registration.can_move else ()
         retiring = (self._retire,) if self._options.idle_exit or self._options.lifetime else ()
-        for work in (self._take_tasks, self._tell, *watching, *retiring):
-            threading.Thread(target=self._guard, args=(work,), name=f"hive{work.__name__}", daemon=True).start()
+        for work in (self._take_tasks, self._tell, self._sender.send_large_ends, self._watch_node, *retiring):
+            name = "hive_" + work.__name__.lstrip("_")
+            threading.Thread(target=self.guard, args=(work,), name=name, daemon=True).start()
 
     def renew(self) -> None:
         """In a forked process: the worker is the parent's, and over here."""
@@ -143,26 +139,26 @@ class Engine:
         self._stops_at = min(now + seconds, self._stops_at or float("inf"))
         if self._last_resort is not None:
             self._last_resort.cancel()
-        self._last_resort = threading.Timer(self._stops_at - now + self._stop_seconds, self._registration.close)
+        self._last_resort = threading.Timer(self._stops_at - now + self._stop_seconds, self._registration.abort)
         self._last_resort.daemon = True
         self._last_resort.start()
         self._outbox.poke()
 
-    def ask(self, run: Run, report: bytes) -> Dict[str, Any]:
-        """Sends a report at once, behind the earlier ones, and returns the node's answer to it. A refusal is in its
-        ``status``. Raises UnavailableError if the worker ends first."""
+    def ask(self, run: Run, report: bytes) -> Mapping[str, Any]:
+        """Sends a report at once, behind the earlier ones, and returns the node's answer to it. A refusal has
+        ``status`` and ``advice``. Raises UnavailableError if the worker ends first."""
         answer = self._put_question(run, report)
-        self._send_here(self._send_reports)
+        self._sender.send_here()
         return answer.result()
 
-    def ask_soon(self, run: Run, report: bytes) -> Future[Dict[str, Any]]:
+    def ask_soon(self, run: Run, report: bytes) -> Future[Mapping[str, Any]]:
         """As :meth:`ask`, without blocking."""
         answer = self._put_question(run, report)
-        self._send_soon()
+        self._sender.send_soon(is_only_task=len(self._held) == 1)
         return answer
 
-    def _put_question(self, run: Run, report: bytes) -> Future[Dict[str, Any]]:
-        answer: Future[Dict[str, Any]] = Future()
+    def _put_question(self, run: Run, report: bytes) -> Future[Mapping[str, Any]]:
+        answer: Future[Mapping[str, Any]] = Future()
         answer.set_running_or_notify_cancel()  # the report is sent even if its caller stops waiting
         self._outbox.put_quietly(Queued(run, "ask", report, answer))
         return answer
@@ -185,7 +181,7 @@ class Engine:
                 self.end_within(options.drain_timeout)  # in case no node takes the last reports
                 return
 
-    def _guard(self, work: Callable[[], None]) -> None:
+    def guard(self, work: Callable[[], None]) -> None:
         """A fault in here must not leave a worker that looks alive."""
         try:
             work()
@@ -254,8 +250,8 @@ class Engine:
 
     def _watch_node(self) -> None:
         while not self._registration.is_closed:
-            if self._heed_cancels(self._registration.check_node()):
-                self._outbox.poke()
+            if self._registration.check_node(self._heed_cancels):
+                self._slots.add(())  # those that have waited for this answer
 
     def _heed_cancels(self, attempts: Iterable[Mapping[str, Any]]) -> int:
         """How many tasks were not stopping yet."""
@@ -299,11 +295,13 @@ class Engine:
         run.has_ended = True
         if run.is_lost:  # a restored node can lease the same attempt number again, and must not get this outcome
             report = Report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
+        elif self._imposed and (imposed := self._imposed.get(run.name)):
+            imposed.usage, report = report.usage, imposed
         self._outbox.put_quietly(Queued(run, "end", report.encode(run.name), None, report))
         if is_idle:
-            self._send_here(lambda: self._send_reports(keep=1))
+            self._sender.send_here(keep=1)
         else:
-            self._send_soon()
+            self._sender.send_soon(is_only_task=len(self._held) == 1)
 
     # ---- tells the node, and looks after what is held
 
@@ -319,40 +317,13 @@ class Engine:
                 self._registration.drain()
                 self._give_back(self._slots.take_waiting(), "the worker is stopping")
             self._look_after_tasks()
-            if self._outbox or self._unanswered:
-                with self._sending:
-                    self._send_reports()
-
-    def _send_soon(self) -> None:
-        """Has the outbox sent. An event loop that runs the worker's only task does that itself."""
-        loop = asyncio._get_running_loop() if len(self._held) == 1 else None
-        if loop is None:
-            self._outbox.hand_over()
-        else:
-            loop.call_soon(self._send_here, self._send_on_loop)
-
-    def _send_here(self, send: Callable[[], None]) -> None:
-        """Sends one batch on this thread, unless another thread is sending. The reporting thread does the rest."""
-        if self._sending.acquire(blocking=False):
-            try:
-                self._guard(send)
-            finally:
-                self._sending.release()
-        self._outbox.hand_over()
-        if self.is_ending or self._unanswered:
-            self._outbox.poke()
+            self._sender.send_waiting()
 
     def _tell(self) -> None:
-        self._guard(self._report_until_over)
-        self._guard(self._registration.end)
-        with self._sending:  # an event loop may be about to leave a batch
-            batch, self._unanswered = self._unanswered, None
-            if batch is not None:
-                self._outbox.put_back(batch.reports)
-                if batch.sent is not None:
-                    batch.sent[0].close()
-        self._outbox.close()
-        self._guard(self._cleanup.close)
+        self.guard(self._report_until_over)
+        self.guard(self._registration.end)
+        self._sender.close()
+        self.guard(self._cleanup.close)
         if self._last_resort is not None:
             self._last_resort.cancel()
         _log.info("the worker has stopped name=%s tasks_unfinished=%d", self._name, len(self._held))
@@ -376,8 +347,10 @@ class Engine:
             run = begun.popleft()
             if not run.has_ended:
                 self._outbox.put(run, "started", _STARTED.encode(run.name))
-        late = self._slots.take_waiting(_IN_LINE_SECONDS)
-        if late:
+        if not self._slots.is_full():  # tasks can then only be waiting for the node to confirm the worker's leases
+            late = self._slots.take_waiting(max(_IN_LINE_SECONDS, self._registration.grace))
+            self._give_back(late, "the worker had no answer from the node for longer than its grace period")
+        elif late := self._slots.take_waiting(_IN_LINE_SECONDS):
             self._slots.pace.slow_down()
             self._give_back(late, "the task was prefetched, but no slot became free in time")
         if now < self._looks_at:
@@ -400,91 +373,60 @@ class Engine:
         for run in runs:
             self._ended(run, Report("returned", {"why": why, "is_untouched": True}))
 
-    def _take_batch(self, wait: float) -> Optional[Batch]:
-        """The next request, if there are reports, and a session within ``wait`` seconds."""
-        reports = self._outbox.take_batch()
-        if not reports:
-            return None
-        session = self._registration.wait_open(wait)
-        if session is None:
-            self._outbox.put_back(reports)
-            return None
+    # ---- for the sender
+
+    def request_for(self, session: Session, reports: Sequence[Queued]) -> Request:
+        """The request with these reports. It asks for tasks if they free a slot."""
         frees_slot = not self.is_ending and any(report.kind == "end" for report in reports)
         prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
-        request = session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
-        return Batch(reports, session, request, time.monotonic())
+        return session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
 
-    def _send_reports(self, keep: int = 0) -> None:
-        batch, self._unanswered = self._unanswered or self._take_batch(_LOOK_SECONDS), None
-        if batch is not None:
-            self._exchange(batch, keep, may_pause=True)
-
-    def _send_on_loop(self) -> None:
-        batch = None if self._unanswered else self._take_batch(0.0)
-        if batch is None:
-            return
-        sent = batch.session.send_ahead(batch.request)
-        if sent is not None and sent[0].is_readable(_ON_LOOP_SECONDS):
-            self._exchange(batch._replace(sent=sent), 0, may_pause=False)
-        else:
-            self._unanswered = batch._replace(sent=sent)
-
-    def _exchange(self, batch: Batch, keep: int, *, may_pause: bool) -> None:
-        reports, session = batch.reports, batch.session
-        try:
-            answer = session.report(batch.request, batch.sent)
-        except InvalidArgumentError as failure:
-            answer = {"items": [{"status": {"code": failure.code, "message": failure.message}}]}
-            if len(reports) > 1:  # one of them, a result that is too large say, spoilt the request: tell each alone
-                self._outbox.put_back_singly(reports)
-                return
-        except HiveError as failure:
-            self._outbox.put_back(reports)
-            if may_pause:  # otherwise the reporting thread tries again, and meets the same failure
-                self._registration.note_failure(session, failure)
-            return
-        was_in_doubt = not self._registration.holds_leases()
-        session.heard_at = batch.made_at
-        if was_in_doubt and self._registration.holds_leases():
+    def heed_tasks(self, session: Session, answer: Mapping[str, Any], keep: int) -> None:
+        """Starts the tasks in the answer to reports, and those that have waited for an answer."""
+        if not answer.get("tasks"):
             self._slots.add((), keep)
-        if answer.get("tasks"):
-            with self._taking:
-                if self._registration.is_current(session):
-                    self._heed_claim(answer, keep)
-        for report, item in zip(reports, answer["items"]):
-            if report.answer is None:
-                self._heed_answer(report, item.get("status"))
-                continue
+            return
+        with self._taking:
+            if self._registration.is_current(session):
+                self._heed_claim(answer, keep)
+
+    def heed_answer(self, report: Queued, item: Mapping[str, Any]) -> None:
+        """Acts on the node's last answer to a report."""
+        run, advice = report.run, item.get("advice")
+        if report.answer is not None:
             if "warning" in item and item["journal"]["entry"]["key"]["count"] == 1:
                 name = item["journal"]["entry"]["key"]["name"]
-                _log.warning("a call may never start %s call=%s: %s", report.run.describe(), name, item["warning"])
+                _log.warning("a call may never start %s call=%s: %s", run.describe(), name, item["warning"])
             report.answer.set_result(item)
-
-    def _omit_details(self, refusal: Mapping[str, Any]) -> None:
-        if not self._has_omitted_details:
-            _log.warning(
-                "the node refuses tracebacks and retry_after, which need rules level 20, so failures are reported"
-                " without them name=%s: %s",
-                self._name,
-                refusal.get("message"),
-            )
-            self._has_omitted_details = True
-
-    def _heed_answer(self, report: Queued, refusal: Optional[Mapping[str, Any]]) -> None:
-        run, end = report.run, report.end
-        if end is not None and refusal and refusal.get("code") in _RESULT_REFUSED:
-            if any(name in end.body for name in DETAILS):
-                self._omit_details(refusal)
-                end.body = {name: value for name, value in end.body.items() if name not in DETAILS}
-                self._outbox.put_quietly(report._replace(text=end.encode(run.name)))
-                return
-            failed = run.refused(f"the node rejected the result: {refusal.get('message')}")
-            self._outbox.put(run, "end", failed.encode(run.name))
-        elif report.kind == "end" or (report.kind == "confirm" and refusal):
-            self._released.add(run.name)
-            self._held.pop(run.name, None)
+        elif advice and advice["action"] != DROP:
+            self._heed_refusal(report, item)
+        elif report.kind == "end":
+            self._release(run)
         elif report.kind == "confirm":
             run.arrived_at = time.monotonic()
             self._slots.add([run])
-        elif refusal and refusal.get("code") in _NOT_OURS and not run.stop_reason:
+
+    def _heed_refusal(self, report: Queued, item: Mapping[str, Any]) -> None:
+        """Stops or fails the attempt."""
+        run, advice = report.run, item["advice"]
+        if run.has_ended and report.end is None:
+            return  # the answer to its end decides
+        must_fail = advice["action"] != STOP_ATTEMPT and run.name not in self._imposed
+        if must_fail:
+            message = advice.get("message") or f"the node rejected a report: {item['status'].get('message')}"
+            self._imposed[run.name] = run.crashed(message) if advice.get("is_retryable") else run.refused(message)
+        if report.end is None:
             self._slots.stop(run, CANCELED)
+            if report.kind == "confirm":
+                self._ended(run, run.stopped())
+        elif must_fail:
+            self._ended(run, report.end)
+        else:
+            self._release(run)
+
+    def _release(self, run: Run) -> None:
+        """The node has answered the attempt's end."""
+        self._released.add(run.name)
+        self._held.pop(run.name, None)
+        if self._imposed:
+            self._imposed.pop(run.name, None)

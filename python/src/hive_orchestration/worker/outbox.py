@@ -7,7 +7,7 @@ import threading
 import time
 from collections import deque
 from concurrent.futures import Future
-from typing import Any, Deque, Dict, List, NamedTuple, Optional
+from typing import Any, Deque, Dict, List, Mapping, NamedTuple, Optional
 
 from ..errors import UnavailableError
 from ..messages.exchange import Request
@@ -19,6 +19,7 @@ from .session import Session
 _BATCH_MAX = 1000
 _ASKS_MAX = 200  # each can create a child, and the node serves nobody else while it applies a batch
 _BATCH_BYTES_MAX = 1024 * 1024
+_LARGE_END_BYTES = 128 * 1024
 _LOG_BYTES_MAX = 4 * 1024 * 1024
 _LOG_WAIT_SECONDS = 0.1
 
@@ -30,8 +31,9 @@ class Queued(NamedTuple):
     run: Run
     kind: str
     text: bytes
-    answer: Optional[Future[Dict[str, Any]]] = None
+    answer: Optional[Future[Mapping[str, Any]]] = None
     end: Optional[Report] = None
+    slow_tries: int = 0
 
 
 class Batch(NamedTuple):
@@ -47,7 +49,9 @@ class Batch(NamedTuple):
 class Outbox:
     """Filled by many threads, emptied by one at a time."""
 
-    def __init__(self) -> None:
+    def __init__(self, large_ends: Optional[Outbox] = None) -> None:
+        """``large_ends`` gets each large last report of an attempt, once its earlier reports are answered."""
+        self._large_ends = large_ends
         self._lock = threading.Lock()  # of the next three
         self._reports: Deque[Queued] = deque()
         self._log_bytes = 0
@@ -121,6 +125,13 @@ class Outbox:
         with self._lock:
             while self._reports and len(batch) < most and size < _BATCH_BYTES_MAX and asks < _ASKS_MAX:
                 report = self._reports.popleft()
+                if len(report.text) > _LARGE_END_BYTES and report.kind == "end" and self._large_ends is not None:
+                    if any(earlier.run is report.run for earlier in batch):
+                        self._reports.appendleft(report)
+                        break
+                    self._large_ends.put_quietly(report)
+                    self._large_ends.hand_over()
+                    continue
                 if report.kind == "progress":
                     report = report._replace(text=self._progress.pop(report.run.name))
                 elif report.kind == "log":

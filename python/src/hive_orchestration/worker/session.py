@@ -31,6 +31,9 @@ from ..transport.settings import Settings
 _log = logging.getLogger("hive_orchestration")
 
 _ANSWER_SECONDS = 5.0
+_ANSWER_SECONDS_MAX = 80.0
+_CONNECT_SECONDS = 10.0
+_SLOW_LINK_SECONDS = 120.0  # how long a link counts as slow after it has delayed a heartbeat
 _GRACE_SECONDS = 2.0  # until a node has said what it is
 _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
@@ -41,8 +44,13 @@ _NEWER_FIELDS = ("type_modules", "supports_files", "resources")
 class Session:
     """One registration at one node. Every method raises :class:`HiveError` when the session is lost."""
 
-    def __init__(self, connections: BlockingConnections, url: str, answer: Mapping[str, Any]) -> None:
-        """The session owns ``connections``."""
+    def __init__(
+        self, connections: BlockingConnections, url: str, answer: Mapping[str, Any], timeouts: Dict[str, float]
+    ) -> None:
+        """The session owns ``connections``. ``timeouts`` outlives it, and has the timeout for each kind of
+        request whose last try has run out of time."""
+        self._timeouts = timeouts
+        self.opened_at = time.monotonic()
         self._connections = connections
         self.url = url
         self._path = f"{API}/sessions/{in_path(answer['session_id'], 'session_id')}"
@@ -51,11 +59,15 @@ class Session:
         """The runs from earlier sessions that the node still leases to this worker."""
         self._silent_since: Optional[float] = None
         self.heard_at = -math.inf
-        """When the last reports that the node has answered were sent."""
+        """When the latest request was sent whose answer shows that the worker still has its tasks."""
         self.is_draining = False
         """Whether the node was asked for nothing new."""
         self.is_drained = False
         """Whether the answer to the last claim said that nothing new comes."""
+
+    def note_heard(self, sent_at: float) -> None:
+        """The node has answered a request that was sent at this time, and that renews the worker's leases."""
+        self.heard_at = max(self.heard_at, sent_at)
 
     def is_silent(self) -> bool:
         """Whether requests have failed for so long that the node has given this session up."""
@@ -95,21 +107,29 @@ class Session:
         self._send(self._post("/drain", b"{}"))
         self.is_draining = True
 
-    def end(self) -> None:
-        """Deregisters; what the worker still holds is queued again."""
-        self._connections.send_to(self.url, Request("DELETE", self._path), _ANSWER_SECONDS)
+    def end(self, connections: BlockingConnections) -> None:
+        """Deregisters, also after :meth:`abandon`; what the worker still holds is queued again."""
+        connections.send_to(self.url, Request("DELETE", self._path), _ANSWER_SECONDS)
 
     def _post(self, path: str, body: bytes) -> Request:
         return Request("POST", self._path + path, body)
 
     def _send(self, request: Request, wait: float = 0.0, sent: Optional[Opened] = None) -> Reply:
-        asked_at = time.monotonic()
+        """A timeout doubles the next one, or a request that is too large for its link would be repeated for ever."""
+        asked_at, timeouts = time.monotonic(), self._timeouts
+        kind = _kind_of(request) if timeouts else ""
+        timeout = timeouts.get(kind, _ANSWER_SECONDS)
         try:
-            answer = self._connections.send_to(self.url, request, wait + _ANSWER_SECONDS, sent)
+            answer = self._connections.send_to(self.url, request, wait + timeout, sent)
         except HiveError:
+            now = time.monotonic()
+            if now - asked_at >= wait + timeout:
+                timeouts[_kind_of(request)] = min(2 * timeout, _ANSWER_SECONDS_MAX)
             if self._silent_since is None:  # a node that holds its answer back for ``wait`` seconds is not silent
-                self._silent_since = min(asked_at + wait, time.monotonic())
+                self._silent_since = max(min(asked_at + wait, now), self.heard_at)
             raise
+        if timeouts:
+            timeouts.pop(kind, None)
         self._silent_since = None
         return answer
 
@@ -127,7 +147,8 @@ class Registration:
     ) -> None:
         self._settings = settings
         self._nodes = Nodes(settings.urls)
-        self._connections = BlockingConnections(settings, self._nodes)
+        self._connections = BlockingConnections(settings, self._nodes, allows_slow_link=True)
+        self._timeouts: Dict[str, float] = {}
         self._spec = dict(spec)
         self._lifetime_ms: int = spec.get("lifetime_ms", 0)
         self._began_at = time.monotonic()
@@ -135,6 +156,7 @@ class Registration:
         self.can_move = len(settings.urls) > 1
         """Whether the worker knows another node to move to."""
         self._patience = _GRACE_SECONDS / 4  # how long a node may take to answer before the worker moves
+        self._slow_patience = self._slow_until = 0.0
         self._held = held
         self._on_opened = on_opened
         self._changed = threading.Condition()
@@ -157,7 +179,7 @@ class Registration:
                 self._session = session
                 self._changed.notify_all()
                 return session
-        _deregister(session)  # the worker stopped while it was registering, so end() does not know this session
+        self._deregister(session)  # the worker stopped while it was registering, so end() does not know this session
         raise UnavailableError("the worker has stopped")
 
     def is_current(self, session: Session) -> bool:
@@ -183,32 +205,50 @@ class Registration:
         if is_gone:
             self._leave(session, failure)
         else:
-            self._pause_within(session, failure.retry_after or _PAUSE_FIRST)
+            self.pause_within(session, failure.retry_after or _PAUSE_FIRST)
 
-    def check_node(self) -> List[Mapping[str, Any]]:
-        """After a pause, send a heartbeat, and leave a node that is silent or has lost the leader. A claim cannot tell:
-        its node is silent anyway. Returns the attempts that the node wants stopped.
+    def check_node(self, on_cancel: Callable[[Sequence[Mapping[str, Any]]], object]) -> bool:
+        """After a pause, sends a heartbeat, and leaves a node that is silent or has lost the leader. A claim cannot
+        tell: its node is silent anyway. ``on_cancel`` gets the attempts that the node wants stopped. Returns whether
+        the node has confirmed the worker's leases.
 
         The leader last heard of the worker up to a quarter of the grace before the node froze. The pause takes an
-        eighth and the timeout a quarter, which leaves more than a third to register elsewhere.
+        eighth and the timeout a quarter, which leaves more than a third to register elsewhere. A worker with only one
+        node needs heartbeats too: for :meth:`holds_leases`, and while the answer to its claim crosses a slow link.
         """
         with self._changed:
             self._changed.wait_for(lambda: self._session is not None or self.is_closed)
             session = self._session
-        if session is None or not self._pause_within(session, session.grace / 8):
-            return []
+        if session is None or not self.pause_within(session, session.grace / (8 if self.can_move else 4)):
+            return False
+        sent_at = time.monotonic()
+        timeout = self._patience_now()
         try:
-            answer = session.heartbeat(self._patience)
-        except (UnavailableError, NotFoundError) as failure:
-            self._leave(session, failure)
-            return []
-        except HiveError:
-            return []  # the node is alive, and the claim meets the same refusal
-        if answer.get("should_move"):
+            answer = session.heartbeat(timeout if self.can_move else max(timeout, _ANSWER_SECONDS))
+        except HiveError as failure:
+            if isinstance(failure, NotFoundError) or (self.can_move and isinstance(failure, UnavailableError)):
+                if time.monotonic() - sent_at >= timeout and sent_at - session.opened_at < session.grace:
+                    self._allow_for_slow_link(timeout)
+                self._leave(session, failure)
+            return False  # otherwise the claim meets the same failure
+        on_cancel(answer.get("cancel", ()))
+        if not answer.get("should_move"):
+            session.note_heard(sent_at)
+            return True
+        if self.can_move:
             self._leave(session, UnavailableError(f"{session.url} cannot reach the leader"))
-        return list(answer.get("cancel", ()))
+        return False
 
-    def _pause_within(self, session: Session, seconds: float) -> bool:
+    def _patience_now(self) -> float:
+        return max(self._patience, self._slow_patience if time.monotonic() < self._slow_until else 0.0)
+
+    def _allow_for_slow_link(self, timeout: float) -> None:
+        """A node that has only just answered is probably not frozen. The heartbeat may have waited behind a large
+        request, which would start again after each move."""
+        self._slow_patience = min(2 * timeout, _ANSWER_SECONDS_MAX)
+        self._slow_until = time.monotonic() + _SLOW_LINK_SECONDS
+
+    def pause_within(self, session: Session, seconds: float) -> bool:
         """Whether ``session`` is still in use after the pause."""
         with self._changed:
             return not self._changed.wait_for(lambda: self.is_closed or self._session is not session, seconds)
@@ -248,6 +288,12 @@ class Registration:
         return self._session is not None
 
     @property
+    def grace(self) -> float:
+        """The seconds of silence after which the node gives the worker up."""
+        session = self._session
+        return _GRACE_SECONDS if session is None else session.grace
+
+    @property
     def age(self) -> float:
         """Seconds since the worker started."""
         return time.monotonic() - self._began_at
@@ -266,7 +312,7 @@ class Registration:
         """Deregisters, if the node can be reached, and ends attempts to register."""
         self.close()
         if self._session is not None:
-            _deregister(self._session)
+            self._deregister(self._session)
         self._connections.close()
 
     def close(self) -> None:
@@ -275,10 +321,24 @@ class Registration:
             self.is_closed = True
             self._changed.notify_all()
 
+    def abort(self) -> None:
+        """As :meth:`close`, and fails the requests that are under way."""
+        self.close()
+        if (session := self._session) is not None:
+            session.abandon()
+
+    def _deregister(self, session: Session) -> None:
+        try:
+            session.end(self._connections)
+        except HiveError as failure:
+            _log.warning("the worker stopped, but could not unregister: %s", failure)
+        finally:
+            session.abandon()
+
     def _open(self) -> Session:
         began = time.monotonic()
         pause = 0.0
-        patience = self._patience
+        patience = self._patience_now()
         is_warned = False
         for count in itertools.count(1):
             if self.is_closed:
@@ -298,20 +358,23 @@ class Registration:
                     _log.warning("the worker cannot register with any node; retrying: %s", failure)
                 if count % len(self._nodes.urls) == 0:
                     pause = min(max(pause * 2, _PAUSE_FIRST), _PAUSE_MAX)
-                    patience = min(patience + self._patience, max(_ANSWER_SECONDS, self._patience))
+                    patience = min(patience + self._patience, max(_ANSWER_SECONDS, self._patience_now()))
                     with self._changed:
                         self._changed.wait_for(lambda: self.is_closed, pause)
         raise UnavailableError("the worker has stopped")
 
     def _open_at(self, url: str, patience: float) -> Session:
-        connections = BlockingConnections(self._settings, self._nodes, 2 * patience if self.can_move else math.inf)
+        connect_seconds = 2 * patience if self.can_move else _CONNECT_SECONDS
+        connections = BlockingConnections(self._settings, self._nodes, connect_seconds, allows_slow_link=True)
         try:
             probe_seconds = self._probe(connections, url, patience) if self.can_move else 0.0
             if self._lifetime_ms:  # the node counts from the registration
                 self._spec["lifetime_ms"] = max(1, self._lifetime_ms - int(self.age * 1000))
             body = encode({**self._spec, "running": json.loads(held_text(self._held()))})
+            sent_at = time.monotonic()
             reply = connections.send_to(url, Request("POST", f"{API}/sessions", body), _ANSWER_SECONDS)
-            session = Session(connections, url, reply.json())
+            session = Session(connections, url, reply.json(), self._timeouts)
+            session.note_heard(sent_at)
         except BaseException:
             connections.close()
             raise
@@ -328,13 +391,9 @@ class Registration:
         return time.monotonic() - began
 
 
-def _deregister(session: Session) -> None:
-    try:
-        session.end()
-    except HiveError as failure:
-        _log.warning("the worker stopped, but could not unregister: %s", failure)
-    finally:
-        session.abandon()
+def _kind_of(request: Request) -> str:
+    """The last word of the path."""
+    return request.path.partition("?")[0].rpartition("/")[2]
 
 
 def _read_claim(reply: Reply) -> Dict[str, Any]:

@@ -59,7 +59,7 @@ class Pace:
 class Slots:
     """``count`` of them. ``ended`` is told of each task with the report of its end, on the thread that ran it,
     and whether that thread has nothing else to do and may block. ``ahead_max``: tasks to hold beyond the slots, at
-    most. While ``may_go_on`` returns False, a slot that becomes free leaves the line for the next :meth:`add`."""
+    most. While ``may_go_on`` returns False, no task starts. Call :meth:`add` when that may have changed."""
 
     def __init__(
         self,
@@ -95,7 +95,7 @@ class Slots:
         begun: List[Run] = []
         with self._lock:
             self._line.extend(runs)
-            while self._free and len(self._line) > keep:
+            while self._free and len(self._line) > keep and self._may_go_on():
                 run = self._pop()
                 if run is None:
                     break
@@ -212,7 +212,7 @@ class Slots:
 
     def _call_with_shares(self, run: Run, call: Callable[[Run], Report]) -> Report:
         shares = run.resources
-        while not self._shares.take(shares):
+        while not (self._may_go_on() and self._shares.take(shares)):
             if report := _give_up_waiting(run):
                 return report
             time.sleep(_SHARES_POLL_SECONDS)
@@ -223,7 +223,7 @@ class Slots:
 
     async def _execute_with_shares(self, run: Run) -> Report:
         shares = run.resources
-        while not self._shares.take(shares):
+        while not (self._may_go_on() and self._shares.take(shares)):
             if report := _give_up_waiting(run):
                 return report
             await asyncio.sleep(_SHARES_POLL_SECONDS)

@@ -1,0 +1,47 @@
+"""What to do about a refused report. The node says so, and :func:`advice_for` stands in for nodes that do not."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+SEND_AGAIN, SEND_WITHOUT, DROP = "send_again", "send_without", "drop"
+FAIL_STEP, FAIL_ATTEMPT, STOP_ATTEMPT = "fail_step", "fail_attempt", "stop_attempt"
+
+DETAILS = ("error", "retry_after_ms")
+"""The fields of a failure report that nodes below rules level 20 refuse."""
+
+_ACTIONS = (SEND_AGAIN, SEND_WITHOUT, DROP, FAIL_STEP, FAIL_ATTEMPT, STOP_ATTEMPT)
+_PASSING = ("unavailable", "not_leader", "deadline_exceeded")
+_OMISSIBLE = (*DETAILS, "files", "hold_limits_ms")
+_FAILED_FIELD = re.compile(r"failed\.(\w+)")
+
+
+def advice_for(text: bytes, item: Mapping[str, Any]) -> Mapping[str, Any]:
+    """The ReportAdvice for the report ``text``, whose answer ``item`` has a ``status``."""
+    advice: Mapping[str, Any] = item.get("advice") or {}
+    return advice if advice.get("action") in _ACTIONS else _fallback(json.loads(text), item["status"])
+
+
+def _fallback(report: Mapping[str, Any], status: Mapping[str, Any]) -> Mapping[str, Any]:
+    """For nodes up to release 1.1.0, and for a request that was refused as a whole."""
+    code, field = status.get("code"), status.get("field", "").removeprefix("reports[0].")
+    if code in _PASSING or (code == "resource_exhausted" and field != "journal"):
+        return {"action": SEND_AGAIN}
+    if code in ("failed_precondition", "not_found"):
+        return {"action": STOP_ATTEMPT}
+    if report.keys() & {"started", "progress", "log"}:
+        return {"action": DROP}
+    message = f"the node rejected the result: {status.get('message', '')}"
+    failed, step = report.get("failed", {}), report.get("record", {}).get("step")
+    if code == "invalid_argument":
+        if step and (step.get("outcome") != "failed" or step.get("is_retryable")):
+            return {"action": FAIL_STEP, "message": message}
+        named = _FAILED_FIELD.match(field)
+        for key in [named[1]] if named else DETAILS:
+            if key in failed and key in _OMISSIBLE:
+                return {"action": SEND_WITHOUT, "omit": key}
+    is_retryable = field.startswith("completed.files") or failed.get("is_retryable", False)
+    return {"action": FAIL_ATTEMPT, "message": message, "is_retryable": is_retryable}
