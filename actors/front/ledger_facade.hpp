@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -77,19 +78,21 @@ class change_batch {
     return command;
   }
   [[nodiscard]] ledger_request& request() { return *request_; }
+  /// `amend` gets all items just before they are sent. It can run in the ledger, so it must be short.
+  void amend_with(std::function<void(std::vector<v1::TaskResultItem>&)> amend) { amend_ = std::move(amend); }
 
   /// Sends the commands; the answer is a Response with an item for each. No commands: answers at once.
   template <class Response, class Self>
   caf::result<Response> submit(Self* self, const service_context& context, const ledger_actor& writer,
                                std::uint64_t bytes, bool is_ending_work = false) {
-    if (request_->commands.empty()) return to_response<Response>(std::move(items_));
+    if (request_->commands.empty()) return to_response<Response>(std::move(items_), amend_);
     if (auto admitted = admit(context, *request_, bytes, is_ending_work); !admitted) {
       return refuse(context, self->name(), admitted.failure());
     }
-    request_->respond = [items = std::move(items_),
+    request_->respond = [items = std::move(items_), amend = std::move(amend_),
                          positions = std::move(positions_)](std::vector<v1::Outcome>&& outcomes) mutable {
       for (std::size_t i = 0; i < outcomes.size(); ++i) fill(items[positions[i]], std::move(outcomes[i]));
-      return caf::make_message(to_response<Response>(std::move(items)));
+      return caf::make_message(to_response<Response>(std::move(items), amend));
     };
     return delegate_to<Response>(self, writer, std::move(request_));
   }
@@ -104,8 +107,9 @@ class change_batch {
     if (outcome.has_journal()) item.mutable_journal()->Swap(outcome.mutable_journal());
     if (!outcome.warning().empty()) item.set_warning(outcome.warning());
   }
-  template <class Response>
-  static Response to_response(std::vector<v1::TaskResultItem>&& items) {
+  template <class Response, class Amend>
+  static Response to_response(std::vector<v1::TaskResultItem>&& items, const Amend& amend) {
+    if (amend) amend(items);
     Response response;
     response.mutable_items()->Reserve(static_cast<int>(items.size()));
     for (auto& item : items) *response.add_items() = std::move(item);
@@ -116,6 +120,7 @@ class change_batch {
   std::vector<v1::TaskResultItem> items_;
   std::vector<std::size_t> positions_;  // of each command's item
   ledger_request_ptr request_;
+  std::function<void(std::vector<v1::TaskResultItem>&)> amend_;
 };
 
 }  // namespace hive

@@ -1,9 +1,13 @@
 #include "actors/workers/dispatcher.hpp"
 
+#include <utility>
+#include <vector>
+
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/child_calls.hpp"
 #include "core/state/rules_level.hpp"
+#include "wire/messages/report_advice.hpp"
 
 namespace hive {
 namespace {
@@ -13,6 +17,16 @@ error session_over(const session_table& sessions, std::uint64_t worker, std::uin
   std::string message = "session " + std::to_string(session) + " of " + to_string(worker_id{worker}) + " has ended";
   if (current) message += ": session " + std::to_string(current->number.value) + " is open";
   return {errc::failed_precondition, message + "; register again", "session"};
+}
+
+/// Call before the reports are moved into commands.
+void advise_on_refusals(const v1::ReportTasksRequest& request, change_batch& batch) {
+  std::vector<report_outline> outlines;
+  outlines.reserve(static_cast<std::size_t>(request.reports_size()));
+  for (const v1::TaskReport& report : request.reports()) outlines.push_back(outline_of(report));
+  batch.amend_with([outlines = std::move(outlines)](std::vector<v1::TaskResultItem>& items) {
+    for (std::size_t i = 0; i < items.size(); ++i) add_advice(outlines[i], items[i]);
+  });
 }
 
 }  // namespace
@@ -29,6 +43,7 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::serve(v1::ReportTasksRequ
   if (current) context->sessions->touch({request.worker_id()}, self->clock().now());
   const std::uint64_t bytes = request.ByteSizeLong();
   change_batch batch(request.reports_size());
+  advise_on_refusals(request, batch);
   for (int i = 0; i < request.reports_size(); ++i) {
     auto& report = *request.mutable_reports(i);
     if (report.task_id() == 0 || report.attempt() == 0) {

@@ -14,6 +14,7 @@
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
 #include "http_api/requests/problem.hpp"
+#include "http_api/workers/report_list.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::gateway {
@@ -27,7 +28,6 @@ using std::chrono::milliseconds;
 constexpr milliseconds claim_wait_max{20'000};
 constexpr std::size_t claim_tasks_max = 4'096;
 constexpr std::size_t sessions_max = 10'000;
-constexpr std::size_t reports_max = 1'000;
 
 std::string new_session_id() {
   constexpr std::string_view digits = "0123456789abcdefghjkmnpqrstvwxyz";
@@ -165,6 +165,15 @@ result<session_step> read_heartbeat(api_call& call) {
   }};
 }
 
+void answer_reports(json_pool& pool, const http::exchange_ptr& exchange, const v1::ReportTasksResponse& reply,
+                    const work& taken, bool has_claimed) {
+  answer_worker(pool, exchange, reply, taken, [has_claimed](const v1::ReportTasksResponse& items, const work& next) {
+    json answer = schema::to_json(items);
+    if (has_claimed) answer["tasks"] = tasks_json(next);
+    return answer;
+  });
+}
+
 result<session_step> read_reports(api_call& call) {
   const auto claim = read_integer(take_field(call.query, "claim"), "claim", 0, claim_tasks_max);
   if (!claim) return claim.failure();
@@ -176,20 +185,19 @@ result<session_step> read_reports(api_call& call) {
   // The session in the path sets these two.
   if (request.worker_id() != 0) return error{errc::invalid_argument, "unknown field", "worker_id"};
   if (request.session() != 0) return error{errc::invalid_argument, "unknown field", "session"};
-  if (auto read = read_member_list(list, request, "reports", reports_max); !read) return read.failure();
+  auto reports = report_list::read(list, request);
+  if (!reports) return reports.failure();
   if (request.prefetch() > claim_tasks_max)
     return error{errc::invalid_argument, "must be at most " + std::to_string(claim_tasks_max), "prefetch"};
   request.add_on_behalf_of(call.who.subject());
-  return session_step{[exchange = call.exchange, request = std::move(request), most = claim->value_or(0)](
-                          const auto& worker, const json_pool_ptr& pool) mutable {
-    worker->report(std::move(request), most, [pool, exchange, most](const auto& reply, const work& taken) {
+  return session_step{[exchange = call.exchange, request = std::move(request), most = claim->value_or(0),
+                       reports = std::move(*reports)](const auto& worker, const json_pool_ptr& pool) mutable {
+    auto on_reply = [pool, exchange, most, sent = std::move(reports)](const auto& reply, const work& taken) {
       if (!reply) return refuse(exchange, reply.failure());
-      answer_worker(*pool, exchange, *reply, taken, [most](const v1::ReportTasksResponse& items, const work& next) {
-        json answer = schema::to_json(items);
-        if (most > 0) answer["tasks"] = tasks_json(next);
-        return answer;
-      });
-    });
+      if (sent.is_complete(*reply)) return answer_reports(*pool, exchange, *reply, taken, most > 0);
+      answer_reports(*pool, exchange, sent.complete(*reply), taken, most > 0);
+    };
+    worker->report(std::move(request), most, std::move(on_reply));
   }};
 }
 
