@@ -49,6 +49,8 @@ class gate_scribe final : public caf::io::scribe {
       consume(&loop_, incoming_.data(), incoming_.size());
       clear(incoming_);
       if (++reads_ == reads_at_once) come_back();
+    } else if (!part.empty()) {
+      note_incomplete_frame(*this);
     }
     return part.size();
   }

@@ -9,6 +9,7 @@
 #include "actors/workers/registration.hpp"
 #include "actors/workers/worker_registry.hpp"
 #include "core/queries/queries.hpp"
+#include "wire/messages/large_frames.hpp"
 
 namespace hive {
 namespace {
@@ -51,6 +52,9 @@ void worker_registry_state::on_tick() {
     if (live.actor) {
       const auto session = context->sessions->find(worker);
       if (session && session->last_seen + live.silence_max() > read_until) continue;  // it still reports
+      // On a slow link, its heartbeats wait behind a large report.
+      if (!live.is_relayed && is_frame_arriving(self->system(), live.actor->node(), read_until - live.silence_max()))
+        continue;
     }
     lost.push_back(worker);
   }

@@ -32,9 +32,6 @@ constexpr milliseconds handshake_timeout{3'000};
 // Ample for a node whose machine is busy; a handle that never answers is what this must find.
 constexpr milliseconds hello_timeout{2'000};
 constexpr milliseconds ping_interval{2'000};
-constexpr milliseconds ping_timeout{3'000};
-/// A ping waits behind the pieces of a transfer. BASP's heartbeats still detect a frozen node in 2 s.
-constexpr milliseconds transfer_ping_timeout{30'000};
 constexpr milliseconds refused_pause{5'000};
 /// Of each of these steps while there are other nodes to try.
 constexpr milliseconds hasty_timeout{1'000};
@@ -463,22 +460,7 @@ std::pair<error, std::optional<v1::Leadership>> link::watch(const link_session& 
       if (!is_aimed_at(told)) return {describe_follower(session.endpoint, told.endpoint()), told};
       if (how_.aim != link_aim::this_node) search_.learn(told);
     }
-    // On its own callback, so that a lost connection is noticed while the ping is on its way.
-    v1::PingRequest ping;
-    ping.set_nonce(nonce);
-    requester_.request(session.node, caf::make_message(std::move(ping)),
-                       std::chrono::steady_clock::now() + (transfers_ > 0 ? transfer_ping_timeout : ping_timeout),
-                       [this, generation = session.generation](result<caf::message> reply) {
-                         std::lock_guard lock(mutex_);
-                         if (!session_ || session_->generation != generation) return;
-                         if (!reply) lost_ = error{errc::unavailable, "the node is not responding", {}};
-                         if (reply && reply->match_elements<v1::PingResponse>()) {
-                           const auto& pong = reply->get_as<v1::PingResponse>(0);
-                           log_time_.note(pong.log_unix_ms());
-                           if (pong.has_leadership()) told_ = pong.leadership();
-                         }
-                         changed_.notify_all();
-                       });
+    send_ping(session, nonce);
   }
 }
 

@@ -108,6 +108,10 @@ class link {
   /// Between these two calls, pings get more time, because they wait behind the transfer's data.
   void begin_transfer() { ++transfers_; }
   void end_transfer() { --transfers_; }
+  /// The same for a message of this size, until it is answered. Returns how long it may take to reach the node on a
+  /// slow link, behind the messages that were announced before.
+  std::chrono::milliseconds begin_message(std::size_t bytes);
+  void end_message(std::size_t bytes) { message_bytes_ -= bytes; }
 
   /// Drops the connection and connects anew.
   void reset(const error& why);
@@ -143,6 +147,7 @@ class link {
   [[nodiscard]] error explain(const error& failure) const;
   /// Blocks while the session is good; answers why it ended, and what the node said of its leader if that is why.
   std::pair<error, std::optional<v1::Leadership>> watch(const link_session& session);
+  void send_ping(const link_session& session, std::uint64_t nonce);
   /// A request of this thread; interrupted by stop and by a lost connection.
   result<caf::message> ask(const caf::strong_actor_ptr& to, caf::message content, std::chrono::milliseconds timeout);
   void close_socket();
@@ -169,6 +174,7 @@ class link {
   log_time_estimate log_time_;
   std::atomic<bool> has_worker_{false};
   std::atomic<int> transfers_{0};
+  std::atomic<std::size_t> message_bytes_{0};
   std::uint64_t generation_ = 0;
   int socket_ = -1;  // a duplicate: BASP owns the other one
   bool stopping_ = false;

@@ -1,6 +1,8 @@
 #include "wire/messages/large_frames.hpp"
 
 #include <algorithm>
+#include <map>
+#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -13,6 +15,21 @@
 
 namespace hive {
 namespace {
+
+constexpr std::chrono::minutes frame_part_memory{1};
+
+/// When each actor system last received a part of a frame from each of its peers.
+struct frame_arrivals {
+  std::mutex mutex;
+  std::map<std::pair<const caf::actor_system*, caf::node_id>, std::chrono::steady_clock::time_point> last;
+  std::chrono::steady_clock::time_point pruned_at;
+
+  /// Never destroyed, because network threads can outlive main().
+  static frame_arrivals& get() {
+    static auto* const arrivals = new frame_arrivals;
+    return *arrivals;
+  }
+};
 
 class socket_scribe final : public caf::io::network::scribe_impl {
  public:
@@ -32,6 +49,7 @@ class socket_scribe final : public caf::io::network::scribe_impl {
     payload_.insert(payload_.end(), part, part + bytes);
     if (payload_.size() < wanted_bytes_) {
       note_frame_part(*this);
+      note_incomplete_frame(*this);
       read_next_part();
       return true;
     }
@@ -56,6 +74,28 @@ void note_frame_part(caf::io::scribe& connection) {
   auto& broker = static_cast<caf::io::basp_broker&>(*connection.parent());
   const auto known = broker.ctx.find(connection.hdl());
   if (known != broker.ctx.end()) known->second.last_seen = broker.clock().now();
+}
+
+void note_incomplete_frame(caf::io::scribe& connection) {
+  if (connection.detached()) return;
+  auto& broker = static_cast<caf::io::basp_broker&>(*connection.parent());
+  const auto known = broker.ctx.find(connection.hdl());
+  if (known == broker.ctx.end() || !known->second.id) return;
+  const auto now = std::chrono::steady_clock::now();
+  frame_arrivals& arrivals = frame_arrivals::get();
+  const std::lock_guard lock(arrivals.mutex);
+  arrivals.last[{&broker.system(), known->second.id}] = now;
+  if (now - arrivals.pruned_at < frame_part_memory) return;
+  arrivals.pruned_at = now;
+  std::erase_if(arrivals.last, [now](const auto& one) { return now - one.second > frame_part_memory; });
+}
+
+bool is_frame_arriving(const caf::actor_system& system, const caf::node_id& peer,
+                       std::chrono::steady_clock::time_point since) {
+  frame_arrivals& arrivals = frame_arrivals::get();
+  const std::lock_guard lock(arrivals.mutex);
+  const auto found = arrivals.last.find({&system, peer});
+  return found != arrivals.last.end() && found->second > since;
 }
 
 caf::io::scribe_ptr make_socket_scribe(caf::actor_system& system, int socket) {
