@@ -185,8 +185,7 @@ void replayer::send_opens(lock_type& lock) {
   send(lock, std::move(records));
 }
 
-std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::JournalRecord> records,
-                                          bool may_be_invalid) {
+std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::JournalRecord> records, bool may_fail_step) {
   std::vector<v1::TaskReport> reports(records.size());
   std::vector<entry_key> keys;
   for (std::size_t i = 0; i < records.size(); ++i) {
@@ -201,13 +200,13 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
   lock.lock();
   active_at_ = std::chrono::steady_clock::now();
   for (std::size_t i = 0; i < items.size(); ++i) {
-    const auto code = static_cast<errc>(items[i].status().code());
-    if (code == errc::none) {
+    if (is_ok(items[i].status())) {
       copy_.add(items[i].journal(), i + 1 < items.size());
       continue;
     }
-    if (code == errc::invalid_argument && may_be_invalid) return items[i].status().message();
-    is_lost_ = is_lost_ || code == errc::failed_precondition || code == errc::not_found;
+    const v1::ReportAdvice& advice = items[i].advice();
+    if (advice.action() == v1::ReportAdvice::ACTION_FAIL_STEP && may_fail_step) return advice.message();
+    is_lost_ = is_lost_ || advice.action() == v1::ReportAdvice::ACTION_STOP_ATTEMPT;
     fail(lock, "the node refused " + describe(keys[i].kind, keys[i].text()) + ": " + items[i].status().message());
   }
   return std::nullopt;

@@ -80,8 +80,8 @@ class replayer {
   [[noreturn]] void fail(lock_type& lock, const std::string& message);
   void begin_work(lock_type& lock);
   void send_opens(lock_type& lock);
-  /// Returns the message if the node refuses the last record as invalid, and `may_be_invalid`.
-  std::optional<std::string> send(lock_type& lock, std::vector<v1::JournalRecord> records, bool may_be_invalid = false);
+  /// With `may_fail_step`, returns the message that the step is to fail with if the node advises that.
+  std::optional<std::string> send(lock_type& lock, std::vector<v1::JournalRecord> records, bool may_fail_step = false);
   void receive(lock_type& lock, const v1::JournalEntry& entry);
   const v1::JournalEntry& checked(lock_type& lock, const v1::JournalEntry& entry);
 

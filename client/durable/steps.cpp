@@ -160,7 +160,7 @@ void replayer::record_step(lock_type& lock, const entry_key& key, step_end ended
     return records;
   };
   if (const auto refusal = send(lock, records_of(std::move(ended)), true))
-    send(lock, records_of(failed_try("the node rejected the result: " + *refusal, false)));
+    send(lock, records_of(failed_try(*refusal, false)));
 }
 
 }  // namespace hive::durable

@@ -76,6 +76,7 @@ std::vector<v1::TaskResultItem> worker_session::ask(const running_task_ptr& task
   settled_.wait(lock, [&] { return *left == 0 || task->cause != stop_cause::none || task->is_ended || is_stopping_; });
   v1::TaskResultItem over;
   *over.mutable_status() = to_status(error{errc::failed_precondition, "the attempt is over", {}});
+  over.mutable_advice()->set_action(v1::ReportAdvice::ACTION_STOP_ATTEMPT);
   std::vector<v1::TaskResultItem> items;
   items.reserve(answers->size());
   for (auto& answer : *answers) items.push_back(std::move(answer).value_or(over));

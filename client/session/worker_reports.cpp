@@ -10,6 +10,7 @@
 #include "client/durable/replayer.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
+#include "wire/messages/report_advice.hpp"
 
 namespace hive {
 namespace {
@@ -33,8 +34,6 @@ constexpr int answers_in_mean = 8;
 constexpr std::size_t log_chunk_bytes_max = 64UL * 1024;
 constexpr std::size_t report_bytes_max = 4UL * 1024 * 1024;
 constexpr milliseconds log_patience{5'000};
-
-bool is_log_or_progress(const v1::TaskReport& body) { return body.has_log() || body.has_progress(); }
 
 bool is_end(const v1::TaskReport& body) {
   return body.has_completed() || body.has_failed() || body.has_canceled() || body.has_returned() ||
@@ -293,10 +292,13 @@ void worker_session::send_reports() {
     request.set_prefetch(prefetch_);
     ++report_messages_;
   }
+  const std::size_t bytes = request.ByteSizeLong();
+  const steady_time deadline = steady_clock::now() + report_timeout + link_->begin_message(bytes);
   const auto number = requester_->request(
-      session->directory.dispatcher, caf::make_message(std::move(request)), steady_clock::now() + report_timeout,
-      [weak = weak_from_this(), under, sent, sent_at = steady_clock::now(),
-       link_generation = session->generation](result<caf::message> reply) mutable {
+      session->directory.dispatcher, caf::make_message(std::move(request)), deadline,
+      [weak = weak_from_this(), under, sent, sent_at = steady_clock::now(), link_generation = session->generation,
+       weak_link = std::weak_ptr{link_}, bytes](result<caf::message> reply) mutable {
+        if (const auto used = weak_link.lock()) used->end_message(bytes);
         auto self = weak.lock();
         if (!self) return;
         auto answer = channel::extract<v1::ReportTasksResponse>(std::move(reply));
@@ -327,7 +329,7 @@ void worker_session::on_reports_answered(std::uint64_t session, steady_time sent
       if (is_end(sent[i]->body)) std::erase(stopped_, sent[i]->task);
       if (sent[i]->task->is_dropped) continue;
       if (is_whole)
-        settle_report(lock, sent[i], reply->items(static_cast<int>(i)), again);
+        settle_report(lock, sent[i], *reply->mutable_items(static_cast<int>(i)), again);
       else
         again.push_back(sent[i]);
     }
@@ -350,53 +352,35 @@ void worker_session::on_reports_answered(std::uint64_t session, steady_time sent
   check_done();
 }
 
-void worker_session::settle_report(lock_type& lock, const queued_report_ptr& report, const v1::TaskResultItem& item,
+void worker_session::settle_report(lock_type& lock, const queued_report_ptr& report, v1::TaskResultItem& item,
                                    std::deque<queued_report_ptr>& again) {
   const running_task_ptr& task = report->task;
-  const auto& body = report->body;
-  const errc code = static_cast<errc>(item.status().code());
-  const bool is_journal_full = item.status().field() == "journal";
-  const bool may_pass = code == errc::resource_exhausted || code == errc::unavailable || code == errc::not_leader;
+  v1::TaskReport& body = report->body;
+  if (needs_advice(item)) add_advice(outline_of(body), item);  // a node of release 1.1.0, or a refused message
+  const v1::ReportAdvice& advice = item.advice();
   if (!item.warning().empty() && body.record().key().count() == 1) {
     config::logger("worker")->warn("a call may never start task={} call={}: {}", to_string(task_id{body.task_id()}),
                                    body.record().key().name(), item.warning());
   }
-  if (report->answered && (!may_pass || is_journal_full)) return report->answered(item);
-  if (code == errc::none) {
+  if (advice.action() == v1::ReportAdvice::ACTION_SEND_AGAIN) return again.push_back(report);
+  if (report->answered) return report->answered(item);
+  if (is_ok(item.status()) || advice.action() == v1::ReportAdvice::ACTION_DROP) {
     if (body.has_started()) task->is_start_known = true;
     if (is_end(body)) held_.erase({body.task_id(), body.attempt()});
     return;
   }
-  if (may_pass) {
-    again.push_back(report);
-    return;
+  if (advice.action() == v1::ReportAdvice::ACTION_SEND_WITHOUT && body.has_failed() &&
+      omit_from_failure(*body.mutable_failed(), advice.omit()))
+    return again.push_back(report);
+  if (advice.action() == v1::ReportAdvice::ACTION_FAIL_ATTEMPT && is_end(body) &&
+      !std::exchange(report->is_replacement, true)) {
+    body.clear_journal();
+    body.mutable_failed()->Clear();
+    body.mutable_failed()->set_message(advice.message());
+    body.mutable_failed()->set_is_retryable(advice.is_retryable());
+    return again.push_back(report);
   }
-  if (is_log_or_progress(body) && code == errc::invalid_argument) return;  // refused for its content: only this is lost
-  if (item.status().field() == "failed.retry_after_ms") {
-    // Until a cluster has been upgraded, the retry policy's backoff applies.
-    report->body.mutable_failed()->clear_retry_after_ms();
-    again.push_back(report);
-    return;
-  }
-  const bool has_content = !body.has_failed() || !body.failed().result().empty() || !body.failed().files().empty();
-  if (is_end(body) && code == errc::invalid_argument && has_content) {
-    // The result is refused (too large, say): the task must not hang in running.
-    auto without = std::make_shared<queued_report>(queued_report{make_report(*task), task});
-    auto& failed = *without->body.mutable_failed();
-    if (body.has_failed()) {
-      failed = body.failed();
-      failed.clear_result();
-      failed.clear_content_type();
-      failed.clear_files();
-    } else {
-      failed.set_message("the node rejected the result: " + item.status().message());
-      failed.set_is_retryable(
-          item.status().field().starts_with("completed.files"));  // another attempt stores them anew
-    }
-    again.push_back(std::move(without));
-    return;
-  }
-  drop(lock, task);  // a stale attempt: somebody else has it
+  drop(lock, task);
 }
 
 }  // namespace hive

@@ -26,6 +26,7 @@ struct queued_report {
   v1::TaskReport body;
   std::shared_ptr<running_task> task;
   std::function<void(const v1::TaskResultItem&)> answered{};  // for a record; called under the session's mutex
+  bool is_replacement = false;  // a failure in place of a refused end; it is not replaced again
 };
 using queued_report_ptr = std::shared_ptr<queued_report>;
 
@@ -117,7 +118,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   // For durable functions, in worker_journal.cpp.
   /// Creates the task's replayer at the first call.
   durable::replayer& journal_of(const running_task_ptr& task);
-  /// Sends records in order and waits for their answers. Once the task is to stop, the rest are failed_precondition.
+  /// Sends records in order and waits for their answers. Once the task is to stop, the rest get stop_attempt.
   std::vector<v1::TaskResultItem> ask(const running_task_ptr& task, std::vector<v1::TaskReport> reports);
   result<v1::GetJournalResponse> read_journal(const v1::GetJournalRequest& request);
   [[nodiscard]] bool is_draining() const;
@@ -182,7 +183,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void send_reports();
   void on_reports_answered(std::uint64_t session, steady_time sent_at, std::vector<queued_report_ptr> sent,
                            result<v1::ReportTasksResponse> reply);
-  void settle_report(lock_type& lock, const queued_report_ptr& report, const v1::TaskResultItem& item,
+  void settle_report(lock_type& lock, const queued_report_ptr& report, v1::TaskResultItem& item,
                      std::deque<queued_report_ptr>& again);
   static v1::TaskReport make_report(const running_task& task);
 

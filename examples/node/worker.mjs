@@ -1,11 +1,15 @@
 // A complete worker over the HTTP API. docs/clients/writing-a-worker.md explains the protocol.
-import { readFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const { HIVE_URL = "http://127.0.0.1:7119", HIVE_TOKEN, HIVE_CLIENT_TOKEN_FILE } = process.env;
 const nodes = HIVE_URL.split(","); // the first one is in use
-const spec = { name: `${hostname()}-${process.pid}`, slots: 4, task_types: ["greet"], incarnation: Date.now() };
+// Containers can share a host name and a process id. Outside of one, the PID namespace has this inode number.
+const isContained = (statSync("/proc/self/ns/pid", { throwIfNoEntry: false })?.ino ?? 0xeffffffc) !== 0xeffffffc;
+const name = `${hostname()}-${process.pid}${isContained ? `-${randomBytes(3).toString("hex")}` : ""}`;
+const spec = { name, slots: 4, task_types: ["greet"], incarnation: Date.now() };
 const held = new Map(); // every attempt whose outcome has not been acknowledged
 const keyOf = (task) => `${task.task_id}/${task.attempt}`;
 const running = () => [...held.values()].map((one) => one.id);
@@ -38,15 +42,34 @@ async function request(method, url, body, ms, signal) {
 
 const post = (path, body, ms = 30_000) => request("POST", session.url + path, body, ms, session.left.signal);
 
-async function report(id, what) {
+// Returns the node's item for one report. A refusal of the whole request becomes an item too.
+async function send(one) {
+  try {
+    const ms = 30_000 + Buffer.byteLength(JSON.stringify(one)) / 10; // enough for a link of 10 kB/s
+    return (await post("/reports", { reports: [one] }, ms)).items[0];
+  } catch (error) {
+    const isInvalid = error.status === 400 || error.status === 413;
+    return { status: { code: isInvalid ? "invalid_argument" : "unavailable", message: error.message } };
+  }
+}
+
+// For a refusal without advice: of the whole request, or by a node of release 1.1.0.
+function adviceFor({ code, message }, is_retryable) {
+  if (code === "failed_precondition" || code === "not_found") return { action: "stop_attempt" };
+  if (code !== "invalid_argument" && code !== "internal") return { action: "send_again" };
+  return { action: "fail_attempt", message: `the node rejected the result: ${message}`, is_retryable };
+}
+
+// Sends a report, and follows the advice if it is refused. Returns whether the attempt is still ours.
+async function report(id, what, isReplacement = false) {
   for (; ; await sleep(250)) {
-    try {
-      const { items } = await post("/reports", { reports: [{ ...id, ...what }] });
-      const code = items[0].status?.code;
-      if (!["resource_exhausted", "unavailable", "not_leader"].includes(code)) return code ?? "ok";
-    } catch (error) {
-      if (error.status === 400 || error.status === 413) return "invalid_argument";
-    }
+    const { status, advice } = await send({ ...id, ...what });
+    if (!status) return true;
+    const { action, omit, message, is_retryable } = advice ?? adviceFor(status, what.failed?.is_retryable);
+    if (action === "send_again") continue;
+    if (action === "send_without") return report(id, { failed: { ...what.failed, [omit]: undefined } }, isReplacement);
+    if (action === "fail_attempt" && !isReplacement) await report(id, { failed: { message, is_retryable } }, true);
+    return action === "drop";
   }
 }
 
@@ -56,14 +79,14 @@ async function run(task) {
   held.set(keyOf(id), { id, stop });
   let outcome;
   try {
-    if ((await report(id, { started: {} })) !== "ok") stop.abort();
+    if (!(await report(id, { started: {} }))) stop.abort();
     stop.signal.throwIfAborted();
     outcome = { completed: { result: await greet(task.spec.payload, stop.signal) } };
   } catch (error) {
     const failed = { message: error.message, is_retryable: !error.permanent };
     outcome = stop.signal.aborted ? { canceled: {} } : { failed };
   }
-  if ((await report(id, outcome)) === "invalid_argument") await report(id, { failed: { message: "invalid result" } });
+  await report(id, outcome);
   held.delete(keyOf(id));
 }
 
@@ -99,8 +122,8 @@ async function open() {
   }
 }
 
-for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) {
-  process.on(name, () => {
+for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) {
+  process.on(signal, () => {
     if (draining) stopAll(running()); // the second signal
     draining = true;
     if (session) post("/drain", {}).catch(() => {});
