@@ -43,8 +43,7 @@ task_files::task_files(task_context& task, const file_client& files, const std::
       is_own_folder_(cwd.empty()) {}
 
 task_files::~task_files() {
-  if (is_own_folder_) staged_ = {folder_};
-  for (const std::filesystem::path& path : staged_) executor::remove_folder(path.string());
+  if (is_own_folder_) executor::remove_folder(folder_.string());
 }
 
 transfer_options task_files::options_for(const std::string& activity) {
@@ -77,11 +76,14 @@ std::optional<task_outcome> task_files::stage_inputs() {
   if (failure) return task_returned{"cannot create " + folder_.string() + ": " + failure.message(), true};
   if (!std::filesystem::is_directory(folder_, failure))
     return task_failure{"cwd: there is no folder " + folder_.string(), false, {}, {}};
+  if (!is_own_folder_ && !task_.spec().input_files().empty()) {
+    if (auto conflict = in_cwd_.emplace(task_, folder_).claim_paths()) return *std::move(conflict);
+  }
   for (const v1::FileInput& input : task_.spec().input_files()) {
     if (!input.has_file()) continue;
     const auto got = files_.get(input.file().tree(), folder_ / input.path(), options_for("fetching " + input.path()));
     if (got) {
-      staged_.push_back(folder_ / input.path());
+      if (in_cwd_) in_cwd_->add(input.path());
       continue;
     }
     if (task_.is_canceled()) return task_canceled{};

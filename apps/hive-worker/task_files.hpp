@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/hive-worker/staged_inputs.hpp"
 #include "client/files.hpp"
 #include "client/worker.hpp"
 
@@ -42,7 +43,7 @@ class task_files {
   const file_client files_;
   const std::filesystem::path folder_;
   const bool is_own_folder_;
-  std::vector<std::filesystem::path> staged_;
+  std::optional<staged_inputs> in_cwd_;  // set if inputs go into a folder of the user
   std::chrono::steady_clock::time_point reported_at_ = std::chrono::steady_clock::now();
   bool shows_transfer_ = false;  // the task's progress message is about a transfer
   bool has_waited_ = false;
