@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <csignal>
 #include <cstdlib>
 #include <iostream>
 #include <thread>
@@ -20,8 +21,10 @@
 #include "apps/executor/secrets.hpp"
 #include "apps/executor/workplace.hpp"
 #include "apps/hive-worker/task_files.hpp"
+#include "apps/hive-worker/worker_name.hpp"
 #include "base/duration.hpp"
 #include "base/file_limit.hpp"
+#include "base/resources.hpp"
 #include "base/trace_context.hpp"
 #include "client/client.hpp"
 #include "client/worker.hpp"
@@ -44,7 +47,7 @@ struct worker_arguments {
   std::vector<std::string> capabilities;
   std::vector<std::string> labels;
   std::vector<std::string> queues;
-  std::uint32_t slots = std::max(1U, std::thread::hardware_concurrency());
+  std::uint32_t slots = 0;  // 0: one for each core that the worker may use
   std::uint32_t prefetch_max = hive::worker_options{}.prefetch_max;
   std::string drain_timeout = "30s";
   std::string kill_grace = "5s";
@@ -166,6 +169,17 @@ std::unique_ptr<executor::memory_group> limit_memory(const run_settings& setting
   return nullptr;
 }
 
+/// Cgroup v2 kills all processes of a task, but v1 only the largest. The others then exit with a code that means
+/// nothing, and that an exit rule must not act on. Only a shell's code for a killed child is true.
+task_failure out_of_memory(executor::process_outcome outcome, std::string message) {
+  constexpr int child_was_killed = 128 + SIGKILL;
+  if (outcome.exit_code >= 0 && outcome.exit_code != child_was_killed) {
+    outcome.exit_code = -1;
+    outcome.signal = SIGKILL;
+  }
+  return {std::move(message), true, executor::to_json(outcome), executor::process_result_type};
+}
+
 task_outcome run_payload(task_context& task, executor::workplace& place, const run_settings& settings,
                          executor::process_payload* payload) {
   const executor::run_identity identity = identity_of(task);
@@ -204,10 +218,10 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
         identity.task_id, outcome->left_pid);
   }
   if (outcome->ending == executor::process_ending::canceled && !task.is_time_over()) return task_canceled{};
+  if (std::string killed = group ? group->describe_kill() : ""; !killed.empty())
+    return out_of_memory(*std::move(outcome), std::move(killed));
   std::string report = executor::to_json(*outcome);
   if (executor::is_success(*outcome)) return task_output{std::move(report), executor::process_result_type};
-  if (std::string killed = group ? group->describe_kill() : ""; !killed.empty())
-    return task_failure{std::move(killed), true, std::move(report), executor::process_result_type};
   return task_failure{executor::describe_failure(*outcome, *payload), executor::is_retryable(*outcome, *payload),
                       std::move(report), executor::process_result_type};
 }
@@ -251,16 +265,18 @@ result<void> fit_file_limit(worker_options& options) {
                "--slots"};
 }
 
-std::string default_name() {
-  if (const char* const given = std::getenv("HIVE_WORKER_NAME"); given != nullptr && *given != '\0') return given;
-  char host[256] = "worker";
-  if (::gethostname(host, sizeof host - 1) != 0) return "worker-" + std::to_string(::getpid());
-  return std::string{host} + "-" + std::to_string(::getpid());
+/// The default number of slots ignores a quota, because tasks that mostly wait need little of it.
+void hint_at_cpu_quota(const worker_arguments& arguments, std::uint32_t slots) {
+  const std::uint64_t quota = executor::cpu_quota(arguments.detect_root);
+  if (arguments.slots != 0 || quota >= slots * whole_resource) return;
+  config::logger("worker")->warn(
+      "the CPU quota is lower than the number of slots quota={} slots={}: set --slots if the tasks are CPU-bound",
+      amount_text(quota), slots);
 }
 
 result<worker_options> make_options(const worker_arguments& arguments) {
   worker_options options;
-  options.name = arguments.name.empty() ? default_name() : arguments.name;
+  options.name = arguments.name.empty() ? apps::default_worker_name() : arguments.name;
   options.role = arguments.role;
   ::unsetenv("HIVE_WORKER_NAME");  // a task that starts a worker must not pass this name on
   const auto pools = executor::detect_resources(arguments.detect_root, arguments.resources);
@@ -273,7 +289,7 @@ result<worker_options> make_options(const worker_arguments& arguments) {
   const auto lifetime_ms = parse_duration_ms(arguments.lifetime);
   if (!lifetime_ms) return error{errc::invalid_argument, lifetime_ms.failure().message, "--lifetime"};
   options.lifetime = milliseconds{*lifetime_ms};
-  options.slots = arguments.slots;
+  options.slots = arguments.slots != 0 ? arguments.slots : std::clamp(executor::count_allowed_cores(), 1U, slots_max);
   options.prefetch_max = arguments.prefetch_max;
   options.capabilities = arguments.capabilities;
   options.queues = arguments.queues;
@@ -346,6 +362,7 @@ int run(const worker_arguments& arguments) {
   if (!place) return fail(place.failure());
   if (const auto logging = config::configure_logging(options->connection->log); !logging)
     return fail(logging.failure());
+  hint_at_cpu_quota(arguments, options->slots);
   const std::string& key = options->connection->tls_key;
   if (!key.empty() && gate::is_open_to_others(key))
     std::cerr << "warning: other users can read the private key " << key << ": run chmod 600 on it\n";
@@ -375,9 +392,10 @@ int main(int argc, char** argv) {
                "hive-worker"};
   app.set_version_flag("--version", std::string{"hive-worker "} + HIVE_VERSION);
   app.add_option("--name", arguments.name,
-                 "Unique worker name; reusing a name continues as that worker (default: HIVE_WORKER_NAME, HOST-PID)");
+                 "Unique worker name; reusing a name continues as that worker (default: HIVE_WORKER_NAME, or HOST-PID "
+                 "with a random suffix in a container)");
   app.add_option("--slots", arguments.slots,
-                 "Number of tasks without a resource request to run concurrently (default: the number of CPUs)")
+                 "Number of tasks without a resource request to run concurrently (default: the CPUs it may use)")
       ->check(CLI::Range(1U, slots_max));
   app.add_option("--prefetch-max", arguments.prefetch_max,
                  "Maximum number of short tasks to prefetch beyond the slots; 0 turns it off")

@@ -12,6 +12,7 @@
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
+#include <limits>
 #include <optional>
 #include <sstream>
 #include <string_view>
@@ -39,26 +40,21 @@ std::string list_text(const item_list& items) { return "[" + join(items, ",") + 
 /// A container or a batch job sees all GPUs in /proc and /sys, but may open only its own.
 bool may_use(const fs::path& device) { return ::access(device.c_str(), R_OK | W_OK) == 0; }
 
-/// A CPU quota names no cores, so the pool is then a sum and processes are not pinned.
-std::string detect_cpus(const fs::path& root) {
+item_list allowed_cores() {
   std::array<cpu_set_t, 4> mask{};  // as many cores as a pool can have
   ::sched_getaffinity(0, sizeof mask, mask.data());
   item_list cores;
   for (std::size_t core = 0; core < mask.size() * CPU_SETSIZE; ++core) {
     if (CPU_ISSET_S(core, sizeof mask, mask.data())) cores.push_back(std::to_string(core));
   }
-  std::uint64_t allowed = cores.size() * whole_resource;
-  for (const fs::path& group : own_cgroups(root, "cpu")) {
-    std::istringstream words{read_whole_file(group / "cpu.max") + " " + read_whole_file(group / "cpu.cfs_quota_us") +
-                             " " + read_whole_file(group / "cpu.cfs_period_us")};
-    std::string quota;
-    std::string period;
-    words >> quota >> period;
-    const std::uint64_t quota_us = leading_number(quota);
-    const std::uint64_t period_us = leading_number(period);
-    if (quota_us != 0 && period_us != 0) allowed = std::min(allowed, quota_us * whole_resource / period_us);
-  }
-  return allowed < cores.size() * whole_resource ? amount_text(allowed) : list_text(cores);
+  return cores;
+}
+
+/// A CPU quota names no cores, so the pool is then a sum and processes are not pinned.
+std::string detect_cpus(const fs::path& root) {
+  const item_list cores = allowed_cores();
+  const std::uint64_t quota = cpu_quota(root);
+  return quota < cores.size() * whole_resource ? amount_text(quota) : list_text(cores);
 }
 
 std::uint64_t detect_memory(const fs::path& root) {
@@ -184,6 +180,23 @@ item_list detect_gpus(const fs::path& root) {
 }
 
 }  // namespace
+
+std::uint32_t count_allowed_cores() { return static_cast<std::uint32_t>(allowed_cores().size()); }
+
+std::uint64_t cpu_quota(const fs::path& root) {
+  std::uint64_t allowed = std::numeric_limits<std::uint64_t>::max();
+  for (const fs::path& group : own_cgroups(root, "cpu")) {
+    std::istringstream words{read_whole_file(group / "cpu.max") + " " + read_whole_file(group / "cpu.cfs_quota_us") +
+                             " " + read_whole_file(group / "cpu.cfs_period_us")};
+    std::string quota;
+    std::string period;
+    words >> quota >> period;
+    const std::uint64_t quota_us = leading_number(quota);
+    const std::uint64_t period_us = leading_number(period);
+    if (quota_us != 0 && period_us != 0) allowed = std::min(allowed, quota_us * whole_resource / period_us);
+  }
+  return allowed;
+}
 
 result<std::map<std::string, std::string>> detect_resources(const fs::path& root,
                                                             const std::vector<std::string>& overrides) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <map>
 #include <string>
@@ -8,6 +9,12 @@
 #include "base/result.hpp"
 
 namespace hive::executor {
+
+/// The number of cores in this process's CPU affinity.
+std::uint32_t count_allowed_cores();
+
+/// The lowest CPU quota of this process's cgroups below `root`, as an amount of cores. Without one, the largest number.
+std::uint64_t cpu_quota(const std::filesystem::path& root);
 
 /// The pools of a WorkerSpec: the cores, memory and GPUs that this process may use, and `overrides` of the form
 /// "NAME=POOL" in their place or beside them. Reads /proc, /sys and /dev below `root`, and runs nvidia-smi if there is
