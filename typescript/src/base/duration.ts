@@ -1,20 +1,31 @@
 import { inspect } from "node:util";
 import { invalid } from "./errors.js";
 
-/** Milliseconds, or a number with a unit, such as `"30s"` or `"7d"`. */
-export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
+type Part<Unit extends string> = "" | `${number}${Unit}`;
 
-const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+/** Milliseconds, or a text as in plan files, such as `"30s"`, `"1.5h"` or `"1m30s"`. Larger units come first. */
+export type Duration = number | "0" | Exclude<`${Part<"d">}${Part<"h">}${Part<"m">}${Part<"s">}${Part<"ms">}`, "">;
+
+const UNIT_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
+const PARTS = Object.keys(UNIT_MS).map((unit) => `(?:([\\d.]+)${unit} ?)?`);
+const TEXT = new RegExp(`^${PARTS.join("")}(?<=[a-z])$`);
+
+/** NaN if the text is no duration. The syntax is that of `parse_duration_ms` in base/duration.cpp. */
+function parse(text: string): number {
+  if (text === "0") return 0;
+  const amounts = TEXT.exec(text)?.slice(1);
+  if (!amounts) return Number.NaN;
+  return Object.values(UNIT_MS).reduce((sum, unitMs, index) => sum + Number(amounts[index] ?? 0) * unitMs, 0);
+}
 
 /** Whole milliseconds. Rounds up, because 0 often means "no limit". */
 export function milliseconds(duration: Duration, field: string): number;
 export function milliseconds(duration: Duration | undefined, field: string): number | undefined;
 export function milliseconds(duration: Duration | undefined, field: string): number | undefined {
   if (duration === undefined) return undefined;
-  const [, amount, unit = ""] = (typeof duration === "string" && /^([\d.]+)([a-z]+)$/.exec(duration)) || [];
-  const ms = typeof duration === "number" ? duration : Number(amount) * (UNIT_MS[unit] ?? Number.NaN);
-  if (!(ms >= 0 && ms <= Number.MAX_SAFE_INTEGER)) {
-    throw invalid(field, `must be milliseconds from 0, or a text such as "30s", got ${inspect(duration)}`);
+  const ms = typeof duration === "string" ? parse(duration) : duration;
+  if (!(typeof ms === "number" && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER)) {
+    throw invalid(field, `must be milliseconds from 0, or a text such as "30s" or "1h30m", got ${inspect(duration)}`);
   }
   return Math.max(Math.ceil(ms - 1e-6), 0); // 1.1 * 1000 is slightly more than 1100
 }
