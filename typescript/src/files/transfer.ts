@@ -3,7 +3,7 @@ import { lstat, mkdir, open, rename, rm, symlink, writeFile } from "node:fs/prom
 import { dirname, join, resolve } from "node:path";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { type Connection, pause } from "../http/connection.js";
+import { type Connection, jsonOf, pause, type Request } from "../http/connection.js";
 import { type FileRef, isFileRef } from "../base/values.js";
 import { checkListing, isSingleFile, listLocal } from "./listing.js";
 import { isDue, remember, type Upload } from "./renewal.js";
@@ -13,7 +13,11 @@ const PIECE_BYTES = 4 << 20;
 const OLDER_NODE_PIECES_MAX = 1000;
 const PARALLEL = 3;
 const RENEWAL_ROUNDS_MAX = 3;
-const STORE_PAUSE_MS = 1000;
+/** How often a client uploads a tree whose pieces expire meanwhile. A task goes on until it is stopped. */
+const UPLOADS_MAX = 3;
+const UPLOAD_PAUSE_MS = 200;
+/** A shorter wait, as for an election, does not replace the task's own progress. */
+const QUIET_WAIT_MS = 1000;
 
 /** The attempt with whose rights a worker reads files. */
 export interface FileTask {
@@ -28,6 +32,11 @@ export interface FileTask {
 
 function hashOf(data: Uint8Array): string {
   return createHash("sha256").update(data).digest("hex");
+}
+
+/** Whether the node has stopped holding a piece that was announced or uploaded. */
+function hasExpired(error: unknown): boolean {
+  return hasCode(error, "failed_precondition") && (error.field === "hash" || error.field === "entries");
 }
 
 /** Moves a few items at a time. After a failure it starts no more, and throws once the others have ended. */
@@ -120,18 +129,16 @@ export class Files {
     }
   }
 
-  /** False if the store lacks a piece. A task waits for an absent node, and only then heeds a stop. */
+  /** False if the store lacks a piece. */
   async #holdAgain({ entries }: Upload): Promise<boolean> {
-    for (;;) {
-      try {
-        await this.#connection.json("POST", "/files", { body: { entries }, isRepeatable: true });
-        return true;
-      } catch (error) {
-        if (hasCode(error, "permission_denied")) return true; // the caller may pass on a file that it may not upload
-        if (hasCode(error, "failed_precondition") && error.field === "entries") return false;
-        if (!this.#task || !hasCode(error, "unavailable", "not_leader", "resource_exhausted")) throw error;
-        await pause(STORE_PAUSE_MS, this.#task.signal());
-      }
+    const request = { method: "POST", path: "/files", body: { entries }, isRepeatable: true };
+    try {
+      await this.#send(request, { heedsStopAtOnce: false }); // a task that was asked to stop can still complete
+      return true;
+    } catch (error) {
+      if (hasCode(error, "permission_denied")) return true; // the caller may pass on a file that it may not upload
+      if (hasExpired(error)) return false;
+      throw error;
     }
   }
 
@@ -154,12 +161,19 @@ export class Files {
     for (const entry of entries.filter(({ kind }) => kind === "file")) {
       for (const [index, piece] of piecesOf(source, entry).entries()) pieces.set(entry.pieces?.[index] as string, piece);
     }
-    const missing = await this.#announce(Array.from(pieces, ([hash, { bytes }]) => ({ hash, bytes })));
-    await inParallel(missing, async (hash) =>
-      this.#change("PUT", `/pieces/${hash}`, await readPiece(pieces.get(hash) as Piece)),
-    );
-    const { file } = await this.#change<Api.AddTreeResponse>("POST", "/files", { entries });
-    return { $file: file?.tree as string, bytes: file?.bytes ?? 0 };
+    for (let uploads = 1; ; uploads++) {
+      try {
+        const missing = await this.#announce(Array.from(pieces, ([hash, { bytes }]) => ({ hash, bytes })));
+        await inParallel(missing, async (hash) =>
+          this.#change("PUT", `/pieces/${hash}`, await readPiece(pieces.get(hash) as Piece)),
+        );
+        const { file } = await this.#change<Api.AddTreeResponse>("POST", "/files", { entries });
+        return { $file: file?.tree as string, bytes: file?.bytes ?? 0 };
+      } catch (error) {
+        if (!hasExpired(error) || (!this.#task && uploads === UPLOADS_MAX)) throw error;
+        await pause(UPLOAD_PAUSE_MS, this.#task?.signal());
+      }
+    }
   }
 
   /** The paths in a folder. A single file has one entry, without a path. */
@@ -210,7 +224,7 @@ export class Files {
   }
 
   async #piece(file: FileRef, hash: string): Promise<Buffer> {
-    const data = await this.#waitForStore(() => this.#read(`/files/${file.$file}/pieces/${hash}`));
+    const data = await this.#read(`/files/${file.$file}/pieces/${hash}`);
     if (hashOf(data) !== hash) throw new HiveError("data_loss", `a piece of ${file.$file} was damaged on its way`);
     return data;
   }
@@ -229,38 +243,39 @@ export class Files {
     return missing;
   }
 
-  #change<Body>(method: string, path: string, body: unknown): Promise<Body> {
-    const options = { body, isRepeatable: true, signal: this.#task?.signal() };
-    return this.#waitForStore(() => this.#connection.json<Body>(method, path, options));
-  }
-
-  /** For a task, repeats the call while the store is full or unavailable, until the task is stopped. */
-  async #waitForStore<Result>(call: () => Promise<Result>): Promise<Result> {
-    for (let hasWaited = false; ; hasWaited = true) {
-      try {
-        const result = await call();
-        if (hasWaited) this.#task?.report("");
-        return result;
-      } catch (error) {
-        const mayPass = hasCode(error, "unavailable", "resource_exhausted") && error.field === "files.store";
-        if (!this.#task || !mayPass) throw error;
-        if (!hasWaited) this.#task.report(`waiting for the file store: ${error.message}`); // 1.1.0 matches these words
-        await pause(STORE_PAUSE_MS, this.#task.signal());
-      }
-    }
+  async #change<Body>(method: string, path: string, body: unknown): Promise<Body> {
+    return jsonOf(await this.#send({ method, path, body, isRepeatable: true }));
   }
 
   async #read(path: string): Promise<Buffer> {
     const task = this.#task;
-    const signal = task?.signal();
     if (task) {
       try {
         const query = { attempt: task.attempt };
-        return await this.#connection.bytes({ method: "GET", path: `/tasks/${task.taskId}${path}`, query, signal });
+        return await this.#send({ method: "GET", path: `/tasks/${task.taskId}${path}`, query });
       } catch (error) {
         if (!hasCode(error, "permission_denied")) throw error; // the worker's credentials may be a client's, too
       }
     }
-    return this.#connection.bytes({ method: "GET", path, signal });
+    return this.#send({ method: "GET", path });
+  }
+
+  /** For a task, waits while the store is full or cannot be reached, until the task is stopped. */
+  async #send(request: Request, { heedsStopAtOnce = true } = {}): Promise<Buffer> {
+    const task = this.#task;
+    if (!task) return this.#connection.bytes(request);
+    const reportsAt = performance.now() + QUIET_WAIT_MS;
+    let reason = "";
+    const onWait = ({ message }: HiveError) => {
+      task.signal().throwIfAborted();
+      if (message === reason || performance.now() < reportsAt) return;
+      reason = message;
+      task.report(`waiting for the file store: ${message}`); // 1.1.0 matches these words
+    };
+    try {
+      return await this.#connection.bytes({ ...request, signal: heedsStopAtOnce ? task.signal() : undefined, onWait });
+    } finally {
+      if (reason) task.report("");
+    }
   }
 }

@@ -1,6 +1,6 @@
 // Requests to a cluster: which node gets them, and when they are repeated.
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { startTimer } from "../base/duration.js";
 import { errorOf, HiveError, hasCode, invalid, type Refusal } from "../base/errors.js";
 import { isRecord, parse, stringify } from "../base/json.js";
@@ -8,6 +8,7 @@ import type { Incoming, Send } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
 
 const TRY_MS = 10_000;
+const TRY_MS_MAX = 640_000;
 const WARN_AFTER_MS = 3000;
 const NOT_REACHED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_OSSL_.*)$/;
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA/;
@@ -32,6 +33,8 @@ export interface Request extends RequestOptions {
   path: string;
   /** Shared by all tries of a change, so that the node carries out only one of them. */
   callId?: string;
+  /** Repeats the request until its signal aborts, while the cluster is unavailable or full. Gets each failure. */
+  onWait?: (error: HiveError) => void;
 }
 
 /** The request has not left this process. */
@@ -87,7 +90,7 @@ function networkError(url: string, error: unknown): HiveError {
   return new HiveError("unavailable", `lost the connection to ${url}: ${message || code}`, { cause: error });
 }
 
-function jsonOf<Body>(bytes: Buffer): Body {
+export function jsonOf<Body>(bytes: Buffer): Body {
   try {
     return parse(bytes.toString()) as Body;
   } catch {
@@ -96,7 +99,17 @@ function jsonOf<Body>(bytes: Buffer): Body {
   }
 }
 
+/**
+ * Lets the event loop poll its sockets once, so that the connection pools drop what the other side has closed while
+ * the loop was busy. If the caller runs in the poll phase, the first turn ends before the next poll.
+ */
+async function noticeClosedConnections(): Promise<void> {
+  await nextTurn();
+  await nextTurn();
+}
+
 function mayRepeat(request: Request, error: unknown): error is HiveError {
+  if (request.onWait && hasCode(error, "resource_exhausted", "deadline_exceeded")) return true;
   // With a field, the error is about what was asked for, such as a full queue, and not about the node.
   if (hasCode(error, "resource_exhausted")) return !error.field;
   if (error instanceof NotReachedError || hasCode(error, "not_leader")) return true;
@@ -179,18 +192,21 @@ export class Connection {
   }
 
   async bytes(asked: Request): Promise<Buffer> {
-    const { waitMs = 0, isRepeatable = asked.method === "GET" } = asked;
+    const { waitMs = 0, isRepeatable = asked.method === "GET", onWait } = asked;
     const request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
     const body = this.#bodyOf(request);
     const prepared = typeof body === "string" && this.prepare?.(body);
     if (prepared) await prepared;
-    const endsAt = performance.now() + this.settings.timeoutMs + waitMs;
+    const endsAt = onWait ? Number.POSITIVE_INFINITY : performance.now() + this.settings.timeoutMs + waitMs;
     let warnsAt = performance.now() + WARN_AFTER_MS + waitMs;
-    for (let failures = 1; ; failures++) {
+    for (let failures = 1, tryMs = TRY_MS; ; failures++) {
+      // A request on a closed connection looks like one whose response was lost, and this one cannot be sent again.
+      if (!isRepeatable) await noticeClosedConnections();
       const { url } = this;
-      const leftMs = endsAt - performance.now();
+      const sentAt = performance.now();
+      const leftMs = endsAt - sentAt;
       try {
-        return await this.#exchange(url, request, body, isRepeatable ? Math.min(leftMs, TRY_MS + waitMs) : leftMs);
+        return await this.#exchange(url, request, body, isRepeatable ? Math.min(leftMs, tryMs + waitMs) : leftMs);
       } catch (error) {
         request.signal?.throwIfAborted();
         if (hasCode(error, "unavailable", "not_leader")) this.leave(url);
@@ -198,7 +214,10 @@ export class Connection {
         const pauseMs = Math.max(backoffMs(failures / this.settings.urls.length), error.retryAfter);
         const now = performance.now();
         if (now + pauseMs >= endsAt) throw error;
-        if (now >= warnsAt) {
+        // The request or its response may be large for a slow link.
+        if (now - sentAt >= tryMs + waitMs) tryMs = Math.min(2 * tryMs, TRY_MS_MAX);
+        if (onWait) onWait(error);
+        else if (now >= warnsAt) {
           warnsAt = endsAt;
           this.logger.warn(`${error.message}; retrying for up to ${Math.round((endsAt - now) / 1000)} s`);
         }

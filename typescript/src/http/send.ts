@@ -3,6 +3,9 @@ import http from "node:http";
 import https from "node:https";
 import { type TlsOptions, watchedFile } from "./settings.js";
 
+/** Less than nodes (75 s) and common proxies (60 s) allow, so that no request crosses their close on its way. */
+const IDLE_MS = 30_000;
+
 export interface Outgoing {
   method: string;
   headers: Record<string, string>;
@@ -50,8 +53,9 @@ function incoming(response: http.IncomingMessage): Incoming {
 
 /** Unlike fetch, `node:http` takes a CA and a client certificate. It also needs less time for a request. */
 export function nodeSender(tls: TlsOptions = {}): Send {
-  const plain = new http.Agent({ keepAlive: true });
-  const secure = new https.Agent({ keepAlive: true }); // a renewed certificate gets connections of its own
+  const pool = { keepAlive: true, timeout: IDLE_MS };
+  const plain = new http.Agent(pool);
+  const secure = new https.Agent(pool); // a renewed certificate gets connections of its own
   const authority = watchedFile(tls.authority, "tls.authority");
   const certificate = watchedFile(tls.certificate, "tls.certificate");
   const key = watchedFile(tls.key, "tls.key");

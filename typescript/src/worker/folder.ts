@@ -2,13 +2,13 @@ import { existsSync, mkdtempSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hasCode } from "../base/errors.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { TaskError } from "../reports/failures.js";
 
+/** Transfers wait for the store, so of the failures that are left, only a full disk may not happen again. */
 function fileError(what: string, cause: unknown): TaskError {
-  const isRetryable = hasCode(cause, "unavailable", "not_leader", "deadline_exceeded", "resource_exhausted");
+  const isRetryable = ["ENOSPC", "EDQUOT"].includes((cause as NodeJS.ErrnoException).code ?? "");
   return new TaskError(`${what}: ${(cause as Error).message}`, { cause, isRetryable });
 }
 

@@ -1,0 +1,77 @@
+// Connections that break, and a file store that cannot be reached.
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { Client, task } from "hive-orchestration";
+import { expect, onTestFinished, test } from "vitest";
+import { Connection } from "../src/http/connection.js";
+import { nodeSender, sendWithFetch } from "../src/http/send.js";
+import { readSettings } from "../src/http/settings.js";
+import { sharedNode, work } from "./scene.js";
+
+const { client, server } = await sharedNode();
+const logger = { warn() {} };
+
+async function serve(listener: RequestListener) {
+  const http = createServer(listener).listen(0, "127.0.0.1");
+  await once(http, "listening");
+  onTestFinished(() => void http.close().closeAllConnections());
+  return { http, url: `http://127.0.0.1:${(http.address() as AddressInfo).port}` };
+}
+
+/** A client whose requests go to the node, unless `refuse` returns a problem for them. Calls give up after 300 ms. */
+async function behindProxy(refuse: (request: string) => object | undefined): Promise<Client> {
+  const { url } = await serve(async (request, response) => {
+    const body = await buffer(request);
+    const problem = refuse(`${request.method} ${request.url}`);
+    if (problem) return response.writeHead(503).end(JSON.stringify(problem));
+    const options = { method: request.method, body: body.length > 0 ? body : undefined };
+    const answer = await fetch(server.url + request.url, options).catch(() => undefined);
+    return response.writeHead(answer?.status ?? 502).end(Buffer.from((await answer?.arrayBuffer()) ?? new ArrayBuffer(0)));
+  });
+  return new Client({ url, token: "", logger, timeout: 300 });
+}
+
+test.each([
+  ["fetch", sendWithFetch],
+  ["node:http", nodeSender()],
+])("with %s, a change that cannot be repeated avoids a connection that has just been closed", async (_, send) => {
+  let requests = 0;
+  const { http, url } = await serve((_request, response) => response.end(`${++requests}`));
+  const connection = new Connection(readSettings({ url, token: "" }), logger, send);
+  for (let number = 1; number <= 10; number++) {
+    expect(await connection.json("POST", "/events", { body: {} })).toBe(number);
+    if (number % 2) await new Promise(setImmediate);
+    http.closeAllConnections();
+  }
+});
+
+test("a task waits for the store beyond the client's timeout, for its inputs and its outputs", async () => {
+  let down = /^GET .*\/files\//;
+  const proxied = await behindProxy((request) => (down.test(request) ? { code: "unavailable", detail: down.source } : undefined));
+  const copy = task("copy", (_, { folder }) => writeFileSync(join(folder, "out"), `${readFileSync(join(folder, "in"))}!`));
+  await work([copy], { client: proxied });
+  const files = { in: await client.files.put(Buffer.from("text")) };
+  const handle = await copy.submit(undefined, { files, outputs: { out: "out" } });
+  for (const next of [/^PUT /, /^never/]) {
+    const message = async () => (await handle.get()).status.progress_message;
+    await expect.poll(message).toBe(`waiting for the file store: ${down.source}`);
+    down = next;
+  }
+  expect(await handle.ended()).toMatchObject({
+    status: { state: "completed", attempt: 1 },
+    result: { files: [{ name: "out", file: { bytes: 5 } }] },
+  });
+});
+
+test("a step announces its pieces again when their hold has ended", async () => {
+  let refusals = 0;
+  const expired = { code: "failed_precondition", field: "hash" };
+  const proxied = await behindProxy((request) => (request.startsWith("PUT ") && refusals++ < 3 ? expired : undefined));
+  const store = task("store", { maxAttempts: 1 }, (_, ctx) => ctx.step("put", () => ctx.files.put(Buffer.from("late"))));
+  await work([store], { client: proxied });
+  expect(String(await client.files.read(await store.run()))).toBe("late");
+});
