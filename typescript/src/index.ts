@@ -28,4 +28,5 @@ export type { FileRef, Schema, Stored } from "./base/values.js";
 export type { Around } from "./worker/attempt.js";
 export type { Context, Share } from "./authoring/context.js";
 export { TaskError, type TaskErrorOptions } from "./reports/failures.js";
+export type { OnFailure } from "./worker/failure_log.js";
 export { Worker, type WorkerOptions } from "./worker/worker.js";

@@ -42,6 +42,14 @@ export class Context extends DurableCalls {
     return this.#attempt.assignment.attempt;
   }
 
+  /**
+   * Whether a failure of this attempt is final, because the task has no retry left. Until all nodes run release 1.2.0
+   * or later, this is an estimate from `attempt`.
+   */
+  get isLastAttempt(): boolean {
+    return this.#attempt.isLast;
+  }
+
   get labels(): Record<string, string> {
     return this.#attempt.spec.labels ?? {};
   }

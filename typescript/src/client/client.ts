@@ -6,7 +6,7 @@ import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { Connection, inPath, type Query, type RequestOptions } from "../http/connection.js";
 import { nodeSender, sendWithFetch } from "../http/send.js";
-import { type ClientOptions, readSettings } from "../http/settings.js";
+import { type ClientOptions, consoleLogger, readSettings } from "../http/settings.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import {
   type ArrayOptions,
@@ -90,7 +90,7 @@ export class Client {
 
   constructor(options: ClientOptions = {}) {
     const settings = readSettings(options);
-    const logger = options.logger ?? { warn: (message) => console.warn(`hive: ${message}`) };
+    const logger = options.logger ?? consoleLogger;
     const direct = new Connection(settings, logger, nodeSender(settings.tls));
     this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch);
     this.#creator = new Creator(direct); // fetch would add about a sixth to the time until a task starts

@@ -6,8 +6,8 @@ import type * as Api from "../generated/api.js";
 import type { Query } from "../http/connection.js";
 import type { TaskRef } from "../authoring/task.js";
 import { finalFailure } from "../reports/failures.js";
-import type { Answer } from "../reports/outbox.js";
-import { type Body, isNotOurs, type Reporter } from "../reports/reporter.js";
+import type { Answer } from "../reports/advice.js";
+import type { Body, Reporter } from "../reports/reporter.js";
 import { checkName, Key, type Kind } from "./entries.js";
 import { Ledger } from "./ledger.js";
 import { Single, type Wait, Waits } from "./waits.js";
@@ -354,16 +354,16 @@ export class Journal {
     });
   }
 
-  #refused(work: Work | undefined, answer: Answer): void {
-    const { code, message = "" } = answer.status ?? {};
-    const instead = code === "invalid_argument" ? work?.afterRefusal(message) : undefined;
+  #refused(work: Work | undefined, { status, advice }: Answer): void {
+    const instead = advice?.action === "fail_step" ? work?.afterRefusal(advice.message ?? "") : undefined;
     if (work && instead) {
       this.send(work, instead);
       return;
     }
     const what = work ? `the ${work.key.kind} ${work.key}` : "the journal";
-    if (isNotOurs(answer)) this.stop();
-    else this.end({ failed: finalFailure(`the node refused ${what}: ${message}`) });
+    const failure = finalFailure(`the node refused ${what}: ${status?.message}`);
+    if (advice?.action === "stop_attempt") this.stop();
+    else this.end({ failed: { ...failure, is_retryable: advice?.is_retryable ?? false } });
     this.release();
   }
 

@@ -41,7 +41,7 @@ export class Work {
     });
   }
 
-  /** What to record instead, when the node has refused the record as invalid. Undefined fails the task. */
+  /** What to record instead, when the node advises to fail the step. Undefined fails the task. */
   afterRefusal(_message: string): RecordBody | undefined {
     return undefined;
   }
@@ -62,7 +62,6 @@ export class Step extends Work {
   readonly #run: () => unknown;
   readonly #retry: Api.RetryPolicy | undefined;
   #beganAt = 0;
-  #isRefused = false;
 
   constructor(journal: Journal, key: Key, run: () => unknown, retry: Api.RetryPolicy | undefined) {
     super(journal, key);
@@ -91,9 +90,7 @@ export class Step extends Work {
   }
 
   override afterRefusal(message: string): RecordBody | undefined {
-    if (this.#isRefused) return undefined;
-    this.#isRefused = true;
-    return this.#record({ outcome: "failed", ...finalFailure(`the node rejected the result: ${message}`) });
+    return this.#record({ outcome: "failed", ...finalFailure(message) });
   }
 
   #completed(result: unknown): StepEnd {

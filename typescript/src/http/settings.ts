@@ -18,7 +18,14 @@ export interface TlsOptions {
 /** Where a client or worker reports trouble. */
 export interface Logger {
   warn(message: string): void;
+  /** Gets the last failure of a task, with what was thrown. Without this method, `warn` gets the message. */
+  error?(message: string, error: unknown): void;
 }
+
+export const consoleLogger: Logger = {
+  warn: (message) => console.warn(`hive: ${message}`),
+  error: (message, error) => console.error("%s\n", `hive: ${message}`, error),
+};
 
 export interface ClientOptions {
   /** The nodes of one cluster. Default: `HIVE_URL`, separated by commas, or `http://127.0.0.1:7119`. */

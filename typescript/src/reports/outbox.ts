@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { HiveError, hasCode } from "../base/errors.js";
-import type * as Api from "../generated/api.js";
 import { Queue } from "../base/queue.js";
+import { type Answer, withAdvice, withoutKey } from "./advice.js";
 import { Bell } from "./bell.js";
 
 const BATCH_MAX = 1000;
@@ -10,14 +10,12 @@ const BATCH_CHARACTERS_MAX = 1 << 20;
 const RECORD_CHARACTERS_MIN = BATCH_CHARACTERS_MAX / 200;
 const RESEND_MS = 50;
 
-/** The node's answer to one report. It has a `status` if the report was refused. */
-export type Answer = Partial<Api.TaskResultItem>;
-
 export interface Report {
   kind: "end" | "record" | "other";
   /** The JSON of a TaskReport. It can be replaced until `onTaken` is called. */
   text: string;
   onTaken?(): void;
+  /** Not called while the advice is to send the report again, whole or in part. */
   onAnswer?(answer: Answer): void;
 }
 
@@ -26,12 +24,6 @@ export type SendReports = (batch: Report[]) => Promise<Answer[] | undefined>;
 
 function weigh({ kind, text }: Report): number {
   return Math.max(text.length, kind === "record" ? RECORD_CHARACTERS_MIN : 0);
-}
-
-/** Whether the node may accept the same report a moment later. */
-function isPassing({ kind }: Report, { status }: Answer): boolean {
-  if (status?.code === "resource_exhausted") return kind === "record" && status.field !== "journal";
-  return status?.code === "unavailable" || status?.code === "not_leader";
 }
 
 /** Reports on their way to the node, in order. While one batch travels, the next gathers. */
@@ -68,8 +60,10 @@ export class Outbox {
       const answers = await this.#ask(left);
       if (!answers) return;
       left = left.filter((report, index) => {
-        const answer = answers[index] as Answer;
-        if (isPassing(report, answer)) return true;
+        const answer = withAdvice(answers[index] as Answer, report);
+        const { advice } = answer;
+        if (advice?.action === "send_without") report.text = withoutKey(report.text, advice.omit);
+        if (advice?.action === "send_again" || advice?.action === "send_without") return true;
         report.onAnswer?.(answer);
         return false;
       });
@@ -83,8 +77,9 @@ export class Outbox {
     } catch (error) {
       if (!(error instanceof HiveError)) throw error;
       const code = hasCode(error, "invalid_argument") ? "invalid_argument" : "unavailable";
-      if (code === "unavailable" || batch.length === 1)
-        return batch.map(() => ({ status: { code, message: error.message } }));
+      const status = { code, message: error.message, field: error.field.replace(/^reports\[0\]\./, "") } as const;
+      if (code === "unavailable") return batch.map(() => ({ status, advice: { action: "send_again" } }));
+      if (batch.length === 1) return [{ status }];
       // One report, such as a result that is too large, has spoiled the whole request. Halving finds it.
       await this.#deliver(batch.slice(0, batch.length >> 1));
       await this.#deliver(batch.slice(batch.length >> 1));

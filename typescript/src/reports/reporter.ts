@@ -1,6 +1,7 @@
 import type * as Api from "../generated/api.js";
 import { stringify } from "../base/json.js";
-import type { Answer, Outbox, Report } from "./outbox.js";
+import type { Answer } from "./advice.js";
+import type { Outbox, Report } from "./outbox.js";
 
 const LOG_PIECE_BYTES = 48 << 10;
 const LOG_UNSENT_BYTES_MAX = 16 << 20;
@@ -21,11 +22,6 @@ export type Body = Omit<Api.TaskReport, "task_id" | "attempt">;
 /** The members of a TaskAttempt as JSON. The same text identifies the attempt in the worker. */
 export function nameOf({ task_id, attempt }: { task_id?: string; attempt?: number }): string {
   return `"task_id":"${task_id}","attempt":${attempt}`;
-}
-
-/** Whether the answer says that another worker has the task, or that it has ended. */
-export function isNotOurs({ status }: Answer): boolean {
-  return (status?.code === "failed_precondition" && status.field !== "rules_level") || status?.code === "not_found";
 }
 
 /** Writes the reports of one attempt. */
@@ -111,7 +107,7 @@ export class Reporter {
   }
 
   #check(answer: Answer): void {
-    if (isNotOurs(answer)) this.onLost();
+    if (answer.advice?.action === "stop_attempt") this.onLost();
   }
 
   #text(body: Body): string {

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { failedNumber } from "../durable/entries.js";
 import { hasHistory, Journal, type Link } from "../durable/journal.js";
 import { hasCode, TaskStoppedError } from "../base/errors.js";
@@ -11,15 +12,18 @@ import type { Handler, TaskRef } from "../authoring/task.js";
 import { decode, encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
 import { Context } from "../authoring/context.js";
 import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";
+import { describe, type FailureLog } from "./failure_log.js";
 import { Folder } from "./folder.js";
-import type { Answer, Outbox } from "../reports/outbox.js";
-import { type Body, isNotOurs, Reporter } from "../reports/reporter.js";
+import type { Answer } from "../reports/advice.js";
+import type { Outbox } from "../reports/outbox.js";
+import { type Body, Reporter } from "../reports/reporter.js";
 
 const CANCEL_CHECK_MS = 250;
+const LEASE_CHECK_MS = 20;
 
 /**
  * Wraps each attempt, for tracing or metrics, and returns what `next` returns. `next` also resolves when a durable
- * function suspends. The hook must make no journal calls.
+ * function suspends. The hook must make no journal calls. If it swallows an error, the task completes, with a warning.
  */
 export type Around = (ctx: Context, next: () => Promise<unknown>) => Promise<unknown>;
 
@@ -28,9 +32,12 @@ export interface Services {
   readonly connection: Connection;
   readonly outbox: Outbox;
   readonly around: Around | undefined;
+  readonly failures: FailureLog;
   readonly replaysAlways: boolean;
   isDraining(): boolean;
   isFull(): boolean;
+  /** False after a silence in which the node may have taken the tasks back. */
+  holdsLeases(): boolean;
 }
 
 const STOP_MESSAGES = {
@@ -38,6 +45,10 @@ const STOP_MESSAGES = {
   timed_out: "the task exceeded its run timeout",
   shut_down: "the worker is stopping",
 };
+
+function attemptsLeftIn(message: object | undefined): number | undefined {
+  return (message as { attempts_left?: number } | undefined)?.attempts_left || undefined;
+}
 
 /** One attempt of a task at a worker. */
 export class Attempt implements Link {
@@ -55,6 +66,12 @@ export class Attempt implements Link {
   #journal: Journal | undefined;
   #folder: Folder | undefined;
   #inputs: Record<string, unknown> | undefined;
+  #context: Context | undefined;
+  /** How many attempts may still fail, with this one. Older nodes do not say. */
+  #attemptsLeft: number | undefined;
+  /** What has failed the attempt, if something was thrown. */
+  #thrown: { error: unknown } | undefined;
+  #hasFailedForGood = false;
   #checksCancelAt = 0;
   #abandon: ((value: undefined) => void) | undefined;
 
@@ -65,6 +82,7 @@ export class Attempt implements Link {
     readonly services: Services,
   ) {
     this.spec = assignment.spec;
+    this.#attemptsLeft = attemptsLeftIn(assignment);
     this.reporter = new Reporter(name, services.outbox, () => this.stop("canceled"));
   }
 
@@ -118,6 +136,18 @@ export class Attempt implements Link {
     return this.#journal !== undefined || hasHistory(this.assignment.journal);
   }
 
+  get context(): Context {
+    this.#context ??= new Context(this);
+    return this.#context;
+  }
+
+  /** Whether the task has no retry left. */
+  get isLast(): boolean {
+    if (this.#attemptsLeft) return this.#attemptsLeft === 1;
+    const most = this.spec.retry?.max_attempts || 1;
+    return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
+  }
+
   begin(): void {
     this.phase = "running";
     this.beganAt = performance.now();
@@ -137,7 +167,7 @@ export class Attempt implements Link {
     if (this.stopReason || this.phase === "ended" || performance.now() < this.#checksCancelAt) return;
     this.#checksCancelAt = performance.now() + CANCEL_CHECK_MS;
     this.ask({ record: { known_number: 2 ** 32 - 1 } }, (answer) => {
-      if (isNotOurs(answer) || answer.status?.code === "invalid_argument") this.stop("canceled");
+      if (answer.status) this.stop("canceled");
       else if (answer.journal?.is_cancel_pending) this.#journal?.noteCancel(answer.journal.last_number);
     });
   }
@@ -147,14 +177,18 @@ export class Attempt implements Link {
     let report: Body;
     try {
       if (this.#needsPreparation()) await this.#prepare();
-      const context = new Context(this);
+      // The wait for inputs or resources may have outlasted the lease.
+      while (!this.stopReason && !this.services.holdsLeases()) await sleep(LEASE_CHECK_MS);
       const { around } = this.services;
-      const value = await (around ? around(context, () => this.#call(context)) : this.#call(context));
+      const value = await (around ? this.#callWithin(around) : this.#call(this.context));
       const { output } = this.task.config;
       const isEnded = this.#journal?.ending || (value === undefined && this.hasSeenStop);
       report = isEnded ? this.#ended() : this.#completed(value);
       if (output && report.completed) {
-        report = await validate(output, roundTrip(value, "result"), "result").then(() => report, this.#unfit);
+        report = await validate(output, roundTrip(value, "result"), "result").then(
+          () => report,
+          (error) => this.#unfit(error),
+        );
       }
     } catch (error) {
       report = this.#isCancel(error) || this.#journal?.ending ? this.#ended() : this.#failed(error);
@@ -162,7 +196,24 @@ export class Attempt implements Link {
     if (report.completed?.files) report.completed.files = await this.#withoutData(report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
-    return this.#journal ? this.#journal.close(report) : report;
+    if (this.#journal) report = this.#journal.close(report);
+    const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
+    if (isFinal) await this.noteFinalFailure(report);
+    if (this.#folder) await this.#folder.remove().catch((error) => this.services.connection.logger.warn(error.message));
+    return report;
+  }
+
+  /** Logs a `failed` report, unless it was logged as the task's last failure. */
+  warnOfFailure({ failed }: Body): void {
+    if (!this.#hasFailedForGood) this.services.failures.warn(this.context, failed?.message ?? "");
+  }
+
+  /** Logs that this report ends the task as failed, and runs the hook, once. Does not throw. */
+  async noteFinalFailure({ failed }: Body): Promise<void> {
+    if (this.#hasFailedForGood) return;
+    this.#hasFailedForGood = true;
+    const message = failed?.message ?? "the task timed out";
+    await this.services.failures.final(this.context, message, (this.#thrown ?? { error: new TaskError(message) }).error);
   }
 
   /** The report of a function that has ended because it was asked to. */
@@ -175,12 +226,18 @@ export class Attempt implements Link {
   // The rest of Link
 
   ask(body: Body, onAnswer: (answer: Answer) => void): void {
-    this.reporter.put("record", body, onAnswer);
+    this.reporter.put("record", body, (answer) => {
+      this.#attemptsLeft = attemptsLeftIn(answer.journal) ?? this.#attemptsLeft;
+      onAnswer(answer);
+    });
   }
 
   renewFiles(value: unknown): Promise<void> | undefined {
     const due = value !== undefined && hasUploads() ? dueIn(stringify(value, "result")) : [];
-    return due.length > 0 ? Files.renew(this.files, due) : undefined;
+    if (due.length === 0) return undefined;
+    return Files.renew(this.files, due).catch((cause: Error) => {
+      throw new TaskError(cause.message, { cause }); // a retry can store the files anew
+    });
   }
 
   async readJournal(query: Query, signal?: AbortSignal): Promise<Api.JournalPage> {
@@ -241,6 +298,23 @@ export class Attempt implements Link {
     return inputs;
   }
 
+  async #callWithin(around: Around): Promise<unknown> {
+    let thrown: { error: unknown } | undefined;
+    const value = await around(this.context, () => {
+      thrown = undefined;
+      return this.#call(this.context).catch((error) => {
+        thrown = { error };
+        throw error;
+      });
+    });
+    if (thrown && !this.#journal?.ending && !(value === undefined && this.hasSeenStop)) {
+      const text = `the around hook swallowed an error, so the task completes ${describe(this.context)}`;
+      const { message } = failureOf(thrown.error);
+      this.services.connection.logger.warn(`${text}: ${message}; throw it again to fail the task`);
+    }
+    return value;
+  }
+
   /** Resolves with the function's result, or with undefined when its journal ends the attempt. */
   async #call(context: Context): Promise<unknown> {
     let isCanceled = false;
@@ -293,11 +367,13 @@ export class Attempt implements Link {
   }
 
   #unfit(error: unknown): Body {
+    this.#thrown = { error };
     return { failed: finalFailure(error instanceof Error ? error.message : "the result cannot be stored") };
   }
 
   #failed(error: unknown): Body {
     if (this.hasSeenStop || this.stopReason === "timed_out") return this.stoppedReport();
+    this.#thrown = { error };
     const failed: Failure = failureOf(error, this.task.config.retryIf);
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
@@ -326,7 +402,7 @@ export class Attempt implements Link {
       await this.renewFiles(report.completed?.files ?? report.restarted);
       return report;
     } catch (error) {
-      return this.hasSeenStop ? this.stoppedReport() : this.#unfit(error);
+      return this.#failed(error);
     }
   }
 
@@ -338,8 +414,6 @@ export class Attempt implements Link {
       return await this.#withRenewedFiles(report);
     } catch (error) {
       return await this.#withOutputs(this.#failed(error), folder);
-    } finally {
-      await folder.remove().catch((error: Error) => this.services.connection.logger.warn(error.message));
     }
   }
 }

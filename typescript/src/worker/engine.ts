@@ -10,11 +10,12 @@ import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../authoring/task.js";
 import { type Around, Attempt, type Services } from "./attempt.js";
 import { Bell } from "../reports/bell.js";
-import { finalFailure } from "../reports/failures.js";
+import { FailureLog, type OnFailure } from "./failure_log.js";
 import { HeldShares } from "./held_shares.js";
-import { type Answer, Outbox, type Report } from "../reports/outbox.js";
+import type { Answer } from "../reports/advice.js";
+import { Outbox, type Report } from "../reports/outbox.js";
 import { Registration, type Session } from "./registration.js";
-import { type Body, isNotOurs, nameOf } from "../reports/reporter.js";
+import { type Body, nameOf } from "../reports/reporter.js";
 import { clockNs, RUNNING_MAX } from "./session_protocol.js";
 import { Slots } from "./slots.js";
 
@@ -26,6 +27,7 @@ const TICK_MS = 50;
 const START_MS = 5; // of a task that ends sooner, only the end is reported
 const OVERTIME_MS = 1000; // the node ends a task whose time is over; so does the worker, if it cannot hear the node
 const STOP_MS = 5000; // for handlers to stop after the drain timeout
+const HOOKS_MS = 10_000; // for onFailure hooks to end after the last task
 const IDLE_WITHOUT_SESSION_MS = 30_000;
 const LOST: Body = { returned: { why: "the worker had lost this attempt", is_workers_cause: true } };
 
@@ -34,6 +36,7 @@ export interface EngineOptions {
   spec: Api.OpenSessionRequest & { slots: number };
   tasks: ReadonlyMap<string, TaskRef>;
   around: Around | undefined;
+  onFailure: OnFailure | undefined;
   replaysAlways: boolean;
   prefetchMax: number;
   drainTimeoutMs: number;
@@ -46,6 +49,7 @@ export interface EngineOptions {
 export class Engine implements Services {
   readonly connection: Connection;
   readonly around: Around | undefined;
+  readonly failures: FailureLog;
   readonly replaysAlways: boolean;
   readonly outbox = new Outbox((batch) => this.#sendReports(batch));
   /** Resolves when the worker has ended. Rejects if it could not go on. */
@@ -78,11 +82,12 @@ export class Engine implements Services {
     this.#options = options;
     this.connection = options.connection;
     this.around = options.around;
+    this.failures = new FailureLog(this.connection.logger, options.onFailure);
     this.replaysAlways = options.replaysAlways;
     this.#slots = new Slots(
       options.spec.slots,
       (attempt) => this.#run(attempt),
-      () => this.#registration.holdsLeases,
+      () => this.holdsLeases(),
     );
     this.#shares = new HeldShares(options.spec.resources);
     this.registered = this.#opened.wait();
@@ -107,6 +112,10 @@ export class Engine implements Services {
     return this.#slots.isFull;
   }
 
+  holdsLeases(): boolean {
+    return this.#registration.holdsLeases;
+  }
+
   /** Takes no new tasks, and stops those that still run after so many milliseconds. */
   endWithin(ms: number): void {
     this.#stopsAt = Math.min(performance.now() + ms, this.#stopsAt ?? Number.POSITIVE_INFINITY);
@@ -124,6 +133,8 @@ export class Engine implements Services {
       this.connection.logger.warn(`the worker has stopped with ${this.#held.size} unfinished tasks`);
     await this.#registration.close();
     await Promise.all(loops);
+    const endsAt = performance.now() + HOOKS_MS;
+    while (this.failures.pending > 0 && performance.now() < endsAt) await sleep(TICK_MS);
     if (this.#failure) throw this.#failure.error;
   }
 
@@ -248,10 +259,10 @@ export class Engine implements Services {
 
   /** The task's last worker was lost. If it crashes this one too, the node must know that it ran here. */
   #confirm(attempt: Attempt): void {
-    attempt.reporter.put("other", { started: {} }, ({ status }) => {
+    attempt.reporter.put("other", { started: {} }, ({ advice }) => {
       if (attempt.phase === "ended") return;
       attempt.arrivedAt = performance.now();
-      if (status) this.#end(attempt, { canceled: {} });
+      if (advice && advice.action !== "drop") this.#end(attempt, { canceled: {} });
       else this.#slots.add(attempt);
     });
   }
@@ -293,20 +304,16 @@ export class Engine implements Services {
   #end(attempt: Attempt, outcome: Body, isLastResort = false): void {
     const body: Body = this.#abandoned.has(attempt) ? LOST : outcome;
     attempt.phase = "ended";
-    if (body.failed) {
-      const { task_id, attempt: number } = attempt.assignment;
-      this.connection.logger.warn(
-        `a task failed task=${task_id} type=${attempt.task.type} attempt=${number}: ${body.failed.message}`,
-      );
-    }
-    attempt.reporter.put("end", body, ({ status }) => {
-      if (attempt.isLost && attempt.beganAt > 0 && isNotOurs({ status })) this.#lostResults++;
-      const isRejected = status?.code === "invalid_argument" || status?.code === "resource_exhausted";
-      if (!isRejected || isLastResort) this.#release(attempt);
-      else if (body.failed?.error) {
-        // A cluster that is not fully upgraded refuses these details.
-        this.#end(attempt, { ...body, failed: { ...body.failed, error: undefined, retry_after_ms: undefined } });
-      } else this.#end(attempt, { failed: finalFailure(`the node rejected the result: ${status.message}`) }, true);
+    if (body.failed) attempt.warnOfFailure(body);
+    attempt.reporter.put("end", body, ({ advice, state }) => {
+      if (attempt.isLost && attempt.beganAt > 0 && advice?.action === "stop_attempt") this.#lostResults++;
+      if (advice?.action === "fail_attempt" && !isLastResort) {
+        this.#end(attempt, { failed: { message: advice.message, is_retryable: advice.is_retryable } }, true);
+        return;
+      }
+      // Only the node knows of some last failures, such as timeouts.
+      if (state === "failed" && !advice && !body.returned) void attempt.noteFinalFailure(body);
+      this.#release(attempt);
     });
   }
 

@@ -1,4 +1,5 @@
-import { randomInt } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
+import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { Client, getClient } from "../client/client.js";
 import { type Duration, milliseconds } from "../base/duration.js";
@@ -9,16 +10,19 @@ import { amountTexts, refuseUnknown } from "../base/options.js";
 import type { TaskRef } from "../authoring/task.js";
 import type { Around } from "./attempt.js";
 import { Engine, type EngineOptions } from "./engine.js";
+import type { OnFailure } from "./failure_log.js";
 import { RUNNING_MAX } from "./session_protocol.js";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+/** The inode that Linux gives the machine's own PID namespace. */
+const FIRST_PID_NAMESPACE = 0xeffffffc;
 
 export interface WorkerOptions {
   /** The task functions to run. Each needs a handler. */
   tasks: readonly TaskRef[];
   /** How many tasks run at a time, up to 4,096. Default: 1. */
   slots?: number;
-  /** Unique in the cluster. Default: `HIVE_WORKER_NAME`, or else the host and the process id. */
+  /** Unique in the cluster. Default: `HIVE_WORKER_NAME`, or else the host, the process id and, in a container, a suffix. */
   name?: string;
   /** Gives the nodes, the credentials and the logger. Default: `getClient()` at the start. */
   client?: Client;
@@ -39,16 +43,27 @@ export interface WorkerOptions {
   /** How many tasks of a few milliseconds it may hold beyond its slots, up to 1,000, which is the default. */
   prefetchMax?: number;
   around?: Around;
+  /** Runs once when a task has failed for good, for example to tell an error tracker. */
+  onFailure?: OnFailure;
   /** For tests: replays durable functions after every entry, which exposes effects outside steps. */
   replayAlways?: boolean;
 }
 
 let workerCount = 0;
 
+/** Two containers on the host's network can share both the host name and the process id. */
+function containerSuffix(): string {
+  try {
+    return statSync("/proc/self/ns/pid").ino === FIRST_PID_NAMESPACE ? "" : `-${randomBytes(3).toString("hex")}`;
+  } catch {
+    return ""; // not Linux, or no /proc
+  }
+}
+
 function defaultName(): string {
   const given = process.env.HIVE_WORKER_NAME;
   delete process.env.HIVE_WORKER_NAME; // a second worker or a child process would displace this one
-  return given || `${hostname().slice(0, 64)}-${process.pid}-${++workerCount}`;
+  return given || `${hostname().slice(0, 64)}-${process.pid}-${++workerCount}${containerSuffix()}`;
 }
 
 function inRange(value: number, field: string, least: number, most: number): number {
@@ -78,8 +93,10 @@ export class Worker implements AsyncDisposable {
 
   constructor(options: WorkerOptions) {
     const { tasks, slots = 1, name, client, queues = [], capabilities = [], labels, resources, ...more } = options;
-    const { drainTimeout, idleExit, lifetime, grace, prefetchMax = 1000, around, replayAlways, ...unknown } = more;
+    const { drainTimeout, idleExit, lifetime, grace, prefetchMax = 1000, ...hooks } = more;
+    const { around, onFailure, replayAlways, ...unknown } = hooks;
     refuseUnknown(unknown);
+    if (onFailure && typeof onFailure !== "function") throw invalid("onFailure", "must be a function");
     const functions = byType(tasks);
     this.name = name ?? defaultName();
     this.#client = client;
@@ -98,6 +115,7 @@ export class Worker implements AsyncDisposable {
       },
       tasks: functions,
       around,
+      onFailure,
       replaysAlways: replayAlways ?? false,
       prefetchMax: Math.min(inRange(prefetchMax, "prefetchMax", 0, 1000), RUNNING_MAX - slots),
       drainTimeoutMs: milliseconds(drainTimeout ?? "30s", "drainTimeout"),

@@ -1,0 +1,48 @@
+import type { Context } from "../authoring/context.js";
+import type { Logger } from "../http/settings.js";
+
+/** Runs once when a task has failed for good. It must make no journal calls. An error that it throws is logged. */
+export type OnFailure = (ctx: Context, error: unknown) => unknown;
+
+/** A task, as log lines name it. */
+export function describe(ctx: Context): string {
+  return `task=${ctx.taskId} type=${ctx.taskType} attempt=${ctx.attempt}`;
+}
+
+/** Tells a worker's logger and its `onFailure` hook of failed tasks. */
+export class FailureLog {
+  /** How many hooks are running. */
+  pending = 0;
+
+  constructor(
+    readonly logger: Logger,
+    readonly hook: OnFailure | undefined,
+  ) {}
+
+  /** An attempt has failed, and the task may be retried. */
+  warn(ctx: Context, message: string): void {
+    this.logger.warn(`a task failed ${describe(ctx)}: ${message}`);
+  }
+
+  /** The task has failed for good. Does not throw. */
+  async final(ctx: Context, message: string, error: unknown): Promise<void> {
+    this.#error(`a task failed ${describe(ctx)}: ${message}`, error);
+    this.pending++;
+    try {
+      await this.hook?.(ctx, error);
+    } catch (failure) {
+      this.#error(`the onFailure hook failed ${describe(ctx)}`, failure);
+    } finally {
+      this.pending--;
+    }
+  }
+
+  #error(message: string, error: unknown): void {
+    try {
+      if (this.logger.error) this.logger.error(message, error);
+      else this.logger.warn(message);
+    } catch {
+      // Printing a thrown value can throw, and the report of the failure must still be sent.
+    }
+  }
+}

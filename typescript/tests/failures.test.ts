@@ -1,0 +1,68 @@
+import { once } from "node:events";
+import { Client, type Context, TaskError, task } from "hive-orchestration";
+import { expect, test } from "vitest";
+import { sharedNode, work } from "./scene.js";
+
+const { server } = await sharedNode();
+
+/** Worker options that record what the logger and the hook get. */
+function observed() {
+  const [warnings, errors, hooked]: [string[], unknown[], unknown[]] = [[], [], []];
+  const logger = {
+    warn: (line: string) => warnings.push(line),
+    error: (_: string, error: unknown) => errors.push(error),
+  };
+  const onFailure = (ctx: Context, error: unknown) => hooked.push([ctx.attempt, error]);
+  return { warnings, errors, hooked, options: { client: new Client({ url: server.url, token: "", logger }), onFailure } };
+}
+
+test("only the last failure is logged as an error and reaches onFailure", async () => {
+  const { warnings, errors, hooked, options } = observed();
+  const [error, isLast] = [new RangeError("no"), [] as boolean[]];
+  const fail = task("fail", { maxAttempts: 3, backoff: 1 }, (_, ctx) => {
+    isLast.push(ctx.isLastAttempt);
+    throw error;
+  });
+  const worker = await work([fail], options);
+  await (await fail.submit()).ended();
+  await worker.drain();
+  expect([isLast, errors, hooked]).toEqual([[false, false, true], [error], [[3, error]]]);
+  for (const number of [1, 2]) expect(warnings).toContainEqual(expect.stringContaining(`attempt=${number}: RangeError`));
+});
+
+test("a timeout and a rejected result reach onFailure, and a cancel does not", async () => {
+  const { hooked, options } = observed();
+  const hang = task("hang", { maxAttempts: 1 }, async (_, ctx) => {
+    ctx.progress(0.5);
+    if (!ctx.abortSignal.aborted) await once(ctx.abortSignal, "abort");
+  });
+  const large = task("large", () => "x".repeat(2 << 20));
+  const worker = await work([hang, large], options);
+  const canceled = await hang.submit();
+  await expect.poll(async () => (await canceled.get()).status.progress_ppm).toBe(500_000);
+  await canceled.cancel();
+  await (await hang.submit(undefined, { runTimeout: 500 })).ended();
+  await (await large.submit()).ended();
+  await worker.drain();
+  expect(hooked.map(String).sort()).toEqual([
+    expect.stringMatching(/^1,TaskError: the node rejected the result/),
+    expect.stringMatching(/^1,TaskError: the task .*time/),
+  ]);
+});
+
+test("an error in onFailure is logged, and changes nothing", async () => {
+  const { errors, options } = observed();
+  const [final, broken] = [new TaskError("no", { isRetryable: false }), new Error("the tracker is down")];
+  const refuse = task("refuse", () => Promise.reject(final));
+  await work([refuse], { ...options, onFailure: () => Promise.reject(broken) });
+  expect((await (await refuse.submit()).ended()).status).toMatchObject({ state: "failed", attempt: 1 });
+  expect(errors).toEqual([final, broken]);
+});
+
+test("an around hook that swallows an error completes the task, with a warning", async () => {
+  const { warnings, options } = observed();
+  const hidden = task("hidden", () => Promise.reject(new RangeError("no")));
+  await work([hidden], { ...options, around: (_, next) => next().catch(() => "fine") });
+  expect(await hidden.run()).toBe("fine");
+  expect(warnings).toContainEqual(expect.stringMatching(/swallowed an error.*type=hidden.*RangeError: no/));
+});
