@@ -13,7 +13,8 @@ function observed() {
     error: (_: string, error: unknown) => errors.push(error),
   };
   const onFailure = (ctx: Context, error: unknown) => hooked.push([ctx.attempt, error]);
-  return { warnings, errors, hooked, options: { client: new Client({ url: server.url, token: "", logger }), onFailure } };
+  const client = new Client({ url: server.url, token: "", logger });
+  return { warnings, errors, hooked, options: { client, onFailure } };
 }
 
 test("only the last failure is logged as an error and reaches onFailure", async () => {
@@ -27,7 +28,7 @@ test("only the last failure is logged as an error and reaches onFailure", async 
   await (await fail.submit()).ended();
   await worker.drain();
   expect([isLast, errors, hooked]).toEqual([[false, false, true], [error], [[3, error]]]);
-  for (const number of [1, 2]) expect(warnings).toContainEqual(expect.stringContaining(`attempt=${number}: RangeError`));
+  for (const one of [1, 2]) expect(warnings).toContainEqual(expect.stringContaining(`attempt=${one}: RangeError`));
 });
 
 test("a timeout and a rejected result reach onFailure, and a cancel does not", async () => {

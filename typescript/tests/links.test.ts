@@ -30,7 +30,8 @@ async function behindProxy(refuse: (request: string) => object | undefined): Pro
     if (problem) return response.writeHead(503).end(JSON.stringify(problem));
     const options = { method: request.method, body: body.length > 0 ? body : undefined };
     const answer = await fetch(server.url + request.url, options).catch(() => undefined);
-    return response.writeHead(answer?.status ?? 502).end(Buffer.from((await answer?.arrayBuffer()) ?? new ArrayBuffer(0)));
+    const content = await answer?.arrayBuffer().catch(() => undefined);
+    return response.writeHead(answer?.status ?? 502).end(content && Buffer.from(content));
   });
   return new Client({ url, token: "", logger, timeout: 300 });
 }
@@ -51,8 +52,11 @@ test.each([
 
 test("a task waits for the store beyond the client's timeout, for its inputs and its outputs", async () => {
   let down = /^GET .*\/files\//;
-  const proxied = await behindProxy((request) => (down.test(request) ? { code: "unavailable", detail: down.source } : undefined));
-  const copy = task("copy", (_, { folder }) => writeFileSync(join(folder, "out"), `${readFileSync(join(folder, "in"))}!`));
+  const problem = () => ({ code: "unavailable", detail: down.source });
+  const proxied = await behindProxy((request) => (down.test(request) ? problem() : undefined));
+  const copy = task("copy", (_, { folder }) => {
+    writeFileSync(join(folder, "out"), `${readFileSync(join(folder, "in"))}!`);
+  });
   await work([copy], { client: proxied });
   const files = { in: await client.files.put(Buffer.from("text")) };
   const handle = await copy.submit(undefined, { files, outputs: { out: "out" } });
@@ -71,7 +75,18 @@ test("a step announces its pieces again when their hold has ended", async () => 
   let refusals = 0;
   const expired = { code: "failed_precondition", field: "hash" };
   const proxied = await behindProxy((request) => (request.startsWith("PUT ") && refusals++ < 3 ? expired : undefined));
-  const store = task("store", { maxAttempts: 1 }, (_, ctx) => ctx.step("put", () => ctx.files.put(Buffer.from("late"))));
+  const store = task("store", { maxAttempts: 1 }, (_, ctx) =>
+    ctx.step("put", () => ctx.files.put(Buffer.from("late"))),
+  );
   await work([store], { client: proxied });
   expect(String(await client.files.read(await store.run()))).toBe("late");
+});
+
+test("a result file that the node refuses fails the attempt, which is retried", async () => {
+  const give = task("give", { backoff: 1 }, async (_, ctx) => {
+    const file = await ctx.files.put(Buffer.from("text"));
+    return ctx.attempt === 1 ? { ...file, bytes: 99 } : file;
+  });
+  await work([give]);
+  expect((await (await give.submit()).ended()).status).toMatchObject({ state: "completed", attempt: 2 });
 });

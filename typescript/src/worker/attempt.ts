@@ -213,7 +213,8 @@ export class Attempt implements Link {
     if (this.#hasFailedForGood) return;
     this.#hasFailedForGood = true;
     const message = failed?.message ?? "the task timed out";
-    await this.services.failures.final(this.context, message, (this.#thrown ?? { error: new TaskError(message) }).error);
+    const { error } = this.#thrown ?? { error: new TaskError(message) };
+    await this.services.failures.final(this.context, message, error);
   }
 
   /** The report of a function that has ended because it was asked to. */
