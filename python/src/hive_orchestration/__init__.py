@@ -16,8 +16,9 @@ from .authoring.executor import HiveExecutor
 from .authoring.file import File
 from .authoring.plan_builder import PlanBuilder
 from .authoring.tasks import TaskFunction, task
+from .base import providers
 from .base.moved_modules import keep_old_paths
-from .client import Client, OrchestrationClient, get_client, set_client
+from .client import Client, OrchestrationClient, client_at, get_client, set_client
 from .client.definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
 from .client.events import EventBus, Subscription, get_async_event_bus, get_event_bus
 from .client.functions import (
@@ -84,6 +85,15 @@ from .values.step_refs import StepRef, StepResult
 from .version import __version__ as __version__  # noqa: PLC0414
 from .worker import Worker
 
+
+def _new_local_front(*arguments: Any) -> Any:
+    from .worker.eager import local_front  # most programs never need it
+
+    return local_front(*arguments)
+
+
+providers.new_local_front = _new_local_front
+providers.find_client = lambda urls: client_at(urls) if urls else get_client()
 keep_old_paths()
 
 logger = logging.getLogger(__name__)

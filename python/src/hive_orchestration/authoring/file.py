@@ -12,16 +12,15 @@ import tempfile
 import threading
 from collections.abc import Mapping
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import IO, Any
 
+from ..client import Client, get_client
 from ..context import current_context
 from ..errors import InvalidArgumentError
 from ..files.renewal import Upload, upload_and_watch, watch
 from ..files.transfer import Progress, Transfer
 from ..values.references import Referable, Reference, is_reference
-
-if TYPE_CHECKING:
-    from ..client import Client
+from . import tasks
 
 _eager_paths: dict[str, Path] = {}
 
@@ -62,8 +61,6 @@ class File(Referable):
 
     def reference(self, progress: Progress | None = None) -> Reference:
         """The JSON form. Uploads a local file, once. ``progress`` gets the bytes that are done, and the total."""
-        from . import tasks
-
         with self._lock:
             if self._reference is None:
                 assert self._path is not None
@@ -121,12 +118,11 @@ class File(Referable):
         return f"File({str(self._path)!r})" if self._reference is None else f"File.of({self._reference})"
 
     def _transfer(self, progress: Progress | None) -> Transfer:
-        from ..client import get_client
-
         files = None if self._client else current_context().attempt_files()
-        return (
+        transfer: Transfer = (
             files.transfer(progress) if files else Transfer((self._client or get_client()).settings, progress=progress)
         )
+        return transfer
 
 
 @functools.cache

@@ -17,7 +17,7 @@ _MOVES = {
     "asynchronous": "transport.asynchronous",
     "blocking": "transport.blocking",
     "bulk_calls": "client.bulk_calls",
-    "calls": "client.calls",
+    "calls": "transport.calls",
     "cluster_calls": "client.cluster_calls",
     "codec": "values.codec",
     "conversion": "values.conversion",

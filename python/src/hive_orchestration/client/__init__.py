@@ -10,6 +10,7 @@ from typing import Any, Callable, Dict, Optional, Sequence, TypeVar, Union, cast
 
 from ..base.forks import lock_of_module, renew_in_children
 from ..base.lazy_call import LazyCall
+from ..files.renewal import renewal_for
 from ..messages.answers import TaskChange
 from ..messages.exchange import Request, Steps, once
 from ..messages.specs import Spec
@@ -116,7 +117,7 @@ class Client(
         return functools.partial(self.blocking.run, steps, first)
 
     def _begin(self) -> None:
-        self.blocking = BlockingConnections(self.settings, self._nodes)
+        self.blocking = BlockingConnections(self.settings, self._nodes, preparation=renewal_for)
         self.blocking_creator = BlockingCreator(self.blocking.run)
 
     def _blocks(self) -> bool:

@@ -8,7 +8,7 @@ from ..messages.exchange import change, get, milliseconds, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.records import Items, Record
 from ..messages.states import states_of
-from .calls import Calls
+from ..transport.calls import Calls
 
 
 class BulkCalls(Calls):

@@ -21,7 +21,7 @@ from ..messages.exchange import (
 )
 from ..messages.records import Items, Record
 from ..resources import amount_texts
-from .calls import Calls
+from ..transport.calls import Calls
 
 _CHANGES = ("add", "promote", "demote", "remove", "replace", "transfer")
 

@@ -13,12 +13,11 @@ from ..errors import InvalidArgumentError
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, once, text_of, texts_of
 from ..messages.records import Items
 from ..messages.specs import unique_key
-from .calls import Calls
+from ..transport.calls import Calls
 from .definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
-from .plan_document import PlanLike, plan_document
+from .plan_document import PlanLike, PlanSource, plan_document
 
 if TYPE_CHECKING:
-    from ..authoring.plan_builder import PlanBuilder
     from . import Client
 
 FilePath = Union[str, "os.PathLike[str]"]
@@ -73,7 +72,7 @@ class DefinitionCalls(Calls):
 
     def define_plan(
         self,
-        plan: Union[FilePath, PlanLike, PlanBuilder],
+        plan: Union[FilePath, PlanLike, PlanSource],
         *,
         name: str = "",
         text: Optional[str] = None,

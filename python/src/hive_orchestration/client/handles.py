@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
 
+from ..base import providers
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
 from ..messages.answers import Task, TaskChange
 from ..messages.exchange import Steps, get, in_path, once
@@ -121,9 +122,7 @@ class Handle(Generic[T]):
 
 
 def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Handle[Any]:
-    from . import client_at
-
-    return Handle(task_id, client_at(urls), codec)
+    return Handle(task_id, providers.find_client(urls), codec)
 
 
 def _lacks_items(task: Task) -> bool:

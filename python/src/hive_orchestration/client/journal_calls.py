@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..durable.link import page_request, with_later_pages
-from ..messages.entries import Key, check_name
+from ..messages.entries import Key, check_name, page_request, with_later_pages
 from ..messages.exchange import Steps, change, in_path, once, text_of, texts_of
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Items, Record
 from ..messages.specs import unique_key as new_key
+from ..transport.calls import Calls
 from ..values.codec import Codec
-from .calls import Calls
 
 
 class JournalCalls(Calls):

@@ -6,7 +6,7 @@ from typing import Any, Dict, Mapping, Optional, Tuple
 
 from ..messages.exchange import change, get, in_path, milliseconds, text_of
 from ..messages.records import Items, Record
-from .calls import Calls
+from ..transport.calls import Calls
 
 Rate = Optional[Tuple[int, float]]
 """So many in so many seconds."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Callable, TypeVar
 
+from ..files.renewal import renewal_for
 from ..messages.exchange import Steps
 from ..transport.asynchronous import AsyncConnections
 from ..transport.retries import Nodes
@@ -18,7 +19,7 @@ class LoopPart:
     """What a client has on one event loop: connections, creates and waits that travel together."""
 
     def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
-        self.connections = AsyncConnections(settings, nodes, closed)
+        self.connections = AsyncConnections(settings, nodes, closed, preparation=renewal_for)
         self.creator = AsyncCreator(self.connections.run)
         self.waiter = Waiter(self.connections.run)
 

@@ -7,7 +7,7 @@ ways, and the document of the platform's planner.
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Mapping, Sequence, Tuple, Union
+from typing import Any, Dict, List, Mapping, Protocol, Sequence, Tuple, Union
 
 from ..errors import InvalidArgumentError
 from ..messages import planner_document as planner
@@ -48,6 +48,12 @@ RULE_KEYS = (
 _NO_WORK_KEYS = ("wait", "ends_plan")
 
 STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *RULE_KEYS, "task"))
+
+
+class PlanSource(Protocol):
+    """A :class:`PlanBuilder`."""
+
+    def document(self) -> Document: ...
 
 
 def plan_document(plan: PlanLike) -> Document:

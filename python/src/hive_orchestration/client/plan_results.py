@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Optional
 
+from ..base import providers
 from ..errors import InvalidArgumentError
 from ..messages.answers import Step, Task
 from ..messages.exchange import Steps, get, once
@@ -71,9 +72,8 @@ class PlanCreated(Record):
         return {**vars(self), "_client": None}
 
     def _connected(self) -> Client:
-        from . import client_at, get_client
-
-        return self._client or (client_at(self._urls) if self._urls else get_client())
+        client: Client = self._client or providers.find_client(self._urls)
+        return client
 
     def _outcome(self, timeout: Optional[float], step: str) -> Steps[Handle[Any]]:
         """Waits for the plan, and returns the handle that has the wanted result or the plan's failure."""

@@ -9,8 +9,8 @@ from ..messages.exchange import change, in_path
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Record
 from ..messages.specs import unique_key
+from ..transport.calls import Calls
 from ..values.step_refs import StepRef
-from .calls import Calls
 from .plan_document import PlanLike, plan_document
 
 

@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Dict, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Dict, Mapping, Optional, Protocol, Sequence, Tuple, Union
 
 from ..errors import InvalidArgumentError
 from ..messages.answers import Schedule
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.records import Id, Items
-from .calls import Calls
+from ..transport.calls import Calls
 from .definition_calls import definition_call
-from .plan_document import PlanLike, plan_document
+from .plan_document import PlanLike, PlanSource, plan_document
 from .task_calls import task_spec
 
-if TYPE_CHECKING:
-    from ..authoring.plan_builder import PlanBuilder
-    from ..authoring.tasks import TaskFunction
-
 _PAGE = 1000
+
+
+class Schedulable(Protocol):
+    """A :class:`TaskFunction`."""
+
+    task_type: str
+
+    @property
+    def signature(self) -> Any: ...
+
+    def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]: ...
 
 
 class ScheduleCalls(Calls):
@@ -27,14 +34,14 @@ class ScheduleCalls(Calls):
     def set_schedule(
         self,
         name: str,
-        task_type: Union[str, TaskFunction[Any, Any, Any]] = "",
+        task_type: Union[str, Schedulable] = "",
         payload: Any = None,
         *,
         cron: Union[str, Sequence[str]] = (),
         time_zone: str = "",
         every: float = 0.0,
         offset: float = 0.0,
-        plan: Union[PlanLike, PlanBuilder, None] = None,
+        plan: Union[PlanLike, PlanSource, None] = None,
         overlap: str = "",
         catch_up: str = "",
         catch_up_window: float = 0.0,
@@ -122,7 +129,7 @@ class ScheduleCalls(Calls):
         return self.ask(change("POST", path, times), lambda answer: Items(map(Id, answer["task_ids"])))
 
 
-def _call_of(function: TaskFunction[Any, Any, Any], payload: Any) -> Tuple[str, Any, Dict[str, Any]]:
+def _call_of(function: Schedulable, payload: Any) -> Tuple[str, Any, Dict[str, Any]]:
     """The type, payload and options of a scheduled call. Raises now if the arguments do not fit the function."""
     if function.signature.is_whole:
         payload = {} if payload is None else {"payload": payload}

@@ -17,7 +17,7 @@ from ..messages.platform_fields import annotations_of, with_title_first
 from ..messages.records import Id, Items
 from ..messages.specs import ArrayItems, Limits, Spec, converted_spec
 from ..messages.states import state_to_set, states_of
-from .calls import Calls
+from ..transport.calls import Calls
 from .creating import create_all
 
 _PAGE_MAX = 1000

@@ -7,7 +7,7 @@ from typing import Any
 
 from ..messages.exchange import change, get, in_path, text_of, texts_of
 from ..messages.records import Items, Record
-from .calls import Calls
+from ..transport.calls import Calls
 
 
 class WebhookCalls(Calls):

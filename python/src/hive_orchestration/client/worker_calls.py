@@ -10,7 +10,7 @@ from ..errors import InvalidArgumentError
 from ..messages.answers import WorkerChange, WorkerInfo
 from ..messages.exchange import Steps, change, get, in_path, once, texts_of
 from ..messages.records import Id, Items, Record
-from .calls import Calls
+from ..transport.calls import Calls
 
 _PAGE = 1000
 _STATUSES = ("", "active", "idle", "busy", "draining")

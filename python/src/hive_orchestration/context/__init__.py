@@ -9,17 +9,15 @@ import threading
 import time
 from datetime import timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union
+from typing import Any, Dict, Iterable, Mapping, Optional, Union
 
+from ..base import providers
 from ..base.forks import lock_of_module
 from ..messages.answers import JSON_TYPE, decoded, result_of
 from ..messages.records import Id
 from ..resources import Share, shares_of
 from .durable_calls import DurableCalls
-
-if TYPE_CHECKING:
-    from ..durable.front import Front
-    from ..files.attempt import AttemptFiles
+from .interfaces import AttemptFiles, Front
 
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
 _front_lock = lock_of_module()
@@ -275,12 +273,8 @@ class Context(DurableCalls):
         return self._durable
 
     def _new_front(self, *given: Any) -> Front:
-        from ..durable.front import Front  # these modules need this one
-        from ..durable.journal import Journal
-        from ..durable.local import LocalLink
-
-        link = LocalLink(*given)
-        return Front(Journal(self, link, link.page()))
+        front: Front = providers.new_local_front(self, *given)
+        return front
 
 
 def _input_of(answer: Mapping[str, Any]) -> Any:

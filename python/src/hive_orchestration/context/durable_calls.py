@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Callable, NoReturn, Union
+from typing import Any, Callable, NoReturn, Union
 
-if TYPE_CHECKING:
-    from ..durable.front import Front
+from .interfaces import Front
 
 Duration = Union[float, timedelta]
 

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import Any, Callable, Protocol
 
 from ..errors import HiveError
-from ..messages.entries import Key
-from ..messages.exchange import QueryValue, Request, Steps, get, in_path, once
+from ..messages.entries import Key, page_request, with_later_pages
+from ..messages.exchange import QueryValue, Steps, once
 from ..reports.advice import STOP_ATTEMPT
 from ..reports.encoding import Report
 
@@ -116,20 +116,6 @@ class NodeLink:
                 undo(item["journal"].get("last_number", 0))
 
         self.ask_soon(Report("record", {"known_number": _NUMBER_MAX}).encode(self._run.name)).add_done_callback(heed)
-
-
-def page_request(task_id: str, query: Mapping[str, QueryValue]) -> Request:
-    """The request for one page of a journal. A ``wait_ms`` in the query is at most a second."""
-    return get(f"/tasks/{in_path(task_id, 'task_id')}/journal", query, 1.0 if "wait_ms" in query else 0.0)
-
-
-def with_later_pages(task_id: str, page: Mapping[str, Any]) -> Steps[Mapping[str, Any]]:
-    """One page with all entries from ``page`` on."""
-    entries = list(page.get("entries", ()))
-    while token := page.get("next_page_token"):
-        page = (yield from once(page_request(task_id, {"page_token": token})))["journal"]
-        entries += page.get("entries", ())
-    return {**page, "entries": entries}
 
 
 def in_background(name: str, work: Callable[[], object]) -> None:

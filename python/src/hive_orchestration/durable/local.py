@@ -7,11 +7,13 @@ import json
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any
+from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
+from ..messages.answers import Task
 from ..messages.entries import APPROVAL, CALL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, Key
 from ..messages.exchange import QueryValue
+from ..messages.specs import Spec
 from .journal import in_step
 from .link import Item
 from .outcomes import Approval
@@ -31,7 +33,11 @@ class LocalLink:
         signals: Mapping[str, Iterable[Any]] | None = None,
         approvals: Mapping[str, Iterable[bool | Approval]] | None = None,
         max_attempts: int = 0,
+        *,
+        run_in_place: Callable[[TaskFunction[Any, Any, Any], Spec], Task] | None,
     ) -> None:
+        """``run_in_place`` runs a child to its end. It is None for a replay, which starts no work."""
+        self._run_in_place = run_in_place
         self._lock = threading.RLock()
         self._approvals = {name: list(answers) for name, answers in (approvals or {}).items()}
         self._tries_max = max_attempts or _TRIES
@@ -113,12 +119,10 @@ class LocalLink:
         return {"key": key.json()}
 
     def _run_child(self, key: Key, call: Mapping[str, Any]) -> dict[str, Any]:
-        from ..worker.eager import run_in_place  # eager mode needs this module
-
         function = self._children.pop(key)
-        if not isinstance(function, TaskFunction):
+        if self._run_in_place is None or not isinstance(function, TaskFunction):
             return {"outcome": FAILED, "message": "only a task function can be called without a node"}
-        task = run_in_place(function, call["task"])
+        task = self._run_in_place(function, call["task"])
         fields = {"child_task_id": task.id, "child_state": task.state, "child_reason": task.reason}
         if task.state != COMPLETED:
             return {**fields, "outcome": FAILED, "message": task.message, "error": task.error}

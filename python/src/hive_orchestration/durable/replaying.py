@@ -39,7 +39,7 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
     Raises :class:`DivergedError` if the function does not ask for every recorded entry, and else what it raises."""
     known = function if isinstance(function, TaskFunction) else TaskFunction(function)
     context = Context()
-    state = Journal(context, LocalLink(), _page_of(journal))
+    state = Journal(context, LocalLink(run_in_place=None), _page_of(journal))
     state.is_dry = True
 
     async def run_async(front: Front) -> Any:

@@ -8,24 +8,23 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import math
 import re
 import time
 import weakref
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Callable
 
 from ..base.forks import lock_of_module
+from ..context import Context
 from ..errors import InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.exchange import API, Request
+from ..transport.settings import Settings
 from ..values.references import Reference
 from .listing import Entry, list_local
-
-if TYPE_CHECKING:
-    from ..context import Context
-    from ..transport.settings import Settings
-    from .transfer import Transfer
+from .transfer import PASSING_ERRORS, Transfer
 
 _NAMED = re.compile(rb'"(?:\$file|tree)": ?"([0-9a-f]{64})"')
 _TRUSTED_SECONDS = 0.5  # half of the shortest files.hold_ms
@@ -115,10 +114,13 @@ def _renew_one(transfer: Transfer, tree: str) -> bool:
     return has_uploaded
 
 
-def renew_for_request(settings: Settings, request: Request, trees: list[str]) -> None:
-    """Renews the trees that a client's request names."""
-    from .transfer import Transfer  # it needs the connections, which need this module
+def renewal_for(settings: Settings, request: Request) -> Callable[[], None] | None:
+    """A function that renews the trees which a client's request names, or None if none needs a check."""
+    trees = due_in(request.body)
+    return functools.partial(_renew_for_request, settings, request, trees) if trees else None
 
+
+def _renew_for_request(settings: Settings, request: Request, trees: list[str]) -> None:
     with Transfer(settings) as transfer:
         if request.path.partition("?")[0] != f"{API}/tasks":
             renew(transfer, trees)
@@ -131,8 +133,6 @@ def renew_for_request(settings: Settings, request: Request, trees: list[str]) ->
 
 def renew_for_journal(task: Context, text: bytes) -> None:
     """Renews the trees that a journal entry names. On an event loop, it does not wait long for an absent node."""
-    from .transfer import PASSING_ERRORS
-
     if not (trees := due_in(text)) or (files := task.attempt_files()) is None:
         return
     with files.transfer() as transfer:

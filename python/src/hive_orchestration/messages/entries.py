@@ -1,4 +1,4 @@
-"""Journal entries as the HTTP API has them."""
+"""Journal entries as the HTTP API has them, and the requests that read them."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from ..errors import InvalidArgumentError
+from .exchange import QueryValue, Request, Steps, get, in_path, once
 
 STEP, SLEEP, APPROVAL, SIGNAL, CALL, TIMEOUT = "step", "sleep", "approval", "signal", "call", "timeout"
 COMPLETED, FAILED, TIMED_OUT, CANCELED = "completed", "failed", "timed_out", "canceled"
@@ -75,6 +76,20 @@ def check_name(name: str) -> None:
             f"must be a string of 1 to {_NAME_BYTES_MAX} bytes without '#' or control characters, got {name!r:.200}",
             field="name",
         )
+
+
+def page_request(task_id: str, query: Mapping[str, QueryValue]) -> Request:
+    """The request for one page of a journal. A ``wait_ms`` in the query is at most a second."""
+    return get(f"/tasks/{in_path(task_id, 'task_id')}/journal", query, 1.0 if "wait_ms" in query else 0.0)
+
+
+def with_later_pages(task_id: str, page: Mapping[str, Any]) -> Steps[Mapping[str, Any]]:
+    """One page with all entries from ``page`` on."""
+    entries = list(page.get("entries", ()))
+    while token := page.get("next_page_token"):
+        page = (yield from once(page_request(task_id, {"page_token": token})))["journal"]
+        entries += page.get("entries", ())
+    return {**page, "entries": entries}
 
 
 def _time_of(text: str) -> datetime:

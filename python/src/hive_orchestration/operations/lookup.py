@@ -6,6 +6,7 @@ import copy
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Optional
 
+from ..base import providers
 from ..messages.answers import Task
 from ..messages.records import is_task_id
 
@@ -15,9 +16,7 @@ if TYPE_CHECKING:
 
 def blocking(client: Optional[Client]) -> Client:
     """A view of the client, or of the default one, that blocks even while an event loop runs."""
-    from ..client import get_client  # That module imports this package.
-
-    view = copy.copy(client or get_client())
+    view: Client = copy.copy(client or providers.find_client(()))
     view.is_blocking = True
     return view
 

@@ -10,13 +10,13 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional
 
-from ..client.calls import Calls
 from ..errors import FailedPreconditionError, NotFoundError
 from ..messages.answers import Task, by_priority
 from ..messages.planner_document import cut
 from ..messages.platform_fields import FIRST_PHASE
 from ..messages.records import is_task_id
 from ..messages.statuses import word_of
+from ..transport.calls import Calls
 from .lookup import blocking, each_task, find_task
 
 if TYPE_CHECKING:

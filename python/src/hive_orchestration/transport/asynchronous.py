@@ -10,9 +10,9 @@ import aiohttp
 from yarl import URL
 
 from ..errors import HiveError, UnavailableError
-from ..files.renewal import due_in, renew_for_request
 from ..messages.event_models import Event
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from .calls import Preparation
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventParser
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
@@ -34,9 +34,17 @@ class AsyncConnections:
     before it closes the loop, and the connections live in one. ``closed`` is called then.
     """
 
-    def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
+    def __init__(
+        self,
+        settings: Settings,
+        nodes: Nodes,
+        closed: Callable[[], object],
+        *,
+        preparation: Optional[Preparation] = None,
+    ) -> None:
         self._settings = settings
         self._nodes = nodes
+        self._preparation = preparation
         self._closed = closed
         self._session: Optional[aiohttp.ClientSession] = None
         self._life = self._live()
@@ -58,8 +66,8 @@ class AsyncConnections:
 
     async def send(self, request: Request) -> Reply:
         """One request with all its tries. Raises :class:`HiveError`."""
-        if trees := due_in(request.body):
-            await asyncio.to_thread(renew_for_request, self._settings, request, trees)
+        if self._preparation and (prepare := self._preparation(self._settings, request)):
+            await asyncio.to_thread(prepare)
         tries = Tries(self._nodes, request, self._settings.timeout)
         if not request.is_repeatable:
             for _ in range(_ROUNDS_TO_NOTICE):

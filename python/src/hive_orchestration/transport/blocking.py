@@ -10,8 +10,8 @@ from contextlib import suppress
 from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 
 from ..errors import HiveError, UnavailableError
-from ..files.renewal import due_in, renew_for_request
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from .calls import Preparation
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventConnection
 from .http_connection import HttpConnection
@@ -31,13 +31,20 @@ class BlockingConnections:
     """Kept-alive connections to the nodes of ``settings``."""
 
     def __init__(
-        self, settings: Settings, nodes: Nodes, connect_timeout: float = math.inf, *, allows_slow_link: bool = False
+        self,
+        settings: Settings,
+        nodes: Nodes,
+        connect_timeout: float = math.inf,
+        *,
+        allows_slow_link: bool = False,
+        preparation: Optional[Preparation] = None,
     ) -> None:
         """With ``allows_slow_link``, a request gets extra time for its size, and an answer may take as long as its
         bytes keep coming."""
         self._allows_slow_link = allows_slow_link
         self._settings = settings
         self._nodes = nodes
+        self._preparation = preparation
         self._connect_timeout = connect_timeout
         self._is_closed = False
         self._is_aborted = False
@@ -61,8 +68,8 @@ class BlockingConnections:
 
     def send(self, request: Request) -> Reply:
         """One request with all its tries. Raises :class:`HiveError`."""
-        if trees := due_in(request.body):
-            renew_for_request(self._settings, request, trees)
+        if self._preparation and (prepare := self._preparation(self._settings, request)):
+            prepare()
         tries = Tries(self._nodes, request, self._settings.timeout)
         while True:
             try:

@@ -14,6 +14,8 @@ from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
 from ..client.handles import Handle
 from ..context import Context
+from ..durable.front import Front
+from ..durable.journal import Journal
 from ..durable.link import Link
 from ..durable.local import LocalLink
 from ..errors import InvalidArgumentError
@@ -67,6 +69,12 @@ def _submit(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
 
 async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
     return _handle(function, await _run_async(function, spec))
+
+
+def local_front(context: Context, signals: Any = None, approvals: Any = None) -> Front:
+    """The journal calls of a context that has no worker. Its children run in place."""
+    link = LocalLink(signals, approvals, run_in_place=run_in_place)
+    return Front(Journal(context, link, link.page()))
 
 
 def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
@@ -144,7 +152,7 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
     task_id = f"eager-{next(_numbers)}"
     spec = json.loads(sent)
     attempts_max = spec.get("retry", {}).get("max_attempts") or _ATTEMPTS
-    link = LocalLink(max_attempts=attempts_max)
+    link = LocalLink(max_attempts=attempts_max, run_in_place=run_in_place)
     failures = 0
     for attempt in itertools.count(1):
         assignment = {"task_id": task_id, "attempt": attempt, "spec": json.loads(sent), **place}

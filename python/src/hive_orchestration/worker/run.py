@@ -71,6 +71,7 @@ class Run(Context):
         "task",
         "thread_id",
     )
+    _durable: Optional[Front]
 
     def __init__(  # noqa: PLR0917 - one is made for every task, and keywords are slower
         self,
@@ -230,7 +231,7 @@ class Run(Context):
         return self.node_link()
 
     def _new_front(self, *_: Any) -> Front:
-        from ..durable.front import Front  # it needs task functions, which need this module
+        from ..durable.front import Front  # only durable functions need these
         from ..durable.journal import Journal
 
         page = self._assignment.get("journal", {})

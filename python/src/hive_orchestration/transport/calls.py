@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any, Callable, TypeVar
+from typing import Any, Callable, Optional, TypeVar
 
 from ..messages.answers import TaskChange
 from ..messages.exchange import Request, Steps
 from ..messages.specs import Spec
+from .settings import Settings
 
 T = TypeVar("T")
+
+Preparation = Callable[[Settings, Request], Optional[Callable[[], None]]]
+"""Returns the blocking work that must be done before a request is sent, if there is any."""
 
 
 class Calls:

@@ -1,0 +1,12 @@
+"""The two things that lower layers need from higher ones. The package's ``__init__`` supplies them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Callable
+
+find_client: Callable[[Sequence[str]], Any]
+"""Returns a Client for the nodes at these URLs, or the default client if there are none."""
+
+new_local_front: Callable[..., Any]
+"""Takes a Context that has no worker, with its signals and approvals, and returns a Front with a journal in memory."""

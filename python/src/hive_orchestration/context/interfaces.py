@@ -1,0 +1,49 @@
+"""What a context needs from the layers above it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Any, Callable, NoReturn, Protocol
+
+
+class AttemptFiles(Protocol):
+    """The folders of an attempt at a worker, and its access to the file store. ``files.attempt`` implements it."""
+
+    scratch: Path
+    folder: Path
+
+    def transfer(self, progress: Callable[[int, int], None] | None = None) -> Any: ...
+
+
+class Front(Protocol):
+    """Carries out the journal calls that :class:`DurableCalls` describes. ``durable.front`` implements it."""
+
+    def step_key(self) -> str: ...
+
+    def step(
+        self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool
+    ) -> Any: ...
+
+    def sleep(self, name: str, duration: float | timedelta | datetime, *, waits: bool) -> Any: ...
+
+    def approval(
+        self, name: str, *, prompt: str, by: Iterable[str], timeout: float | timedelta | None, waits: bool
+    ) -> Any: ...
+
+    def signal(
+        self, name: str, *, timeout: float | timedelta | None, default: Any, result_type: Any, waits: bool
+    ) -> Any: ...
+
+    def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any: ...
+
+    def start(self, method: str, args: Sequence[Any], kwargs: dict[str, Any]) -> Any: ...
+
+    def changed(self, name: str) -> Any: ...
+
+    def all(self, handles: Sequence[Any], *, return_exceptions: bool) -> Any: ...
+
+    def first(self, handles: Sequence[Any]) -> Any: ...
+
+    def restart(self, payload: Any, arguments: Mapping[str, Any]) -> NoReturn: ...
