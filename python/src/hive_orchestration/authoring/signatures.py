@@ -38,6 +38,7 @@ class Signature:
         signature = signature_of(function)
         self._hints = Hints(function)
         self._is_strict = is_strict
+        self._name: str = getattr(function, "__name__", "")
         parameters = list(signature.parameters.values())
         self._context = next((one for place, one in enumerate(parameters) if self._is_context(place, one)), None)
         self.has_context = self._context is not None
@@ -123,7 +124,7 @@ class Signature:
     @cached_property
     def result_codec(self) -> Optional[Codec]:
         """None if results travel as they are."""
-        return Codec.of(self._hints.resolve(self._signature.return_annotation), "result", is_strict=self._is_strict)
+        return self._codec_for(self._hints.resolve(self._signature.return_annotation), "result")
 
     @cached_property
     def _codecs(self) -> Dict[str, Codec]:
@@ -132,10 +133,13 @@ class Signature:
             hint = self._hints.resolve(parameter.annotation)
             if parameter.default is None and hint is not Any:
                 hint = Optional[hint]
-            codec = Codec.of(hint, _WHOLE if self.is_whole else f"payload.{name}", is_strict=self._is_strict)
+            codec = self._codec_for(hint, _WHOLE if self.is_whole else f"payload.{name}")
             if codec is not None:
                 codecs[name] = codec
         return codecs
+
+    def _codec_for(self, hint: Any, field: str) -> Optional[Codec]:
+        return Codec.of(hint, field, is_strict=self._is_strict, function=self._name)
 
     def _codec_of(self, name: str) -> Optional[Codec]:
         return self._codecs.get(name if name in self._names else self._rest)

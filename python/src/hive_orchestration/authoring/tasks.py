@@ -223,7 +223,8 @@ def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> An
     ``create_task("name")``, which never sees the function. An unknown option raises here.
 
     Four more options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
-    are not. ``strict``: plain JSON arguments and results are checked against their annotations too.
+    are not. ``strict``: plain JSON arguments and results are checked against their annotations too, and a
+    field of a typed value that would change on the way raises instead of logging a warning.
     ``on_change="fail"``: a durable function fails instead of starting new work while it has skipped recorded entries.
 
     A parameter annotated as :class:`Context`, or a first one named ``ctx``, gets the context.

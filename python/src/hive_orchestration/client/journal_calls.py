@@ -11,7 +11,7 @@ from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Items, Record
 from ..messages.specs import unique_key as new_key
 from ..transport.calls import Calls
-from ..values.codec import Codec
+from ..values.codec import encode_by_class
 
 
 class JournalCalls(Calls):
@@ -99,8 +99,7 @@ def _plain(value: Any, field: str) -> Any:
         return [_plain(one, field) for one in value]
     if isinstance(value, dict):
         return {key: _plain(one, field) for key, one in value.items()}
-    codec = Codec.of(type(value), field, is_strict=False)
-    return value if codec is None else codec.encode_result(value)
+    return encode_by_class(value, field)
 
 
 def _signaled(answer: Mapping[str, Any]) -> Record:

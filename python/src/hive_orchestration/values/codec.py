@@ -2,59 +2,62 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import logging
-import os
-from collections.abc import Iterator, Mapping
-from functools import cached_property
+from contextlib import suppress
+from functools import cached_property, lru_cache
 from typing import Any, Optional
 
 from ..errors import InvalidArgumentError
+from .change_warnings import error_of, warn_once
+from .comparison import Difference, Severity, differences, parts_of
 from .references import Referable
 from .step_refs import has_markers
-from .value_types import has_plain_alternative, is_binary, is_model, is_reshaped, is_typed
+from .value_types import is_binary, is_reshaped, is_typed
 
 _log = logging.getLogger("hive_orchestration")
 
-_PLAIN = (str, int, float, list, tuple, dict, type(None))
-
 
 class Codec:
-    """Encodes and rebuilds the values of one annotation. Use :meth:`of`."""
+    """Encodes and rebuilds the values of one annotation. Use :meth:`of`.
 
-    def __init__(self, hint: Any, field: str, *, is_checked: bool, is_strict: bool) -> None:
+    Encoding also rebuilds the value as its receiver would, and reports each field that differs.
+    """
+
+    def __init__(self, hint: Any, field: str, *, is_checked: bool, is_strict: bool, function: str = "") -> None:
         self._hint = hint
         self._field = field
         self._is_checked = is_checked
         self._is_strict = is_strict
+        self._function = function
         self.is_binary = is_binary(hint)
 
     @classmethod
-    def of(cls, hint: Any, field: str, *, is_strict: bool) -> Optional[Codec]:
-        """The codec for an annotation, or None if its values travel unchecked and as they are."""
+    def of(cls, hint: Any, field: str, *, is_strict: bool, function: str = "") -> Optional[Codec]:
+        """The codec for an annotation, or None if its values travel unchecked and as they are.
+
+        Warnings name the ``function`` that has the annotation.
+        """
         is_checked = is_typed(hint) or (is_strict and hint is not Any)
         if is_checked or is_reshaped(hint):
-            return cls(hint, field, is_checked=is_checked, is_strict=is_strict)
+            return cls(hint, field, is_checked=is_checked, is_strict=is_strict, function=function)
         return None
 
     def encode(self, value: Any, *, may_have_steps: bool = False) -> Any:
-        """The JSON form of an argument. Raises InvalidArgumentError unless a worker would rebuild the same value.
+        """The JSON form of an argument. Raises InvalidArgumentError if it does not fit, or would arrive as another
+        type. A field that would arrive with another value raises if the task is strict, and otherwise logs a warning.
 
-        With ``may_have_steps``, a value that contains steps or templates is left for the worker to check.
+        With ``may_have_steps``, a value that contains steps or templates is left for the worker to validate.
         """
         if not self._is_checked:
             return value
         data = self._to_plain(value)
         if may_have_steps and has_markers(data):
-            return data
-        change = next(_changes(value, self.decode(data), self._field, self._may_become_plain), None)
-        if change:
-            field, given, rebuilt = change
-            raise InvalidArgumentError(
-                f"this {type(given).__name__} would arrive as a different {type(rebuilt).__name__}",
-                field=field,
-                next_step=self._unsupported or "pass a value of exactly the annotated type, or change the annotation",
-            )
+            self._compare_known_parts(value, data, "")
+        else:
+            found = self._differences(value, self.decode(self._to_plain(data)))
+            self._report(found, self._field, Severity.STRICT_TASK if self._is_strict else Severity.SUBMIT)
         return data
 
     def decode(self, data: Any) -> Any:
@@ -72,7 +75,12 @@ class Codec:
         """The JSON form of a result. Only a strict task fails for one that does not fit: the work is already done."""
         if self._is_strict:
             return self.encode(value)
-        return self._to_plain(value) if self._is_checked else value
+        if not self._is_checked:
+            return value
+        data = self._to_plain(value)
+        with suppress(Exception):  # The receiver warns about a result that does not fit.
+            self._report(self._differences(value, self._from_plain(self._to_plain(data))), self._field, None)
+        return data
 
     def decode_result(self, data: Any) -> Any:
         """Rebuilds a result. Unless the task is strict, one that does not fit stays plain JSON, with a warning."""
@@ -96,9 +104,36 @@ class Codec:
     def __reduce__(self) -> tuple[Any, ...]:
         return _unpickled, (self._hint, self._field, self._is_strict)
 
-    @cached_property
-    def _may_become_plain(self) -> bool:
-        return has_plain_alternative(self._hint) and not self._unsupported
+    def _differences(self, given: Any, rebuilt: Any) -> list[Difference]:
+        """Pass a value that was rebuilt from a copy of the JSON: ``__post_init__`` may change its input in place."""
+        found = differences(given, rebuilt, Any if self._unsupported else self._hint, self._to_plain)
+        if found and not is_typed(self._hint):  # Only a strict task gets here, and only types matter in plain JSON.
+            return [one for one in found if one.field is not None or one.severity is Severity.SUBMIT]
+        return found
+
+    def _report(self, found: list[Difference], field: str, rejected: Optional[Severity]) -> None:
+        """Raises for a difference that is at least as severe as ``rejected``, and otherwise warns."""
+        if found and rejected is not None and found[0].severity >= rejected:
+            raise error_of(found[0], field, self._unsupported)
+        for difference in found:
+            warn_once(difference, field, self._function)
+
+    def _compare_known_parts(self, value: Any, data: Any, path: str) -> None:
+        """Compares a value that contains steps. If the steps make it invalid, compares the instances in it."""
+        codec = codec_of_class(value.__class__, self._field) if path else self
+        found: list[Difference] = []
+        is_whole = False
+        with suppress(Exception):
+            if codec is not None:
+                found, is_whole = codec._differences(value, codec._from_plain(self._to_plain(data))), True
+        if not is_whole and hasattr(value, "__post_init__"):
+            with suppress(Exception):
+                again = copy.deepcopy(value)
+                again.__post_init__()
+                found = self._differences(value, again)
+        self._report(found, self._field + path, Severity.STRICT_TASK if self._is_strict else None)
+        for step, part in () if is_whole else parts_of(value):
+            self._compare_known_parts(part, part, path + step)
 
     @cached_property
     def _adapted(self) -> Any:
@@ -130,6 +165,20 @@ class Codec:
         return from_plain(data, self._adapted, self._field)
 
 
+@lru_cache(maxsize=1024)
+def codec_of_class(kind: Any, field: str) -> Optional[Codec]:
+    """The codec for a value that has no annotation. None for a generic class, whose parameters are unknown."""
+    return None if getattr(kind, "__parameters__", ()) else Codec.of(kind, field, is_strict=False)
+
+
+def encode_by_class(value: Any, field: str) -> Any:
+    """The JSON form of a value that has no annotation, such as a signal's."""
+    if (codec := codec_of_class(value.__class__, field)) is not None:
+        return codec.encode_result(value)
+    codec = Codec.of(type(value), field, is_strict=False) if hasattr(value, "__parameters__") else None
+    return value if codec is None or not codec._is_checked else codec._to_plain(value)
+
+
 class MissingAnnotationError(TypeError):
     """A value needs a type annotation to be serialized."""
 
@@ -147,39 +196,3 @@ def plain(value: Any) -> Any:
 
 def _unpickled(hint: Any, field: str, is_strict: bool) -> Optional[Codec]:
     return Codec.of(hint, field, is_strict=is_strict)
-
-
-def _changes(given: Any, rebuilt: Any, field: str, may_become_plain: bool) -> Iterator[tuple[str, Any, Any]]:
-    """The parts of an argument that come back as something else, such as a subclass or a datetime under ``Any``."""
-    is_other_type = type(given) is not type(rebuilt) and not _is_acceptable(given, rebuilt, may_become_plain)
-    if is_other_type or (hasattr(given, "get_secret_value") and given != rebuilt):  # pydantic masks secrets
-        yield field, given, rebuilt
-    else:
-        for (path, part), (_, new_part) in zip(_parts(given), _parts(rebuilt) if _is_aligned(given, rebuilt) else ()):
-            yield from _changes(part, new_part, field + path, may_become_plain)
-
-
-def _is_acceptable(given: Any, rebuilt: Any, may_become_plain: bool) -> bool:
-    if isinstance(given, (bytes, bytearray)):  # As a string, they would be base64.
-        return bool(given == rebuilt)
-    if isinstance(given, _PLAIN) or (may_become_plain and isinstance(rebuilt, _PLAIN)):
-        return True
-    if isinstance(given, os.PathLike):
-        return isinstance(rebuilt, (str, os.PathLike))
-    return bool(given == rebuilt)  # a frozenset for a set
-
-
-def _is_aligned(given: Any, rebuilt: Any) -> bool:
-    """Whether the parts of the two values correspond in order."""
-    return type(given) is type(rebuilt) or (isinstance(given, (list, tuple)) and isinstance(rebuilt, (list, tuple)))
-
-
-def _parts(value: Any) -> Iterator[tuple[str, Any]]:
-    if isinstance(value, (list, tuple)):
-        yield from ((f"[{index}]", part) for index, part in enumerate(value))
-    elif isinstance(value, Mapping):
-        yield from ((f".{key}", value[key]) for key in sorted(value, key=str))
-    elif dataclasses.is_dataclass(value):
-        yield from ((f".{one.name}", getattr(value, one.name, None)) for one in dataclasses.fields(value))
-    elif not isinstance(value, _PLAIN) and is_model(type(value)):
-        yield from ((f".{name}", part) for name, part in value)

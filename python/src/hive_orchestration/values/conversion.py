@@ -14,11 +14,12 @@ import json
 import re
 from collections import abc
 from pathlib import PurePath
-from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Literal, Optional, get_args, get_origin, get_type_hints
 
 import msgspec
 
 from ..errors import InvalidArgumentError
+from .model_reader import keyword_of, path_of, read_model, write_model
 from .references import Referable
 from .step_refs import StepRef, StepResult, marker_of
 from .value_types import is_model, is_typed, is_union
@@ -80,16 +81,47 @@ class _Custom(type):
 
 
 def _choose(members: list[Any], plain: Any) -> Any:
-    """The first member that reproduces the JSON exactly, or else the first that accepts it."""
-    candidates = []
+    """The first of the members that reproduce the JSON best."""
+    best: Optional[tuple[int, Any]] = None
     for member in members:
-        with contextlib.suppress(InvalidArgumentError):
-            candidates.append(from_plain(plain, member, ""))
-            if to_plain(candidates[-1], "") == plain:
-                return candidates[-1]
-    if not candidates:
+        try:
+            candidate = from_plain(plain, member, "")
+        except InvalidArgumentError:
+            continue
+        distance = _distance(candidate, plain)
+        if distance == 0:
+            return candidate
+        if best is None or distance < best[0]:
+            best = distance, candidate
+    if best is None:
         raise InvalidArgumentError("matches no member of the union")
-    return candidates[0]
+    return best[1]
+
+
+def _distance(candidate: Any, plain: Any) -> int:
+    """0 if the candidate writes this JSON, 1 if only the types of numbers differ, 2 if the keys match, and else 3."""
+    try:
+        written = to_plain(candidate, "")
+    except InvalidArgumentError:
+        return 3
+    if written != plain:
+        written, plain = json.loads(json.dumps([written, plain]))  # tuples become lists
+    if written != plain:
+        return 2 if _keys_in(written) == _keys_in(plain) else 3
+    # A dataclass writes the number that it was given. A model converts it to the type of its field first.
+    is_exact = not is_model(type(candidate)) or _sorted_text(written) == _sorted_text(plain)
+    return 0 if is_exact else 1
+
+
+def _sorted_text(plain: Any) -> str:
+    return json.dumps(plain, sort_keys=True)
+
+
+def _keys_in(plain: Any) -> frozenset[tuple[str, ...]]:
+    """The paths of all keys, without the indices of lists."""
+    if isinstance(plain, dict):
+        return frozenset((key, *path) for key, part in plain.items() for path in ((), *_keys_in(part)))
+    return frozenset().union(*map(_keys_in, plain)) if isinstance(plain, list) else frozenset()
 
 
 def _member_of(kind: Any, plain: Any) -> Any:
@@ -103,13 +135,33 @@ def _member_of(kind: Any, plain: Any) -> Any:
 def _from_fields(kind: Any, plain: Any) -> Any:
     """Builds a dataclass that has such a union in a field."""
     given = from_plain(plain, dict, "")
-    return kind(**{name: from_plain(given[name], hint, f".{name}") for name, hint in _fields_of(kind) if name in given})
+    fields = [(field, keyword, hint) for field, keyword, hint in _fields_of(kind) if field.name in given]
+    value = kind(**{key: from_plain(given[one.name], hint, f".{one.name}") for one, key, hint in fields if one.init})
+    for field, _, hint in fields:
+        if not field.init and _has_default(value, field):  # otherwise __post_init__ has computed it
+            with contextlib.suppress(InvalidArgumentError):  # submit reports the field as changed
+                object.__setattr__(value, field.name, from_plain(given[field.name], hint, ""))
+    return value
+
+
+def _has_default(value: Any, field: dataclasses.Field[Any]) -> bool:
+    if not hasattr(value, "__post_init__") or not hasattr(value, field.name):
+        return True
+    default = field.default if field.default_factory is dataclasses.MISSING else field.default_factory()
+    return bool(getattr(value, field.name) == default)
 
 
 @functools.lru_cache(maxsize=1024)
-def _fields_of(kind: Any) -> list[tuple[str, Any]]:
-    hints = get_type_hints(kind, include_extras=True)
-    return [(field.name, adapted(hints[field.name])) for field in dataclasses.fields(kind) if field.init]
+def _fields_of(kind: Any) -> list[tuple[dataclasses.Field[Any], str, Any]]:
+    """Each field, with its keyword in the constructor and its adapted annotation."""
+    hints, fields = get_type_hints(kind, include_extras=True), []
+    for field in dataclasses.fields(kind):
+        try:
+            fields.append((field, keyword_of(kind, field.name), adapted(hints[field.name])))
+        except (TypeError, NameError):
+            if field.init:
+                raise
+    return fields
 
 
 def _other_to_plain(value: Any) -> Any:
@@ -119,7 +171,7 @@ def _other_to_plain(value: Any) -> Any:
         return value.reference()
     if is_model(type(value)):
         if hasattr(value, "model_dump"):
-            return value.model_dump(mode="json", by_alias=True, round_trip=True)
+            return write_model(value)
         return json.loads(value.json(by_alias=True))
     for kinds, plain in (((str, PurePath), str), (float, float), (int, int), (abc.Mapping, dict), (abc.Set, list)):
         if isinstance(value, kinds):  # type: ignore[arg-type]
@@ -141,11 +193,9 @@ def _other_from_plain(kind: Any, plain: Any) -> Any:
 
 def _model_from_plain(model: Any, plain: Any) -> Any:
     try:
-        # From JSON text, because a strict model accepts a datetime as a string only there.
-        return model.model_validate_json(json.dumps(plain)) if hasattr(model, "model_dump") else model.parse_obj(plain)
+        return read_model(model, plain) if hasattr(model, "model_dump") else model.parse_obj(plain)
     except ValueError as failure:
         if not hasattr(failure, "errors"):
             raise
         first = failure.errors()[0]
-        path = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in first["loc"])
-        raise InvalidArgumentError(first["msg"], field=path) from None
+        raise InvalidArgumentError(first["msg"], field=path_of(first["loc"])) from None

@@ -8,10 +8,10 @@ import enum
 import sys
 import types
 from collections import abc
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from decimal import Decimal
 from pathlib import PurePath
-from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Literal, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
 
 from .references import Referable
@@ -41,6 +41,11 @@ def is_model(kind: Any) -> bool:
     """Whether ``kind`` is a pydantic model of version 1 or 2."""
     modules = [sys.modules.get(name) for name in ("pydantic.main", "pydantic.v1.main")]
     return _is_subclass(kind, tuple(module.BaseModel for module in modules if module))
+
+
+def is_struct(kind: Any) -> bool:
+    """Whether ``kind`` is a msgspec struct."""
+    return _is_subclass(kind, getattr(sys.modules.get("msgspec"), "Struct", ()))
 
 
 def is_typed(hint: Any) -> bool:
@@ -75,11 +80,27 @@ def has_plain_alternative(hint: Any) -> bool:
     return any(member is not type(None) and not is_typed(member) for members in unions for member in members)
 
 
+def is_ambiguous(hint: Any) -> bool:
+    """Whether the annotation leaves the type of some part open: by ``Any``, a bare container, or a union."""
+    return any(
+        sum(member is not type(None) for member in get_args(part)) > 1
+        if is_union(part)
+        else part in (Any, object, list, tuple, dict) or isinstance(part, TypeVar)
+        for part in _parts(hint, _arguments)
+    )
+
+
+def has_union_member(hint: Any, kind: type) -> bool:
+    """Whether a union in the annotation has ``kind`` as a member."""
+    unions = (get_args(part) for part in _parts(hint, _arguments) if is_union(part))
+    return any((get_origin(member) or member) is kind for members in unions for member in members)
+
+
 def _is_subclass(kind: Any, bases: Any) -> bool:
     return isinstance(kind, type) and get_origin(kind) is None and issubclass(kind, bases)
 
 
-def _parts(hint: Any) -> Iterator[Any]:
+def _parts(hint: Any, children: Optional[Callable[[Any], list[Any]]] = None) -> Iterator[Any]:
     """The annotation and all that it is made of. Each comes once, so a recursive type ends."""
     waiting, seen = [hint], {}
     while waiting:
@@ -87,7 +108,12 @@ def _parts(hint: Any) -> Iterator[Any]:
         if id(part) not in seen:
             seen[id(part)] = part  # holds it, so that its id is not reused
             yield part
-            waiting += _children(part)
+            waiting += (children or _children)(part)
+
+
+def _arguments(hint: Any) -> list[Any]:
+    """The children without a generic type's own class, and without the fields of a dataclass."""
+    return [] if dataclasses.is_dataclass(hint) else [one for one in _children(hint) if one is not get_origin(hint)]
 
 
 def _children(hint: Any) -> list[Any]:
