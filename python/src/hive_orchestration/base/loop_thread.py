@@ -6,6 +6,8 @@ import asyncio
 import threading
 from contextlib import suppress
 
+from .running_loop import separate_loop
+
 
 class LoopThread:
     """Runs :attr:`loop` until :meth:`close`. The thread does not keep the process alive."""
@@ -29,6 +31,7 @@ class LoopThread:
         self.loop.stop()
 
     def _run(self) -> None:
+        separate_loop()
         asyncio.set_event_loop(self.loop)
         try:
             while not self._is_closed:

@@ -10,6 +10,7 @@ from typing import Any, Callable, Dict, Optional, Sequence, TypeVar, Union, cast
 
 from ..base.forks import lock_of_module, renew_in_children
 from ..base.lazy_call import LazyCall
+from ..base.running_loop import running_loop
 from ..files.renewal import renewal_for
 from ..messages.answers import TaskChange
 from ..messages.exchange import Request, Steps, once
@@ -126,11 +127,7 @@ class Client(
 
 def is_loop_running() -> bool:
     """Whether this code runs in an event loop."""
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        return False
-    return True
+    return running_loop() is not None
 
 
 def _parsed(request: Request, parse: Callable[[Any], T]) -> Steps[T]:

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
+from ..base.running_loop import running_loop
 from ..context.durable_calls import Duration
 from ..errors import InvalidArgumentError
 from ..files.renewal import renew_for_journal
@@ -212,7 +213,7 @@ class Front:
 
     def _driver(self) -> LoopDriver | None:
         """The driver of the running event loop; None where no loop runs."""
-        loop = asyncio._get_running_loop()
+        loop = running_loop()
         if loop is None:
             return None
         driver = self._drivers.get(loop)

@@ -9,6 +9,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any, Callable, Protocol
 
+from ..base.running_loop import separate_loop
 from ..errors import HiveError
 from ..messages.entries import Key, page_request, with_later_pages
 from ..messages.exchange import QueryValue, Steps, once
@@ -120,7 +121,12 @@ class NodeLink:
 
 def in_background(name: str, work: Callable[[], object]) -> None:
     """Runs ``work`` on a thread that does not keep the process alive."""
-    threading.Thread(target=work, name=name, daemon=True).start()
+
+    def run() -> None:
+        separate_loop()
+        work()
+
+    threading.Thread(target=run, name=name, daemon=True).start()
 
 
 def answer_of(done: Future[Any]) -> Item:

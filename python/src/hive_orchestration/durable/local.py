@@ -10,6 +10,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
+from ..base.running_loop import separate_loop
 from ..messages.answers import Task
 from ..messages.entries import APPROVAL, CALL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, Key
 from ..messages.exchange import QueryValue
@@ -76,7 +77,7 @@ class LocalLink:
     def ask_soon(self, report: bytes) -> Future[Any]:
         """A child blocks, and a plain one must not run where an event loop does. So a thread takes the reports."""
         with self._lock:
-            self._executor = self._executor or ThreadPoolExecutor(1, "hive-local")
+            self._executor = self._executor or ThreadPoolExecutor(1, "hive-local", separate_loop)
         variables = contextvars.copy_context()
         variables.run(in_step.set, None)
         return self._executor.submit(lambda: variables.run(self.ask, report))

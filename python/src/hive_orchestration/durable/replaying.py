@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
+from ..base.running_loop import separate_loop
 from ..context import Context
 from ..errors import InvalidArgumentError
 from ..messages.entries import Key
@@ -51,7 +52,7 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
         with context:
             return asyncio.run(run_async(front)) if known.is_async else known(*args, **kwargs)
 
-    with ThreadPoolExecutor(1) as thread:  # this thread may be running an event loop
+    with ThreadPoolExecutor(1, initializer=separate_loop) as thread:  # this thread may be running an event loop
         variables = contextvars.copy_context()
         ended = thread.submit(lambda: variables.run(run))
         failure = ended.exception()

@@ -12,6 +12,7 @@ from collections import deque
 from contextlib import suppress
 from typing import Any, Callable, Optional
 
+from ..base.running_loop import running_loop
 from ..context import current
 from ..messages.entries import STEP, Key
 from .journal import in_step
@@ -46,7 +47,7 @@ class Turns:
         if self._is_scheduled:
             return
         self._is_scheduled = True
-        if asyncio._get_running_loop() is self._loop:
+        if running_loop() is self._loop:
             self._loop.call_soon(self._run, context=self.variables)
         else:
             with suppress(RuntimeError):  # the loop is closed

@@ -6,7 +6,6 @@ node is searched for the files of this process. Each is announced again, or look
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import functools
 import math
@@ -18,6 +17,7 @@ from pathlib import Path
 from typing import Callable
 
 from ..base.forks import lock_of_module
+from ..base.running_loop import running_loop
 from ..context import Context
 from ..errors import InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.exchange import API, Request
@@ -136,8 +136,7 @@ def renew_for_journal(task: Context, text: bytes) -> None:
     if not (trees := due_in(text)) or (files := task.attempt_files()) is None:
         return
     with files.transfer() as transfer:
-        with contextlib.suppress(RuntimeError):
-            asyncio.get_running_loop()
+        if running_loop() is not None:
             transfer.give_up_after(_EVENT_LOOP_SECONDS)
         with contextlib.suppress(*PASSING_ERRORS):
             renew(transfer, trees)

@@ -12,6 +12,7 @@ from typing import Any, Dict, Generator, Iterator, List, Mapping, cast
 
 from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
+from ..base.running_loop import separate_loop
 from ..client.handles import Handle
 from ..context import Context
 from ..durable.front import Front
@@ -80,7 +81,7 @@ def local_front(context: Context, signals: Any = None, approvals: Any = None) ->
 def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     """Runs all attempts of a task, and returns the ended task."""
     if function.is_async:
-        with ThreadPoolExecutor(1) as thread:  # this thread may be running an event loop
+        with ThreadPoolExecutor(1, initializer=separate_loop) as thread:  # this thread may be running an event loop
             context = contextvars.copy_context()
             return thread.submit(lambda: context.run(lambda: asyncio.run(_run_async(function, spec)))).result()
     attempts = _attempts(function, spec)

@@ -6,13 +6,13 @@ results travel on a thread and connection of their own, so that a slow upload do
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
 from threading import Lock
 from typing import Any, Protocol
 
+from ..base.running_loop import running_loop
 from ..errors import HiveError, InvalidArgumentError
 from ..messages.exchange import Request
 from ..reports.advice import DETAILS, SEND_AGAIN, SEND_WITHOUT, advice_for
@@ -73,7 +73,7 @@ class Sender:
 
     def send_soon(self, *, is_only_task: bool) -> None:
         """Has the outbox sent. An event loop that runs the worker's only task does that itself."""
-        loop = asyncio._get_running_loop() if is_only_task else None
+        loop = running_loop() if is_only_task else None
         if loop is None:
             self.outbox.hand_over()
         else:

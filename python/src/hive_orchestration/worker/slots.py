@@ -19,6 +19,7 @@ from queue import SimpleQueue
 from typing import Callable, Deque, Iterable, List, Optional, Set
 
 from ..base.loop_thread import LoopThread
+from ..base.running_loop import separate_loop
 from ..context import current
 from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
@@ -180,6 +181,7 @@ class Slots:
 
     def _work(self) -> None:
         """A thread: waits for a task, runs it and all that follow in its slot."""
+        separate_loop()
         call = Run.execute if self._processes is None else self._processes.call
         run = self._plain.get()
         while run is not None:

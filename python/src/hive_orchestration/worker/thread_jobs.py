@@ -5,6 +5,7 @@ from __future__ import annotations
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Callable, TypeVar
 
+from ..base.running_loop import separate_loop
 from ..context import Context, current
 
 _Result = TypeVar("_Result")
@@ -14,7 +15,7 @@ class ThreadJobs(ThreadPoolExecutor):
     """The default executor of a worker's event loop. Records which task submitted each job."""
 
     def __init__(self) -> None:
-        super().__init__(thread_name_prefix="asyncio")
+        super().__init__(thread_name_prefix="asyncio", initializer=separate_loop)
         self._owners: dict[Future[Any], Context | None] = {}
 
     def submit(self, function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> Future[_Result]:

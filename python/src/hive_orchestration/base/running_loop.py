@@ -1,0 +1,94 @@
+"""Tells whether an event loop runs the current code, also under gevent.
+
+asyncio records one running loop for each thread of the operating system. All greenlets of that thread see this loop,
+although it runs in only one of them. After gevent's monkey patching, every thread is such a greenlet.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import sys
+import weakref
+from types import FrameType
+from typing import Any, Optional
+
+_AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+_RUN_CALLBACK = asyncio.Handle._run.__code__
+
+
+def running_loop() -> Optional[asyncio.AbstractEventLoop]:
+    """The event loop that runs the calling code; None if there is none, or if it runs in another greenlet."""
+    loop = asyncio._get_running_loop()
+    if loop is None or "greenlet" not in sys.modules:
+        return loop
+    frame: Optional[FrameType] = sys._getframe(1)
+    while frame is not None:  # each greenlet has a stack of its own
+        code = frame.f_code
+        if code.co_flags & _AWAITING or code is _RUN_CALLBACK:
+            return loop
+        frame = frame.f_back
+    # A loop that is written in C, such as uvloop, leaves no frame below its plain callbacks.
+    is_native = not isinstance(loop, asyncio.BaseEventLoop)
+    return loop if is_native and sys.modules["greenlet"].getcurrent().parent is None else None
+
+
+def separate_loop() -> None:
+    """Call at the start of a thread. If gevent has made it a greenlet, it still gets a running loop of its own.
+
+    It can then call ``asyncio.run`` while other greenlets run loops, and they do not see its loop.
+    """
+    monkey = sys.modules.get("gevent.monkey")
+    if monkey is not None and monkey.is_module_patched("threading"):
+        _switcher_of(sys.modules["gevent"].get_hub()).separate()
+
+
+class _LoopState:
+    """What asyncio keeps for each thread."""
+
+    def __init__(self) -> None:
+        self._loop: Optional[asyncio.AbstractEventLoop] = None
+        self._generator_hooks: Any = (None, None)
+
+    def switch_to(self, other: _LoopState) -> None:
+        self._loop, self._generator_hooks = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
+        asyncio._set_running_loop(other._loop)
+        sys.set_asyncgen_hooks(*other._generator_hooks)
+
+
+class _Switcher:
+    """Swaps asyncio's state at each switch to or from a separated greenlet of one thread."""
+
+    def __init__(self) -> None:
+        self._greenlet = sys.modules["greenlet"]
+        self._states: weakref.WeakKeyDictionary[Any, _LoopState] = weakref.WeakKeyDictionary()
+        self._shared = self._current = _LoopState()
+        self._earlier_trace = self._greenlet.settrace(self._trace)
+
+    def separate(self) -> None:
+        current = self._greenlet.getcurrent()
+        self._states.setdefault(current, _LoopState())
+        self._enter(current)
+
+    def _trace(self, event: str, greenlets: tuple[Any, Any]) -> None:
+        self._enter(greenlets[1])
+        if self._earlier_trace is not None:
+            self._earlier_trace(event, greenlets)
+
+    def _enter(self, greenlet: Any) -> None:
+        while greenlet is not None and greenlet not in self._states:  # SQLAlchemy's greenlets use their parent's loop
+            greenlet = greenlet.parent
+        state = self._shared if greenlet is None else self._states[greenlet]
+        if state is not self._current:
+            self._current.switch_to(state)
+            self._current = state
+
+
+_switchers: weakref.WeakKeyDictionary[Any, _Switcher] = weakref.WeakKeyDictionary()
+
+
+def _switcher_of(hub: Any) -> _Switcher:
+    """gevent has one hub for each thread of the operating system."""
+    if hub not in _switchers:
+        _switchers[hub] = _Switcher()
+    return _switchers[hub]

@@ -1,0 +1,22 @@
+"""Under gevent, a call is awaitable only in the greenlet that runs the event loop."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+
+@pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent is not installed for this Python")
+@pytest.mark.parametrize("check", ["workers", "patched", "unpatched"])
+def test_other_greenlets_block_while_a_loop_runs(hive_server, check):
+    ended = subprocess.run(
+        [sys.executable, Path(__file__).with_name("gevent_program.py"), check],
+        env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
+        capture_output=True,
+        text=True,
+        timeout=90,
+        check=False,
+    )
+    assert (ended.returncode, ended.stdout) == (0, "passed\n"), ended.stderr
