@@ -1,6 +1,7 @@
 #include <string>
 #include <utility>
 
+#include "base/markers.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/expr/json.hpp"
 #include "core/families/start_gate.hpp"
@@ -108,6 +109,7 @@ void begin_item_round(context& on, task_id id, v1::TaskStatus& status) {
 item_source::item_source(context& on, const v1::TaskStatus& head)
     : on_(on), head_(head), array_(require_array(on, head.array_id())) {
   *common_.mutable_spec() = require_shared_spec(on, array_.id);
+  list_markers(common_.spec().payload(), common_);
   // A nested array that an earlier level stored has no place, but its items count from now on.
   if (head.has_family() || (on.has(feature::family_throttling) && array_.row.are_items_queued()))
     family_ = find_family_place(on.tables, array_.row.task_id(), head);
@@ -161,6 +163,7 @@ std::optional<started_item> item_source::start_next() {
       made = fill_item(on_, step_, id, started.status, {item, index, array_.row}, spec);
     }
     if (made) {
+      if (spec.payload() != common_.spec().payload()) list_markers(common_.spec().payload(), started.message);
       if (was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, nullptr);
       if (!started.status.journal().is_reopening() || array_.row.are_items_queued()) return started;
       emit_task(on_, "task.queued", id, started.status);  // it waits in the queue until its journal is ready

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/markers.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/admission/resource_offer.hpp"
@@ -9,6 +10,7 @@
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/state/assignment_size.hpp"
+#include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/tasks/stopping.hpp"
@@ -22,6 +24,13 @@ namespace {
 constexpr std::uint64_t expression_work_max = 1'000'000;
 constexpr std::uint32_t holds_met_max = 2'000;  // tasks that one offer sends to wait at holds
 
+/// The payload of a step or an item before its templates were filled in.
+std::string written_payload(const context& on, const v1::TaskStatus& status, const v1::TaskSpec& spec) {
+  if (is_item(status)) return views::read_shared_spec(on.tables, status.array_id()).value_or(spec).payload();
+  const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+  return step.has_made_from() ? step.made_from().payload() : spec.payload();
+}
+
 /// All that does not depend on the lease. `before`: see fill_step_inputs.
 v1::TaskAssignment describe(const context& on, task_id id, const v1::TaskStatus& status,
                             const v1::TaskAssignment* before) {
@@ -34,6 +43,8 @@ v1::TaskAssignment describe(const context& on, task_id id, const v1::TaskStatus&
     step = task_id{item.array.task_id()};
   }
   if (status.plan_id() != 0) fill_step_inputs(on, step, status, message, before);
+  if ((is_item(status) || !message.inputs().empty()) && may_have_markers(message.spec()))
+    list_markers(written_payload(on, status, message.spec()), message);
   return message;
 }
 
