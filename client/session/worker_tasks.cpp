@@ -8,6 +8,7 @@
 
 #include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
+#include "client/markers/marker_resolver.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
 
@@ -31,6 +32,20 @@ constexpr std::chrono::seconds thread_pause{1};
 constexpr milliseconds deadline_allowance{1'000};
 /// How long a task waits for resources that an abandoned attempt still uses.
 constexpr milliseconds resources_patience{5'000};
+
+/// Puts values in place of the payload's markers. Returns the task's outcome if its handler cannot run.
+std::optional<task_outcome> resolve_markers(running_task& task, channel& calls) {
+  marker_resolver resolver{task.assignment};
+  auto next = resolver.start();
+  while (next && *next) {
+    if (task.stop.stop_requested()) return task_canceled{};
+    const auto page = hive::ask(calls, **next).get();
+    if (!page) return task_returned{"the results of earlier steps cannot be read: " + page.failure().message};
+    next = resolver.take_page(*page);
+  }
+  if (next) return std::nullopt;
+  return task_failure{next.failure().message, /*is_retryable=*/false, {}, {}};
+}
 
 }  // namespace
 
@@ -337,6 +352,9 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
   const task_handler& handler = found == handlers_.end() ? any_handler_ : found->second;
   task_context context(*this, task);
   try {
+    if (!task->assignment.marker_offsets().empty() && !options_.keeps_markers) {
+      if (auto outcome = resolve_markers(*task, *calls_)) return *std::move(outcome);
+    }
     if (durable::has_history(task->assignment.journal())) journal_of(task);
     return handler(context);
   } catch (const durable::suspended&) {

@@ -37,7 +37,11 @@ void json_pool::run_unless_closed(const http::exchange_ptr& exchange, const std:
     if (is_closed_) return;
     ++running_;
   }
-  http::serve([&job](const http::request&, const http::exchange_ptr&) { job(); }, {}, exchange);
+  if (exchange) {
+    http::serve([&job](const http::request&, const http::exchange_ptr&) { job(); }, {}, exchange);
+  } else {
+    job();
+  }
   const std::lock_guard lock(mutex_);
   --running_;
   job_ended_.notify_all();

@@ -46,6 +46,12 @@ class json_pool {
     offload(bytes, exchange, policy, [kept = std::make_shared<Job>(std::move(job))] { (*kept)(); });
   }
 
+  /// Runs a job that belongs to no request, with the large ones. It runs at once if their queue is full, and must not
+  /// throw.
+  void run_detached(const std::function<void()>& job) {
+    offload(medium_bytes_max + 1, nullptr, when_full::run_here, job);
+  }
+
   /// Drops the waiting jobs and all later ones. False if a job is still running after `patience`.
   bool close(std::chrono::milliseconds patience);
   /// Closes the pool and waits for its threads. Call it before the last reference goes, because a job may hold that.

@@ -57,8 +57,11 @@ const error no_leader{
 }  // namespace
 
 remote_worker::remote_worker(std::shared_ptr<channel> node, v1::RegisterWorkerRequest request,
-                             std::function<void()> on_over)
-    : node_(std::move(node)), registration_(std::move(request)), on_over_(std::move(on_over)) {
+                             std::function<void()> on_over, marker_policy markers)
+    : node_(std::move(node)),
+      registration_(std::move(request)),
+      on_over_(std::move(on_over)),
+      markers_(std::move(markers)) {
   for (const auto& one : registration_.running()) held_[{one.task_id(), one.attempt()}].is_delivered = true;
   registration_.clear_running();
   registration_.set_is_executor(true);

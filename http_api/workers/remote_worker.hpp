@@ -12,6 +12,7 @@
 #include "client/calls/channel.hpp"
 #include "client/network/requester.hpp"
 #include "hive/v1/api.pb.h"
+#include "http_api/requests/json_pool.hpp"
 #include "http_api/workers/silence_clock.hpp"
 
 namespace hive::gateway {
@@ -26,11 +27,20 @@ struct work {
   bool is_draining = false;
   /// Keep it until the response is written. Until then the worker is not silent, and cannot have lost these tasks.
   silence_clock::hold hold;
+  std::vector<std::shared_ptr<const v1::TaskAssignment>> resolved;  // owns those of `tasks` whose markers were replaced
+  std::size_t resolved_bytes = 0;
+};
+
+/// How a session treats the markers in payloads (base/markers.hpp).
+struct marker_policy {
+  bool are_kept = false;  // the worker replaces them itself
+  json_pool_ptr pool;     // for large values; required unless no payload has markers
 };
 
 /// The session actor of a worker that speaks HTTP. The worker's messages pass through unchanged. This class adds only
 /// what a long poll lacks: it keeps pushed messages until they are fetched, sends heartbeats while the worker waits,
-/// and repeats the registration at a new leader. Use it only on the thread of runtime::post, where callbacks also run.
+/// repeats the registration at a new leader, and replaces the markers in payloads. Use it only on the thread of
+/// runtime::post, where callbacks also run.
 class remote_worker : public link_observer, public std::enable_shared_from_this<remote_worker> {
  public:
   template <class Response>
@@ -39,7 +49,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   using report_callback = std::function<void(const result<v1::ReportTasksResponse>&, const work&)>;
 
   /// `on_over` is called once, when the session has ended for any reason.
-  remote_worker(std::shared_ptr<channel> node, v1::RegisterWorkerRequest request, std::function<void()> on_over);
+  remote_worker(std::shared_ptr<channel> node, v1::RegisterWorkerRequest request, std::function<void()> on_over,
+                marker_policy markers = {});
 
   /// `done` receives the outcome of the first registration.
   void start(callback<v1::RegisterWorkerResponse> done);
@@ -109,12 +120,22 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   /// Answers the waiting claim if there is news or `is_due`.
   void serve_claim(bool is_due = false);
 
+  /// The assignment as the worker gets it. Null if its markers take time: the task then returns to fresh_ later.
+  const v1::TaskAssignment* prepare(const key& id, const v1::TaskAssignment& stored, work& taken);
+  [[nodiscard]] bool awaits_delivery(const key& id) const;
+  /// Starts to resolve the next task, unless the worker has yet to take the last one. That bounds the memory.
+  void resolve_next();
+  void on_resolved(const result<std::shared_ptr<v1::TaskAssignment>>& outcome);
+
   /// A response that a worker does not act on may have been lost, and is repeated after this time.
   static constexpr std::chrono::milliseconds tell_again_after{1'000};
+  /// A response takes no further task once its resolved ones have this size.
+  static constexpr std::size_t resolved_bytes_max = std::size_t{4} << 20U;
 
   const std::shared_ptr<channel> node_;
   v1::RegisterWorkerRequest registration_;
   std::function<void()> on_over_;  // empty once the session has ended
+  const marker_policy markers_;
   callback<v1::RegisterWorkerResponse> on_first_;
   link_session_ptr link_;
   enum class stage : std::uint8_t { unregistered, registering, registered };
@@ -128,7 +149,11 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   std::uint64_t heartbeat_number_ = 0;
   std::uint64_t heartbeat_answered_ = 0;
   std::map<key, held_task> held_;
-  std::deque<key> fresh_;  // in order of arrival; may still name tasks that were delivered or dropped since
+  std::deque<key> fresh_;       // in order of arrival; may still name tasks that were delivered or dropped since
+  std::deque<key> unresolved_;  // taken from fresh_, to be resolved one after the other
+  std::optional<key> resolving_;
+  bool is_resolving_ = false;                     // a job for resolving_ is under way
+  std::shared_ptr<v1::TaskAssignment> resolved_;  // its result, until the worker takes it
   std::optional<waiting_claim> claim_;
   std::uint64_t claims_ = 0;
   std::size_t claiming_reports_ = 0;  // under way; their answers take new tasks before the waiting claim does

@@ -52,13 +52,18 @@ void remote_worker::compare(const held_list& held) {
 
 work remote_worker::take_tasks(std::size_t tasks_max) {
   work taken;
-  for (; !fresh_.empty() && taken.tasks.size() < tasks_max; fresh_.pop_front()) {
+  const auto has_room = [&] { return taken.tasks.size() < tasks_max && taken.resolved_bytes < resolved_bytes_max; };
+  for (; !fresh_.empty() && has_room(); fresh_.pop_front()) {
     const auto found = held_.find(fresh_.front());
-    if (found == held_.end() || std::exchange(found->second.is_delivered, true)) continue;
-    taken.tasks.push_back(&found->second.assignment);
+    if (found == held_.end() || found->second.is_delivered) continue;
+    const v1::TaskAssignment* prepared = prepare(found->first, found->second.assignment, taken);
+    if (prepared == nullptr) continue;
+    found->second.is_delivered = true;
+    taken.tasks.push_back(prepared);
     if (!taken.hold) taken.hold = take_hold();
     found->second.delivery = taken.hold;
   }
+  resolve_next();
   return taken;
 }
 

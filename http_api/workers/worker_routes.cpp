@@ -14,6 +14,7 @@
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
 #include "http_api/requests/problem.hpp"
+#include "http_api/workers/marker_choice.hpp"
 #include "http_api/workers/report_list.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -215,8 +216,10 @@ worker_routes::worker_routes(api& routes) : node_(routes.node()), pool_(routes.p
   const auto opening = [this](const api_call& call) {
     auto request = read_registration(call);
     if (!request) return refuse(call.exchange, request.failure());
-    node_->connection().shared().post(
-        [this, request = std::move(*request), exchange = call.exchange] { open(request, exchange); });
+    const auto are_kept = keeps_markers(call.request);
+    if (!are_kept) return refuse(call.exchange, are_kept.failure());
+    node_->connection().shared().post([this, request = std::move(*request), are_kept = *are_kept,
+                                       exchange = call.exchange] { open(request, are_kept, exchange); });
   };
   routes.add("POST /sessions", opening, "RegisterWorker");
   routes.add("POST /sessions/{session_id}/claim", in_session(read_claim), "ReportTasks");
@@ -255,7 +258,7 @@ api::handler worker_routes::in_session(result<session_step> (*read_step)(api_cal
   };
 }
 
-void worker_routes::open(v1::RegisterWorkerRequest request, const http::exchange_ptr& exchange) {
+void worker_routes::open(v1::RegisterWorkerRequest request, bool are_markers_kept, const http::exchange_ptr& exchange) {
   const std::string name = request.spec().name();
   // The answer to an earlier try may have been lost: nobody knows that session.
   if (const auto known = by_name_.find(name); known != by_name_.end()) known->second->end();
@@ -264,10 +267,12 @@ void worker_routes::open(v1::RegisterWorkerRequest request, const http::exchange
                              "this node has reached its limit of " + std::to_string(sessions_max) + " sessions",
                              {}});
   const std::string id = new_session_id();
-  const auto worker = std::make_shared<remote_worker>(node_, std::move(request), [this, id, name] {
+  const auto forget = [this, id, name] {
     by_name_.erase(name);
     workers_.erase(id);
-  });
+  };
+  const auto worker =
+      std::make_shared<remote_worker>(node_, std::move(request), forget, marker_policy{are_markers_kept, pool_});
   workers_.emplace(id, worker);
   by_name_.emplace(name, worker.get());
   worker->start([id, exchange](const result<v1::RegisterWorkerResponse>& reply) {

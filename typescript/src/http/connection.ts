@@ -279,7 +279,8 @@ export class Connection {
     signal: AbortSignal,
     accept: string,
   ) {
-    const headers: Record<string, string> = { accept };
+    // Workers resolve markers, because only they can pass bytes or `undefined` inside an input.
+    const headers: Record<string, string> = { accept, "hive-markers": "keep" };
     const token = this.#token();
     if (token) headers.authorization = `Bearer ${token}`;
     if (request.callId) headers["hive-call-id"] = request.callId;

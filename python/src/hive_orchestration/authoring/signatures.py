@@ -104,7 +104,7 @@ class Signature:
     def call_arguments(self, context: Context, payload: Any, inputs: Mapping[str, Any]) -> Dict[str, Any]:
         """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context."""
         item = (context.item,) if context.item_count else ()
-        if inputs or item:
+        if (inputs or item) and not context._assignment.get("is_payload_resolved"):
             payload = self._with_values(payload, inputs, item, context)
         arguments = self._decoded(self._checked(payload))
         return arguments if self._context is None else {**arguments, self._context.name: context}

@@ -28,6 +28,7 @@ class Credentials:
     def headers(self) -> Dict[str, str]:
         """The headers of every request."""
         headers = {"Content-Type": "application/json", "User-Agent": "hive-orchestration (Python)"}
+        headers["Hive-Markers"] = "keep"  # workers resolve them, because only they can pass bytes as an argument
         if self.token:
             headers["Authorization"] = f"Bearer {self.token}"
         return headers
