@@ -47,13 +47,19 @@ export function withValues(payload: unknown, inputs: Record<string, unknown>, it
   return value;
 }
 
-function valueOfItem(record: { state?: string; output?: string | null; json?: unknown } | null): unknown {
+/** Outputs that can be JSON although an item's `json` is null, for integers beyond 64 bits or deep nesting. */
+const BEYOND_EXPRESSIONS = /^(?:[[{]|-?\d+$)/;
+
+type ItemRecord = { state?: string; output?: string | null; json?: unknown; exit_code?: number | null };
+
+function valueOfItem(record: ItemRecord | null): unknown {
   if (record?.state !== "completed") return null;
   const { output, json } = record;
-  if (json === null || json === undefined) return output && output !== "null" ? output : null;
+  const mayBeJson = typeof record.exit_code !== "number" && BEYOND_EXPRESSIONS.test(output ?? "");
+  if ((json === null || json === undefined) && !mayBeJson) return output && output !== "null" ? output : null;
   try {
     return parse(output ?? ""); // unlike `json`, the text keeps every digit and the order of keys
   } catch {
-    return json;
+    return json ?? output;
   }
 }

@@ -10,6 +10,7 @@ A marker is an object with one of these keys, and optionally a ``path`` of indic
 from __future__ import annotations
 
 import json
+import re
 import warnings
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NoReturn, Union
@@ -21,6 +22,8 @@ VALUES_OF = "hive_values_of"
 ITEM = "hive_item"
 
 _KINDS = (RESULT_OF, VALUES_OF, ITEM)
+_BEYOND_EXPRESSIONS = re.compile(r"[\[{]|-?\d+\Z")
+"""Outputs that can be JSON although an item's ``json`` is null, for integers beyond 64 bits or deep nesting."""
 
 Key = Union[int, str]
 
@@ -196,12 +199,12 @@ def _value_of_item(record: Any) -> Any:
     if record is None or record.get("state") != "completed":
         return None
     output, value = record.get("output"), record.get("json")
-    if value is None:
+    if value is None and not (record.get("exit_code") is None and _BEYOND_EXPRESSIONS.match(output or "")):
         return None if output in (None, "", "null") else output
     try:
         return json.loads(output)  # Unlike `json`, the text keeps the order of keys.
     except (TypeError, ValueError):
-        return value
+        return output if value is None else value
 
 
 def _kind_of(value: dict[Any, Any]) -> str:
