@@ -3,9 +3,11 @@
 #include <array>
 
 #include "base/file_tree.hpp"
+#include "base/markers.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -57,7 +59,11 @@ std::string source_of_items(const table_reader& tables, std::uint64_t step_task)
   const std::vector<std::string>& path = references->front();
   if (path.size() < 3 || path[0] != "steps") return {};
   const bool is_whole = path.size() == 3 && (path[2] == "json" || path[2] == "output" || path[2] == "results");
-  return is_whole || path[2] == "files" ? path[1] : std::string{};
+  if (!is_whole && path[2] != "files") return {};
+  // A marker gives every item that step's whole result, and is not filled in before the key is computed.
+  const auto whole =
+      has_feature(tables, feature::marked_item_source) ? views::read_spec(tables, step_task) : std::nullopt;
+  return whole && has_marker_of(*whole, path[1]) ? std::string{} : path[1];
 }
 
 }  // namespace

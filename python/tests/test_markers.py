@@ -1,0 +1,187 @@
+"""The markers of a PlanBuilder reach every kind of worker as values, and are resolved once."""
+
+import itertools
+import json
+
+import pytest
+from programs import running
+from raw_http import ask
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import PlanBuilder, TaskError, TaskFailedError, Worker, task
+from hive_orchestration.testing import Server
+
+LOOKALIKES = [{"hive_result_of": "same"}, {"hive_item": True}, "${{ 1 + 1 }}"]
+RELEASED_PYTHON = {"role": "", "capabilities": [], "labels": {}, "slots": 1, "queues": [], "name": "", "task_types": []}
+RELEASED_TYPESCRIPT = {"name": "", "slots": 1, "task_types": [], "queues": [], "capabilities": []}
+_numbers = itertools.count()
+
+
+@task
+def same(value):
+    if value == "fail":
+        raise TaskError("as asked", is_retryable=False)
+    return value
+
+
+@task
+def letters(count):
+    return "x" * count
+
+
+@task
+def pair(value, whole):
+    return [value, whole]
+
+
+@task("process")
+def process(argv, env=None): ...
+
+
+@pytest.fixture(scope="module")
+def node():
+    with (
+        Server(["--set", "workers.grace_ms=120000"]) as started,
+        Worker(tasks=[same, letters, pair], slots=4, url=started.url),
+    ):
+        yield started
+
+
+class HttpWorker:
+    """Follows the documented protocol, and knows nothing of markers. ``take`` is the function that it stands for."""
+
+    def __init__(self, node, spec=None, headers=None):
+        self.node = node
+        name = f"http-{next(_numbers)}"
+        self.take = task(name)(lambda payload: None)
+        body = {**(spec or {"slots": 8}), "name": name, "task_types": [name], "incarnation": 1, "running": []}
+        self.session = "/sessions/" + ask(node, "POST", "/sessions", body, headers).json()["session_id"]
+
+    def claim(self, wait=SECONDS, **body):
+        return ask(self.node, "POST", f"{self.session}/claim?wait={wait}s", body).json()["tasks"]
+
+    def spec_in(self, plan):
+        plan.submit(client=self.node.client)
+        (assignment,) = self.claim()
+        return assignment["spec"]
+
+
+def test_an_http_worker_gets_results_parts_and_values_unchanged(node):
+    worker, plan = HttpWorker(node), PlanBuilder(failure_policy="continue")
+    value = {"z": 2**70, "a": [0.1, "naïve", *LOOKALIKES]}
+    first = plan.call(same, value)
+    each = plan.call(same.with_options(items=[{"k": 1}, "fail", None], max_failures=1))
+    skipped = plan.call(same.with_options(condition="false"), 1)
+    plan.call(worker.take.with_options(trigger="all_done"), [first, first["a"][-3], each, each[0]["k"], skipped])
+    expected = [value, LOOKALIKES[0], [{"k": 1}, None, None], 1, None]
+    assert json.dumps(worker.spec_in(plan)["payload"]) == json.dumps(expected)
+
+
+def test_an_http_worker_gets_the_items_of_an_array_outside_a_plan(node):
+    worker = HttpWorker(node)
+    node.client.create_task(worker.take.task_type, {"n": {"hive_item": True}}, items=[1, LOOKALIKES[1]])
+    tasks = worker.claim()
+    tasks += worker.claim() if len(tasks) < 2 else []
+    assert [one["spec"]["payload"] for one in tasks] == [{"n": 1}, {"n": LOOKALIKES[1]}]
+
+
+def test_a_payload_may_exceed_the_payload_limit_and_is_resolved_again_after_a_lost_response(node):
+    worker, plan = HttpWorker(node), PlanBuilder()
+    parts = [plan.call(letters, 600_000 + extra) for extra in range(2)]
+    plan.call(worker.take, [*parts, plan.call(letters.with_options(items=[5000] * 120))])
+    expected = ["x" * 600_000, "x" * 600_001, ["x" * 5000] * 120]
+    assert worker.spec_in(plan)["payload"] == expected
+    (again,) = eventually(lambda: worker.claim(running=[]), "the task is sent again")
+    assert (again["attempt"], again["spec"]["payload"]) == (1, expected)
+
+
+@pytest.mark.parametrize(
+    ("argument", "message"),
+    [
+        (lambda step: step["name"], r"step 'letters' has no \[\"name\"\]"),
+        (lambda step: [step] * 70, "exceeds 67108864"),
+    ],
+    ids=["missing part", "too large"],
+)
+def test_a_payload_that_cannot_be_resolved_fails_its_step_and_the_worker_goes_on(node, argument, message):
+    worker, plan, later = HttpWorker(node), PlanBuilder(), PlanBuilder()
+    plan.call(worker.take, argument(plan.call(letters, 1_000_000)))
+    created = plan.submit(client=node.client)
+
+    def has_ended():
+        assert worker.claim(wait=0) == []
+        return node.client.get_task(created.plan_id).state == "failed"
+
+    eventually(has_ended, "the plan has failed")
+    with pytest.raises(TaskFailedError, match=message):
+        created.result(SECONDS)
+    later.call(worker.take, later.call(letters, 300_000))
+    assert worker.spec_in(later)["payload"] == "x" * 300_000
+
+
+def test_an_object_that_names_no_need_or_item_stays(node):
+    worker, plan = HttpWorker(node), PlanBuilder()
+    payload = [{"hive_result_of": "unknown"}, {"hive_item": True}, {"hive_result_of": "same", "more": 1}]
+    plan.step("take", worker.take.task_type, payload, needs=plan.call(same, 1))
+    assert worker.spec_in(plan)["payload"] == payload
+
+
+@pytest.mark.parametrize(
+    ("spec", "choice", "is_kept"),
+    [
+        (None, "keep", True),
+        (RELEASED_PYTHON, "", True),
+        (RELEASED_TYPESCRIPT, "", True),
+        (RELEASED_TYPESCRIPT, "resolve", False),
+    ],
+)
+def test_a_worker_that_resolves_markers_itself_gets_them(node, spec, choice, is_kept):
+    worker, plan = HttpWorker(node, spec, {"Hive-Markers": choice} if choice else {}), PlanBuilder()
+    plan.call(worker.take, plan.call(same, 1))
+    assert worker.spec_in(plan)["payload"] == ({"hive_result_of": "same"} if is_kept else 1)
+
+
+def test_an_unknown_choice_is_refused(node):
+    answer = ask(node, "POST", "/sessions", {"name": "w"}, {"Hive-Markers": "yes"})
+    assert (answer.status, answer.json()["field"]) == (400, "Hive-Markers")
+
+
+@pytest.mark.parametrize("items", [None, [0]], ids=["step", "item"])
+def test_a_result_that_a_template_inserts_is_not_resolved(node, items):
+    worker, plan = HttpWorker(node), PlanBuilder()
+    first = plan.call(same, LOOKALIKES)
+    arguments = {"value": "${{ steps.same.json }}", "whole": {"hive_result_of": "same"}}
+    plan.step("take", worker.take.task_type, arguments, needs=first, has_templates=True, items=items)
+    python = plan.step("python", "pair", arguments, needs=first, has_templates=True, items=items)
+    created = plan.submit(client=node.client)
+    (assignment,) = worker.claim()
+    assert assignment["spec"]["payload"] == {"value": LOOKALIKES, "whole": LOOKALIKES}
+    ended = {"task_id": assignment["task_id"], "attempt": 1, "completed": {}}
+    ask(node, "POST", worker.session + "/reports", {"reports": [ended]})
+    assert created.result(SECONDS, step=python) == ([[LOOKALIKES] * 2] if items else [LOOKALIKES] * 2)
+
+
+def test_a_python_function_gets_lookalikes_and_the_large_integers_of_items(node):
+    plan = PlanBuilder()
+    number = plan.call(same, 2**70)
+    plan.call(pair, plan.call(same, LOOKALIKES), plan.call(pair.with_options(items=[1]), whole=number))
+    assert plan.submit(client=node.client).result(SECONDS) == [LOOKALIKES, [[1, 2**70]]]
+
+
+def test_hive_worker_gets_values_but_no_secret_from_them(node):
+    plan, stealing = PlanBuilder(), PlanBuilder()
+    large = plan.call(pair, "a b", plan.call(letters, 300_000))
+    plan.call(process, ["echo", large[0]])
+    stealing.call(process, ["true"], {"KEY": stealing.call(same, {"secret": "env:HOME"})})
+    with running(node, "hive-worker", "--slots", 1):
+        assert plan.submit(client=node.client).result(SECONDS)["stdout"] == "a b\n"
+        with pytest.raises(TaskFailedError, match=r"cannot name a secret, as it does in env\.KEY"):
+            stealing.submit(client=node.client).result(SECONDS)
+
+
+def test_a_cached_item_that_takes_its_whole_list_runs_again_when_the_list_changes(node):
+    for values in ([1, 2], [1, 3]):
+        plan = PlanBuilder()
+        listed = plan.call(same, values)
+        plan.call(pair.with_options(items=listed, cache=True), whole=listed)
+        assert plan.submit(client=node.client).result(SECONDS) == [[one, values] for one in values]
