@@ -11,7 +11,7 @@ from waiting_for import SECONDS, eventually
 from hive_orchestration import PlanBuilder, TaskError, TaskFailedError, Worker, task
 from hive_orchestration.testing import Server
 
-LOOKALIKES = [{"hive_result_of": "same"}, {"hive_item": True}, "${{ 1 + 1 }}"]
+LOOKALIKES = [{"hive_result_of": "parsed"}, {"hive_item": True}, "${{ 1 + 1 }}"]
 RELEASED_PYTHON = {"role": "", "capabilities": [], "labels": {}, "slots": 1, "queues": [], "name": "", "task_types": []}
 RELEASED_TYPESCRIPT = {"name": "", "slots": 1, "task_types": [], "queues": [], "capabilities": []}
 _numbers = itertools.count()
@@ -22,6 +22,12 @@ def same(value):
     if value == "fail":
         raise TaskError("as asked", is_retryable=False)
     return value
+
+
+@task
+def parsed(text):
+    """Returns values that would be markers in a payload."""
+    return json.loads(text)
 
 
 @task
@@ -42,7 +48,7 @@ def process(argv, env=None): ...
 def node():
     with (
         Server(["--set", "workers.grace_ms=120000"]) as started,
-        Worker(tasks=[same, letters, pair], slots=4, url=started.url),
+        Worker(tasks=[same, parsed, letters, pair], slots=4, url=started.url),
     ):
         yield started
 
@@ -53,7 +59,7 @@ class HttpWorker:
     def __init__(self, node, spec=None, headers=None):
         self.node = node
         name = f"http-{next(_numbers)}"
-        self.take = task(name)(lambda payload: None)
+        self.take = task(name)(lambda payload: payload)
         body = {**(spec or {"slots": 8}), "name": name, "task_types": [name], "incarnation": 1, "running": []}
         self.session = "/sessions/" + ask(node, "POST", "/sessions", body, headers).json()["session_id"]
 
@@ -69,7 +75,7 @@ class HttpWorker:
 def test_an_http_worker_gets_results_parts_and_values_unchanged(node):
     worker, plan = HttpWorker(node), PlanBuilder(failure_policy="continue")
     value = {"z": 2**70, "a": [0.1, "naïve", *LOOKALIKES]}
-    first = plan.call(same, value)
+    first = plan.call(parsed, json.dumps(value))
     each = plan.call(same.with_options(items=[{"k": 1}, "fail", None], max_failures=1))
     skipped = plan.call(same.with_options(condition="false"), 1)
     plan.call(worker.take.with_options(trigger="all_done"), [first, first["a"][-3], each, each[0]["k"], skipped])
@@ -149,8 +155,8 @@ def test_an_unknown_choice_is_refused(node):
 @pytest.mark.parametrize("items", [None, [0]], ids=["step", "item"])
 def test_a_result_that_a_template_inserts_is_not_resolved(node, items):
     worker, plan = HttpWorker(node), PlanBuilder()
-    first = plan.call(same, LOOKALIKES)
-    arguments = {"value": "${{ steps.same.json }}", "whole": {"hive_result_of": "same"}}
+    first = plan.call(parsed, json.dumps(LOOKALIKES))
+    arguments = {"value": "${{ steps.parsed.json }}", "whole": {"hive_result_of": "parsed"}}
     plan.step("take", worker.take.task_type, arguments, needs=first, has_templates=True, items=items)
     python = plan.step("python", "pair", arguments, needs=first, has_templates=True, items=items)
     created = plan.submit(client=node.client)
@@ -164,7 +170,8 @@ def test_a_result_that_a_template_inserts_is_not_resolved(node, items):
 def test_a_python_function_gets_lookalikes_and_the_large_integers_of_items(node):
     plan = PlanBuilder()
     number = plan.call(same, 2**70)
-    plan.call(pair, plan.call(same, LOOKALIKES), plan.call(pair.with_options(items=[1]), whole=number))
+    lookalikes = plan.call(parsed, json.dumps(LOOKALIKES))
+    plan.call(pair, lookalikes, plan.call(pair.with_options(items=[1]), whole=number))
     assert plan.submit(client=node.client).result(SECONDS) == [LOOKALIKES, [[1, 2**70]]]
 
 
