@@ -160,6 +160,21 @@ test("results that are too large for an assignment still reach the next step", a
   expect(await (await client.submitPlan(plan)).result({ step })).toEqual([..."abcde"].map((one) => `${one} 100000`));
 });
 
+test("a result that looks like a marker, and an item's large integer, reach the next step unchanged", async () => {
+  const same = task("same", (value: unknown) => value);
+  const large = task("large", (power: number) => 2n ** BigInt(power));
+  const parsed = task("parsed", (text: string): unknown => JSON.parse(text));
+  await work([same, large, parsed]);
+  const plan = new PlanBuilder("lookalikes");
+  const lookalike = [{ hive_result_of: "parsed" }];
+  const first = plan.call(parsed, JSON.stringify(lookalike));
+  const step = plan.call(same, [first, plan.map(large, [70])]);
+  const mixed = plan.call(same, [first.template, first], { hasTemplates: true });
+  const run = await client.submitPlan(plan);
+  expect(await run.result({ step })).toEqual([lookalike, [2n ** 70n]]);
+  expect(await run.result({ step: mixed })).toEqual([lookalike, lookalike]);
+});
+
 test("a failed plan names its step, and can be run again", async () => {
   const seen: number[] = [];
   const flaky = task("flaky", { maxAttempts: 1 }, (number: number) => {

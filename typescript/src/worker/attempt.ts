@@ -342,7 +342,7 @@ export class Attempt implements Link {
     let input = decode(spec.payload, spec.content_type);
     try {
       const isItem = assignment.item_count > 0;
-      if (isItem || assignment.inputs.length > 0)
+      if ((isItem || assignment.inputs.length > 0) && !("is_payload_resolved" in assignment))
         input = withValues(input, this.inputs, isItem ? [assignment.item] : []);
       if (task.config.input) input = await validate(task.config.input, input, "payload");
     } catch (error) {
