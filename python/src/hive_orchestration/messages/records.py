@@ -31,6 +31,9 @@ class Id(str, Awaited):
     __slots__ = ()
 
 
+EAGER_PREFIX = "eager-"
+"""Starts the id of a task that ran in eager mode."""
+
 _TASK_ID = re.compile("task-(?!0{13})[0-9a-f][0-9a-hjkmnp-tv-z]{12}")
 
 

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Optional
 
 from ..base import providers
 from ..messages.answers import Task
-from ..messages.records import is_task_id
+from ..messages.records import EAGER_PREFIX, is_task_id
+from ..transport import in_process
 
 if TYPE_CHECKING:
     from ..client import Client
@@ -23,7 +24,8 @@ def blocking(client: Optional[Client]) -> Client:
 
 def find_task(client: Client, task_id: object) -> Optional[Task]:
     """The task, or None for an unknown id of any form."""
-    return client.get_task(str(task_id)) if is_task_id(task_id) else None
+    is_eager = in_process.answer is not None and str(task_id).startswith(EAGER_PREFIX)
+    return client.get_task(str(task_id)) if is_eager or is_task_id(task_id) else None
 
 
 def each_task(client: Client, **filters: Any) -> Iterator[Task]:

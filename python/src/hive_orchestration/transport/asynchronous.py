@@ -13,6 +13,7 @@ from ..errors import HiveError, UnavailableError
 from ..messages.event_models import Event
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .calls import Preparation
+from . import in_process
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventParser
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
@@ -66,6 +67,8 @@ class AsyncConnections:
 
     async def send(self, request: Request) -> Reply:
         """One request with all its tries. Raises :class:`HiveError`."""
+        if in_process.answer is not None and (reply := in_process.answer(request)) is not None:
+            return reply
         if self._preparation and (prepare := self._preparation(self._settings, request)):
             await asyncio.to_thread(prepare)
         tries = Tries(self._nodes, request, self._settings.timeout)

@@ -12,6 +12,7 @@ from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 from ..errors import HiveError, UnavailableError
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .calls import Preparation
+from . import in_process
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventConnection
 from .http_connection import HttpConnection
@@ -68,6 +69,8 @@ class BlockingConnections:
 
     def send(self, request: Request) -> Reply:
         """One request with all its tries. Raises :class:`HiveError`."""
+        if in_process.answer is not None and (reply := in_process.answer(request)) is not None:
+            return reply
         if self._preparation and (prepare := self._preparation(self._settings, request)):
             prepare()
         tries = Tries(self._nodes, request, self._settings.timeout)

@@ -8,7 +8,8 @@ import itertools
 import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from typing import Any, Dict, Generator, Iterator, List, Mapping, cast
+from datetime import datetime, timezone
+from typing import Any, Dict, Generator, Iterator, List, Mapping, Optional, cast
 
 from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
@@ -22,26 +23,35 @@ from ..durable.local import LocalLink
 from ..errors import InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
 from ..messages.exchange import encode
+from ..messages.records import EAGER_PREFIX
 from ..messages.specs import Spec
 from ..reports.encoding import Report
+from ..reports.failures import sendable
+from .eager_store import EagerStore
 from .run import CANCELED, Run
 
 _ATTEMPTS = 3  # the node's default
 _numbers = itertools.count(1)
+_store = EagerStore()
 
 Attempts = Generator[Run, Report, Task]
 """Yields each attempt to run, is sent its report, and returns the ended task."""
 
 
 class _EagerRun(Run):
-    __slots__ = ("link",)
+    __slots__ = ("link", "status")
     link: LocalLink
+    status: Dict[str, Any]
 
     def _new_link(self) -> Link:
         return self.link
 
     def log(self, text: str, stream: str = "stdout") -> None:
         Context.log(self, text, stream)
+        _store.add_log(self.task_id, text if text.endswith("\n") else text + "\n")
+
+    def progress(self, fraction: float, message: str = "") -> None:
+        self.status.update(progress_ppm=round(min(max(fraction, 0.0), 1.0) * 1e6), progress_message=sendable(message))
 
     def failed(self, failure: BaseException) -> Report:
         if isinstance(failure, KeyboardInterrupt):
@@ -54,12 +64,16 @@ def eager() -> Iterator[None]:
     """Inside the block, ``submit`` and ``map`` of task functions run at once and return finished handles.
 
     Arguments and results still travel as JSON, failures are retried without a delay, and ``result()`` raises
-    TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply. Other calls still need a node.
+    TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply.
+
+    Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids.
+    Other calls still need a node.
     """
     before = tasks.submit_hook, tasks.submit_hook_async
     tasks.submit_hook, tasks.submit_hook_async = _submit, _submit_async
     try:
-        yield
+        with _store.keeping():
+            yield
     finally:
         tasks.submit_hook, tasks.submit_hook_async = before
 
@@ -126,17 +140,19 @@ def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec) -> Attempts:
     if fan_out is None:
         return (yield from _attempts_of_one(function, sent, {}))
     items = _items_of(fan_out)
+    array = _begin(json.loads(sent), {})
     ended = []
     for index, item in enumerate(items):
-        place = {"item": item, "item_index": index, "item_count": len(items)}
+        place = {"item": item, "item_index": index, "item_count": len(items), "array_task_id": array["id"]}
         ended.append((yield from _attempts_of_one(function, sent, place)))
     failed = [task for task in ended if task.state != "completed"]
-    if len(failed) > fan_out.get("max_failures", len(items) * fan_out.get("max_failures_percent", 0) // 100):
-        return failed[0]
-    array = Task.of({"id": f"eager-{next(_numbers)}", "spec": json.loads(sent), "status": {"state": "completed"}})
     counts = {"total": len(items), "completed": len(items) - len(failed), "failed": len(failed)}
-    array.update(item_counts=counts, result=[task.result for task in ended])
-    return array
+    if len(failed) > fan_out.get("max_failures", len(items) * fan_out.get("max_failures_percent", 0) // 100):
+        _end(array, {"status": {"state": "failed", "reason_text": "too many items failed"}, "items": counts})
+        return failed[0]
+    completed = _end(array, {"status": {"state": "completed"}, "items": counts})
+    completed["result"] = [task.result for task in ended]
+    return completed
 
 
 def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
@@ -150,8 +166,10 @@ def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
 
 
 def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: Mapping[str, Any]) -> Attempts:
-    task_id = f"eager-{next(_numbers)}"
     spec = json.loads(sent)
+    spec.pop("fan_out", None)
+    task = _begin(spec, place)
+    task_id = task["id"]
     attempts_max = spec.get("retry", {}).get("max_attempts") or _ATTEMPTS
     link = LocalLink(max_attempts=attempts_max, run_in_place=run_in_place)
     failures = 0
@@ -160,7 +178,9 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
         if (page := link.page())["entries"] or page["generation"]:
             assignment["journal"] = page
         run = _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])
-        run.link = link
+        run.link, run.status = link, task["status"]
+        run.status["attempt"] = attempt
+        _store.update(task)
         report = json.loads((yield run).encode(run.name))
         if "restarted" in report:
             link.restart()
@@ -169,7 +189,26 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
         failures += 1
         if failures == attempts_max or not report.get("failed", {}).get("is_retryable"):
             break
-    return Task.of({"id": task_id, "spec": spec, **_outcome(report)})
+    return _end(task, _outcome(report), link.page())
+
+
+def _begin(spec: Spec, place: Mapping[str, Any]) -> Dict[str, Any]:
+    """A new task in the form of the API."""
+    now = _now()
+    status = {"state": "running", "created_at": now, "started_at": now}
+    task = {"id": f"{EAGER_PREFIX}{next(_numbers)}", "spec": spec, "status": status, **place}
+    _store.add(task)
+    return task
+
+
+def _end(task: Mapping[str, Any], outcome: Mapping[str, Any], journal: Optional[Mapping[str, Any]] = None) -> Task:
+    ended = {**task, **outcome, "status": {**task["status"], **outcome["status"], "finished_at": _now()}}
+    _store.update(ended, journal)
+    return Task.of(ended)
+
+
+def _now() -> str:
+    return datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def _outcome(report: Mapping[str, Any]) -> Dict[str, Any]:

@@ -1,0 +1,10 @@
+"""Lets eager mode answer the requests about its tasks, which no node knows."""
+
+from __future__ import annotations
+
+from typing import Callable, Optional
+
+from ..messages.exchange import Reply, Request
+
+answer: Optional[Callable[[Request], Optional[Reply]]] = None
+"""Sees each request of a client, and returns None for those that go to a node. Must not block. Raises HiveError."""

@@ -1,0 +1,201 @@
+"""Keeps the tasks of an ``eager()`` block, and answers a client's requests about them as a node would."""
+
+from __future__ import annotations
+
+import json
+import logging
+import threading
+from collections import OrderedDict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Any, Optional
+from urllib.parse import parse_qs
+
+from ..base.forks import renew_in_children
+from ..errors import FailedPreconditionError, NotFoundError
+from ..messages.answers import JSON_TYPE
+from ..messages.exchange import API, Reply, Request, encode
+from ..messages.records import EAGER_PREFIX
+from ..transport import in_process
+
+_log = logging.getLogger("hive_orchestration")
+
+TASKS_MAX = 100_000
+BYTES_MAX = 64 * 1024 * 1024
+LOG_BYTES_MAX = 1024 * 1024
+
+_TASKS = f"{API}/tasks"
+_ITEM_FILTERS = frozenset(("array_id", "state", "limit", "page_token", "with_payload", "with_result"))
+
+Query = Mapping[str, Sequence[str]]
+
+
+@dataclass
+class _Kept:
+    """One task. Its parts are stored as bytes, so that callers cannot change them and their size is known."""
+
+    task: bytes = b""
+    journal: bytes = b""
+    log: bytearray = field(default_factory=bytearray)
+    item_ids: list[str] = field(default_factory=list)
+
+    def size(self) -> int:
+        return len(self.task) + len(self.journal) + len(self.log)
+
+
+class EagerStore:
+    """The newest tasks of the open ``eager()`` blocks. Any thread may call it."""
+
+    def __init__(self) -> None:
+        self._tasks: OrderedDict[str, _Kept] = OrderedDict()
+        self._bytes = 0
+        self._blocks = 0
+        self._warned: set[str] = set()
+        self.renew()
+        renew_in_children(self)
+
+    def renew(self) -> None:
+        """In a forked process: another thread may have held the lock."""
+        self._lock = threading.RLock()
+
+    @contextmanager
+    def keeping(self) -> Iterator[None]:
+        """Keeps tasks until the outermost block ends."""
+        with self._lock:
+            self._blocks += 1
+        in_process.answer = self.answer  # It stays, because an eager id never means anything to a node.
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._blocks -= 1
+                if not self._blocks:
+                    self._tasks.clear()
+                    self._warned.clear()
+                    self._bytes = 0
+
+    def add(self, task: Mapping[str, Any]) -> None:
+        """Keeps a new task, given in the form of the API. An array is dropped before any of its items."""
+        with self._lock:
+            if self._blocks:
+                self._tasks[task["id"]] = _Kept()
+                if array := self._tasks.get(task.get("array_task_id", "")):
+                    array.item_ids.append(task["id"])
+                self.update(task)
+
+    def update(self, task: Mapping[str, Any], journal: Optional[Mapping[str, Any]] = None) -> None:
+        """Replaces a task and its journal, unless it has been dropped."""
+        with self._changing(task["id"]) as kept:
+            if kept is not None:
+                kept.task = encode(task)
+                kept.journal = kept.journal if journal is None else encode(journal)
+
+    def add_log(self, task_id: str, text: str) -> None:
+        """Appends to a task's log, of which the end is kept."""
+        with self._changing(task_id) as kept:
+            if kept is not None:
+                kept.log += text.encode(errors="replace")
+                del kept.log[:-LOG_BYTES_MAX]
+
+    def answer(self, request: Request) -> Optional[Reply]:
+        """The reply to a request about eager tasks; None for any other request. Raises HiveError."""
+        path, _, query = request.path.partition("?")
+        if path.startswith(f"{_TASKS}/{EAGER_PREFIX}"):
+            task_id, _, part = path[len(_TASKS) + 1 :].partition("/")
+            return self._read(request, task_id, part)
+        if path == f"{_TASKS}/wait" and EAGER_PREFIX.encode() in (request.body or b""):
+            task_ids = [one for one in json.loads(request.body or b"")["task_ids"] if one.startswith(EAGER_PREFIX)]
+            return _reply({"items": [self._end_of(task_id) for task_id in task_ids]}) if task_ids else None
+        if path == _TASKS and request.method == "GET":
+            return self._list(parse_qs(query))
+        return None
+
+    @contextmanager
+    def _changing(self, task_id: str) -> Iterator[Optional[_Kept]]:
+        with self._lock:
+            kept = self._tasks.get(task_id)
+            before = kept.size() if kept else 0
+            yield kept
+            self._bytes += (kept.size() if kept else 0) - before
+            while len(self._tasks) > TASKS_MAX or self._bytes > BYTES_MAX:
+                self._bytes -= self._tasks.popitem(last=False)[1].size()
+                self._warn_once(f"eager mode drops its oldest tasks: it keeps {_limits()}")
+
+    def _find(self, task_id: str) -> _Kept:
+        with self._lock:
+            kept = self._tasks.get(task_id)
+        if kept is None:
+            raise NotFoundError(
+                f"there is no task {task_id}: eager mode keeps {_limits()}, until its block ends",
+                next_step="look the task up inside the block, or keep the handle that submit returned",
+            )
+        return kept
+
+    def _read(self, request: Request, task_id: str, part: str) -> Reply:
+        kept = self._find(task_id)
+        if request.method != "GET" or part not in ("", "journal", "logs"):
+            raise _unsupported(f"{task_id} ran in eager mode, which can only return a task, its journal and its log")
+        if part == "logs":
+            return Reply(200, "text/plain", bytes(kept.log))
+        if part == "journal":
+            return _reply({"journal": json.loads(kept.journal or b"{}")})
+        task = json.loads(kept.task)
+        return _reply(_ended(task) if request.wait else task)
+
+    def _end_of(self, task_id: str) -> dict[str, Any]:
+        try:
+            return {"task": _ended(json.loads(self._find(task_id).task))}
+        except (NotFoundError, FailedPreconditionError) as failure:
+            status = {"code": failure.code, "message": failure.message, "next": failure.next_step}
+            return {"task_id": task_id, "status": status}
+
+    def _list(self, query: Query) -> Optional[Reply]:
+        owners = [one for name in ("array_id", "parent_task_id", "plan_id") for one in query.get(name, ())]
+        if not any(owner.startswith(EAGER_PREFIX) for owner in owners):
+            if self._tasks:
+                self._warn_once("lists of tasks come from a node, and do not include eager tasks")
+            return None
+        if not query.keys() <= _ITEM_FILTERS:
+            raise _unsupported("eager mode can only list the items of an array, by array_id and status")
+        item_ids = self._find(owners[0]).item_ids
+        first, limit = int(query.get("page_token", ["0"])[0]), int(query["limit"][0])
+        tasks: list[dict[str, Any]] = []
+        for place in range(first, len(item_ids)):
+            task = json.loads(self._find(item_ids[place]).task)
+            if "state" not in query or task["status"]["state"] in query["state"]:
+                if len(tasks) == limit:
+                    return _reply({"tasks": tasks, "next_page_token": str(place)})
+                tasks.append(_listed(task, query))
+        return _reply({"tasks": tasks})
+
+    def _warn_once(self, message: str) -> None:
+        if message not in self._warned:
+            self._warned.add(message)
+            _log.warning(message)
+
+
+def _listed(task: dict[str, Any], query: Query) -> dict[str, Any]:
+    if "with_payload" not in query:
+        task["spec"].pop("payload", None)
+    if "with_result" not in query:
+        task.pop("result", None)
+    return task
+
+
+def _ended(task: dict[str, Any]) -> dict[str, Any]:
+    if task["status"]["state"] == "running":
+        raise _unsupported(f"{task['id']} is still running, and eager mode cannot wait for a task")
+    return task
+
+
+def _limits() -> str:
+    return f"the newest {TASKS_MAX:,} tasks or {BYTES_MAX // 2**20} MiB"
+
+
+def _unsupported(message: str) -> FailedPreconditionError:
+    return FailedPreconditionError(message, next_step="test this with a node, such as the fixture hive_server")
+
+
+def _reply(answer: Any) -> Reply:
+    return Reply(200, JSON_TYPE, encode(answer))
