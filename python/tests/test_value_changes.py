@@ -318,6 +318,13 @@ def test_a_value_that_only_takes_its_annotated_type_has_not_changed(caplog):
     assert caplog.messages == []
 
 
+def test_a_field_that_was_never_set_may_get_its_default(caplog):
+    cat = Cat(name="Tom")
+    del cat.lives
+    assert sent(Cat, cat, strict=True) == {"name": "Tom"}
+    assert caplog.messages == []
+
+
 def test_private_fields_may_form_a_cycle(caplog):
     class Node(BaseModel):
         def model_post_init(self, _):

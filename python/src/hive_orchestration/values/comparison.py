@@ -106,7 +106,7 @@ class _Comparison:
             limit = Severity.STRICT_TASK
         for name, field in fields.items():
             old, new = getattr(given, name, _MISSING), getattr(rebuilt, name, _MISSING)
-            if old is new or (type(old) in _SCALARS and type(old) is type(new) and old == new):
+            if old is new or old is _MISSING or (type(old) in _SCALARS and type(old) is type(new) and old == new):
                 continue
             if field.is_private or (field.exclude_if and field.exclude_if(old)):
                 self._compare_private(old, new, place, field)
