@@ -1,7 +1,27 @@
 import { DurableCalls } from "../durable/calls.js";
 import { invalid } from "../base/errors.js";
 import type { Files } from "../files/transfer.js";
-import type { Attempt } from "../worker/attempt.js";
+import type { TaskRef } from "../base/target.js";
+import type { Journal } from "../durable/journal.js";
+import type * as Api from "../generated/api.js";
+import type { Reporter } from "../reports/reporter.js";
+
+/** What a context needs of the worker's attempt. */
+interface Attempt {
+  readonly task: TaskRef;
+  readonly assignment: Api.TaskAssignment;
+  readonly spec: Api.TaskSpec;
+  readonly phase: "waiting" | "running" | "ended";
+  readonly isLast: boolean;
+  readonly isReplaying: boolean;
+  readonly timeLeftMs: number;
+  readonly abortSignal: AbortSignal;
+  readonly inputs: Record<string, unknown>;
+  readonly folder: { readonly path: string };
+  readonly files: Files;
+  readonly journal: Journal;
+  readonly reporter: Reporter;
+}
 
 /** The part of one of the worker's pools that an attempt may use. Nothing enforces it. */
 export interface Share {

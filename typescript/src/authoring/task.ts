@@ -2,38 +2,12 @@ import { getClient } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import { invalid } from "../base/errors.js";
 import type { ArrayOptions, Items, TaskOptions } from "../base/options.js";
-import type { Schema, Stored } from "../base/values.js";
+import type { TaskConfig, TaskRef, types } from "../base/target.js";
+import type { Stored } from "../base/values.js";
 import type { Context } from "./context.js";
 
 /** The code of a task. It gets the payload, and returns the result. */
 export type Handler<Input, Output> = (input: Input, ctx: Context) => Output | PromiseLike<Output>;
-
-/** The schemas and default options of a task function. */
-export interface TaskConfig<Input = unknown, Result = unknown, Parsed = Input, Output = Result> extends TaskOptions {
-  /** Checks the payload at the caller, and parses it for the handler. */
-  input?: Schema<Input, Parsed>;
-  /** Checks the result at the worker, and parses it for the caller. */
-  output?: Schema<Output, Result>;
-  /** Whether an error other than a TaskError is retried. By default it is, unless it says that a request was wrong. */
-  retryIf?: (error: unknown) => boolean;
-  /** What a durable function does when it starts new work but has skipped recorded entries. Default: `"warn"`. */
-  onChange?: "warn" | "fail";
-}
-
-declare const types: unique symbol;
-
-/** What clients, plans and workers need of a task function. */
-export interface TaskRef<Input = never, Result = unknown> {
-  readonly type: string;
-  readonly options: TaskOptions;
-  readonly config: Pick<TaskConfig, "input" | "output" | "retryIf" | "onChange">;
-  readonly handler: Handler<never, unknown> | undefined;
-  /** Only for the type checker. */
-  readonly [types]?: (input: Input) => Result;
-}
-
-/** A task function, or the name of a type. */
-export type Target<Input, Result> = TaskRef<Input, Result> | string;
 
 /** A kind of task, defined once for its callers and its workers. Create one with {@link task}. */
 export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implements TaskRef<Input, Result> {

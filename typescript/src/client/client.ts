@@ -17,8 +17,7 @@ import {
   type TaskOptions,
   taskSpec,
 } from "../base/options.js";
-import { refOf } from "../base/target.js";
-import type { Target, TaskRef } from "../authoring/task.js";
+import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { encodeJson, roundTrip, validate } from "../base/values.js";
 import { Creator } from "./creator.js";
 import { type EventOptions, followEvents, type HiveEvent } from "./events.js";

@@ -1,12 +1,18 @@
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { inPath } from "../http/connection.js";
+import { inPath, type RequestOptions } from "../http/connection.js";
 import { newKey } from "../base/options.js";
 import { decode, encodeJson, type Schema, validate } from "../base/values.js";
-import type { Client } from "./client.js";
 import type { StepRef } from "./plan.js";
 import type { WaitOptions } from "./waiter.js";
+
+/** What a handle needs of its client. */
+interface TaskClient {
+  request<Body = unknown>(method: string, path: string, options?: RequestOptions): Promise<Body>;
+  waitForTask(taskId: string, options?: WaitOptions): Promise<Api.Task>;
+  listTasks(filter: Api.operations["ListTasks"]["parameters"]["query"]): AsyncGenerator<Api.Task>;
+}
 
 export interface AnswerOptions {
   reject?: boolean;
@@ -21,17 +27,17 @@ function answerBody({ reject, data, message }: AnswerOptions) {
 
 /** A task or array that exists. Store its `id` to find it again. */
 export class Handle<Result = unknown> {
-  readonly #client: Client;
+  readonly #client: TaskClient;
   readonly #output: Schema | undefined;
   readonly id: string;
 
-  constructor(client: Client, id: string, output?: Schema) {
+  constructor(client: TaskClient, id: string, output?: Schema) {
     this.#client = client;
     this.#output = output;
     this.id = id;
   }
 
-  protected get client(): Client {
+  protected get client(): TaskClient {
     return this.#client;
   }
 

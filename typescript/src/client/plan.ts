@@ -4,8 +4,7 @@ import type * as Api from "../generated/api.js";
 import { isRecord, stringify } from "../base/json.js";
 import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
 import { type ArrayOptions, arraySpec, type Items, type TaskOptions, taskSpec } from "../base/options.js";
-import { refOf } from "../base/target.js";
-import type { Target } from "../authoring/task.js";
+import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
 
 declare const resultType: unique symbol;

@@ -1,7 +1,7 @@
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid, TaskStoppedError } from "../base/errors.js";
 import * as options from "../base/options.js";
-import type { Target } from "../authoring/task.js";
+import type { Target } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored, validate } from "../base/values.js";
 import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
 import * as entries from "./entries.js";

@@ -3,13 +3,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { HiveError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import type { Query } from "../http/connection.js";
-import type { TaskRef } from "../authoring/task.js";
 import { finalFailure } from "../reports/failures.js";
 import type { Answer } from "../reports/advice.js";
-import type { Body, Reporter } from "../reports/reporter.js";
+import type { Body } from "../reports/reporter.js";
 import { checkName, Key, type Kind } from "./entries.js";
 import { Ledger } from "./ledger.js";
+import type { Link } from "./link.js";
 import { Single, type Wait, Waits } from "./waits.js";
 import { inStep, type RecordBody, type Step, type Work } from "./work.js";
 
@@ -18,27 +17,6 @@ const SIGNAL_LINGER_MS = 250;
 const POLL_PAUSE_MS = 20;
 const LOOK_MS_MAX = 60_000;
 const NAMES_TOLD = 20;
-
-/** What a journal needs of its attempt. */
-export interface Link {
-  readonly task: TaskRef;
-  readonly assignment: Api.TaskAssignment;
-  readonly reporter: Reporter;
-  readonly services: { readonly replaysAlways: boolean; isDraining(): boolean; isFull(): boolean };
-  /** Whether the function has an aborted signal. */
-  readonly hasSeenStop: boolean;
-  /** Sends a report, in order with the others. */
-  ask(body: Body, onAnswer: (answer: Answer) => void): void;
-  /** Makes sure that the uploads which a part of a report names are still stored. Undefined: nothing to wait for. */
-  renewFiles(value: unknown): Promise<void> | undefined;
-  readJournal(query: Query, signal: AbortSignal): Promise<Api.JournalPage>;
-  /** Aborts the function's signal. */
-  interrupt(): void;
-  /** Gives the function a new signal, so that the steps that undo its work can run. */
-  renewAbortSignal(): void;
-  /** Ends the attempt without the function, whose open promises then never settle. */
-  abandon(): void;
-}
 
 /** Whether a function has used the journal. A task can get signals without being a durable function. */
 export function hasHistory(page: Api.JournalPage | undefined): boolean {

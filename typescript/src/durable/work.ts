@@ -3,12 +3,28 @@ import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import type * as Api from "../generated/api.js";
 import { encodeResult } from "../base/values.js";
 import { failureOf, finalFailure } from "../reports/failures.js";
+import type { Body } from "../reports/reporter.js";
 import type { Key } from "./entries.js";
-import type { Journal } from "./journal.js";
+import type { Ledger } from "./ledger.js";
+import type { Link } from "./link.js";
 import type { Wait } from "./waits.js";
 
 export type RecordBody = Pick<Api.JournalRecord, "step" | "wait" | "call">;
 type StepEnd = NonNullable<RecordBody["step"]>;
+
+/** What work needs of its journal. The class Journal describes these members. */
+interface WorkJournal {
+  readonly link: Link;
+  readonly ledger: Ledger;
+  readonly generation: number;
+  readonly unasked: ReadonlyMap<string, Key>;
+  readonly running: Set<Step>;
+  readonly seenNumber: number;
+  readonly ending: Body | "stopped" | undefined;
+  send(work: Work, body: RecordBody, wantsQuiet?: boolean): void;
+  release(): void;
+  end(ending: Body): void;
+}
 
 /** The step whose body runs here. */
 export const inStep = new AsyncLocalStorage<Step>();
@@ -21,7 +37,7 @@ export class Work {
 
   /** With `wait`, the work is dropped once that has its result. */
   constructor(
-    readonly journal: Journal,
+    readonly journal: WorkJournal,
     readonly key: Key,
     readonly body: RecordBody = {},
     readonly wait?: Wait,
@@ -63,7 +79,7 @@ export class Step extends Work {
   readonly #retry: Api.RetryPolicy | undefined;
   #beganAt = 0;
 
-  constructor(journal: Journal, key: Key, run: () => unknown, retry: Api.RetryPolicy | undefined) {
+  constructor(journal: WorkJournal, key: Key, run: () => unknown, retry: Api.RetryPolicy | undefined) {
     super(journal, key);
     this.#run = AsyncResource.bind(() => inStep.run(this, run)); // it keeps the caller's AsyncLocalStorage values
     this.#retry = retry;

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { failedNumber } from "../durable/entries.js";
-import { hasHistory, Journal, type Link } from "../durable/journal.js";
+import { hasHistory, Journal } from "../durable/journal.js";
+import type { Link } from "../durable/link.js";
 import { hasCode, TaskStoppedError } from "../base/errors.js";
 import { dueIn, hasUploads, isUpload } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
@@ -8,7 +9,8 @@ import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import { stringify } from "../base/json.js";
 import { inputsOf, withValues } from "../base/markers.js";
-import type { Handler, TaskRef } from "../authoring/task.js";
+import type { Handler } from "../authoring/task.js";
+import type { TaskRef } from "../base/target.js";
 import { decode, encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
 import { Context } from "../authoring/context.js";
 import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";

@@ -7,7 +7,7 @@ import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
 import { Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
-import type { TaskRef } from "../authoring/task.js";
+import type { TaskRef } from "../base/target.js";
 import { type Around, Attempt, type Services } from "./attempt.js";
 import { Bell } from "../reports/bell.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";

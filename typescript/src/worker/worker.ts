@@ -7,7 +7,7 @@ import { HiveError, invalid } from "../base/errors.js";
 import { Connection } from "../http/connection.js";
 import { nodeSender } from "../http/send.js";
 import { amountTexts, refuseUnknown } from "../base/options.js";
-import type { TaskRef } from "../authoring/task.js";
+import type { TaskRef } from "../base/target.js";
 import type { Around } from "./attempt.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import type { OnFailure } from "./failure_log.js";
