@@ -254,6 +254,7 @@ caf::behavior make_front(caf::stateful_actor<front_state>* self, const script_pt
         v1::ReportTasksResponse response;
         for (const auto& report : request.reports()) {
           auto& item = *response.add_items();
+          if (script->answer_to_ends && (report.has_completed() || report.has_failed())) item = *script->answer_to_ends;
           item.set_task_id(report.task_id());
           if (script->refuse_reports) item.mutable_status()->set_code(v1::ERROR_CODE_FAILED_PRECONDITION);
         }

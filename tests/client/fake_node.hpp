@@ -77,7 +77,8 @@ struct node_script {
   v1::HeartbeatRequest last_heartbeat;
   bool keep_running = true;  // registration keeps what the worker runs
   bool refuse_reports = false;
-  int reports_to_swallow = 0;  // messages, never answered
+  std::optional<v1::TaskResultItem> answer_to_ends;  // for `completed` and `failed`
+  int reports_to_swallow = 0;                        // messages, never answered
   bool is_deregistered = false;
   caf::strong_actor_ptr worker;
 

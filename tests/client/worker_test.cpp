@@ -221,6 +221,29 @@ TEST_CASE("a report that is refused as stale is dropped with its task") {
   REQUIRE(one.wait(10s));
 }
 
+TEST_CASE("a worker follows the advice rather than the code, and replaces a refused end only once") {
+  fake_node node;
+  v1::TaskResultItem& refusal = node.script().answer_to_ends.emplace();
+  refusal.mutable_status()->set_code(v1::ERROR_CODE_UNAVAILABLE);
+  refusal.mutable_advice()->set_action(v1::ReportAdvice::ACTION_FAIL_ATTEMPT);
+  refusal.mutable_advice()->set_message("as advised");
+  refusal.mutable_advice()->set_is_retryable(true);
+  worker one(options_for(node));
+  one.on("echo", [](task_context& task) { return task.payload(); });
+  REQUIRE(one.start());
+  REQUIRE(one.wait_active(10s));
+  node.assign(assignment_of(1, 1));
+  REQUIRE(wait_report(node, 1, v1::TaskReport::kFailed));
+  one.drain();
+  REQUIRE(one.wait(10s));
+  const std::lock_guard lock(node.script().mutex);
+  const v1::TaskReport::Failed& failed = find_report(node.script(), 1, v1::TaskReport::kFailed)->failed();
+  CHECK(failed.message() == "as advised");
+  CHECK(failed.is_retryable());
+  const auto is_failure = [](const v1::ReportTasksRequest& sent) { return sent.reports(0).has_failed(); };
+  CHECK(std::ranges::count_if(node.script().reports, is_failure) == 1);
+}
+
 TEST_CASE("what is no lease any more is named in heartbeats for as long as its handler works on it") {
   fake_node node;
   node.script().refuse_reports = true;

@@ -1,0 +1,107 @@
+"""The advice that comes with each refused report, and the reports that share a request with a bad one."""
+
+import itertools
+
+import pytest
+from raw_http import ask
+
+from hive_orchestration.testing import Server
+
+RESULT_BYTES_MAX = 2048
+LARGE = "x" * RESULT_BYTES_MAX
+HUGE = "x" * (3 << 20)  # more than a message holds
+MISSING_FILES = [{"name": "out", "file": {"tree": "0" * 64, "bytes": 1}}]
+STEP = {"kind": "step", "name": "fetch", "count": 1}
+DROP = {"action": "drop"}
+STOP = {"action": "stop_attempt"}
+FAIL_STEP = {"action": "fail_step"}
+FAIL = {"action": "fail_attempt"}
+RETRY = {"action": "fail_attempt", "is_retryable": True}
+names = (f"worker-{number}" for number in itertools.count())
+
+
+def without(key):
+    return {"action": "send_without", "omit": key}
+
+
+@pytest.fixture(scope="module")
+def node():
+    settings = ["--set", "workers.grace_ms=120000", "--set", f"tasks.payload_bytes_max={RESULT_BYTES_MAX}"]
+    with Server(settings) as started:
+        yield started
+
+
+@pytest.fixture
+def send(node):
+    """Sends reports on a task that a new session holds, and returns the response."""
+    name = next(names)
+    session = "/sessions/" + ask(node, "POST", "/sessions", {"name": name, "task_types": [name]}).json()["session_id"]
+    ask(node, "POST", "/tasks", {"type": name})
+    (task,) = ask(node, "POST", session + "/claim", {}).json()["tasks"]
+    held = {"task_id": task["task_id"], "attempt": task["attempt"]}
+    return lambda *reports: ask(node, "POST", session + "/reports", {"reports": [{**held, **one} for one in reports]})
+
+
+def check_advice(item, expected):
+    message = {"message": "the node rejected the result: " + item["status"]["message"]}
+    is_failure = expected["action"] in ("fail_step", "fail_attempt")
+    assert item["advice"] == {"is_retryable": False, **expected, **(message if is_failure else {})}
+
+
+REFUSED = {
+    "empty": ({}, DROP),
+    "progress": ({"progress": {"ppm": 1_000_001}}, DROP),
+    "log": ({"log": {"data": ""}}, DROP),
+    "stale progress": ({"attempt": 2, "progress": {"ppm": 1}}, STOP),
+    "stale result": ({"attempt": 2, "completed": {}}, STOP),
+    "unknown task": ({"task_id": "task-0008000zzzzzz", "completed": {}}, STOP),
+    "result": ({"completed": {"result": LARGE}}, FAIL),
+    "result file": ({"completed": {"files": MISSING_FILES}}, RETRY),
+    "partial result": ({"failed": {"result": LARGE}}, without("result")),
+    "file of a failure": ({"failed": {"files": MISSING_FILES}}, without("files")),
+    "retry delay": ({"failed": {"retry_after_ms": -1}}, without("retry_after_ms")),
+    "hold": ({"failed": {"hold_limits_ms": 3_600_001}}, without("hold_limits_ms")),
+    "step value": ({"record": {"key": STEP, "step": {"outcome": "completed", "value": LARGE}}}, FAIL_STEP),
+    "final step failure": ({"record": {"key": STEP, "step": {"outcome": "failed", "retry_after_ms": -1}}}, FAIL),
+    "record without its step": ({"record": {"key": STEP}}, FAIL),
+    "suspension": ({"suspended": {"awaited": [STEP]}}, FAIL),
+    "restart": ({"restarted": {"payload": LARGE}}, FAIL),
+}
+MALFORMED = {
+    "progress": ({"progress": {"ppm": "half"}}, "progress.ppm", DROP),
+    "key before the kind": ({"colour": 1, "completed": {}, "log": None}, "colour", FAIL),
+    "retry delay": ({"failed": {"retry_after_ms": "soon"}}, "failed.retry_after_ms", without("retry_after_ms")),
+    "retryable failure": ({"failed": {"message": 7, "is_retryable": True}}, "failed.message", RETRY),
+    "huge result": ({"completed": {"result": HUGE}}, None, FAIL),
+    "huge partial result": ({"failed": {"result": HUGE}}, None, without("result")),
+}
+
+
+@pytest.mark.parametrize("case", REFUSED)
+def test_a_refusal_says_what_to_do(send, case):
+    report, expected = REFUSED[case]
+    (refused,) = send(report).json()["items"]
+    check_advice(refused, expected)
+    (accepted,) = send({"completed": {}}).json()["items"]
+    assert (accepted["state"], accepted.keys() & {"status", "advice"}) == ("completed", set())
+
+
+@pytest.mark.parametrize("case", MALFORMED)
+def test_a_bad_report_fails_the_request_only_if_it_is_alone(send, case):
+    report, field, expected = MALFORMED[case]
+    assert send(report).status == 400
+    items = send(report, {"started": {}}, report, {"completed": {}}, report).json()["items"]
+    assert [item.get("state") for item in items] == [None, "running", None, "completed", None]
+    for refused in items[::2]:
+        assert (refused["status"]["code"], refused["status"].get("field")) == ("invalid_argument", field)
+        check_advice(refused, expected)
+
+
+def test_a_batch_without_a_well_formed_report_is_refused_whole(send):
+    answer = send({"progress": 1}, {"log": 2})
+    assert (answer.status, answer.json()["field"]) == (400, "reports[0].progress")
+
+
+def test_the_limit_on_list_items_holds_for_a_batch_with_a_malformed_report(send):
+    long_list = {"record": {"passed_by": [""] * 70_000}}
+    assert send({"progress": 1}, long_list, long_list, long_list).status == 400
