@@ -47,11 +47,11 @@ class Rig:
     def store(self):
         return self.nodes[0].folder / "data" / "files"
 
-    def start_worker(self, *arguments):
+    def start_worker(self, *arguments, slots=4):
         home = self.folder / f"worker-{len(self.workers)}"
         home.mkdir(exist_ok=True)
         with (home / "log").open("w") as log:
-            command = [program("hive-worker"), "--slots", "4", *arguments]
+            command = [program("hive-worker"), *(("--slots", str(slots)) if slots else ()), *arguments]
             environment = {**self.environment, "TMPDIR": str(home)}
             self.workers.append(subprocess.Popen(command, env=environment, cwd=home, stdout=log, stderr=log))
         return self.workers[-1]
