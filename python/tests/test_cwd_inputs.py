@@ -44,14 +44,14 @@ def test_after_a_crash_inputs_are_replaced_and_a_changed_one_is_saved(rig):
     assert rig.wait(plan)["use"]["state"] == "completed"
     assert rig.ctl("task", "outputs", f"{plan}/use") == "data\ndata\n"
     assert contents(rig) == {"notes": "mine\n", "in.hive-saved": "data\nmore\n"}
-    assert "was saved as 'in.hive-saved'" in rig.ctl("task", "logs", f"{plan}/use")
+    assert "was saved as 'in.hive-saved'" in rig.ctl("task", "logs", rig.steps(plan)["use"]["task_id"])
 
 
 def test_a_file_of_the_user_stays_even_if_it_equals_the_input(rig):
     (rig.folder / "cwd" / "same").write_text("data\n")
     plan = submit(rig, "echo changed > same")
     assert rig.wait(plan)["use"]["state"] == "failed"
-    assert "same already exists: remove it" in rig.ctl("task", "get", f"{plan}/use")
+    assert "same already exists: remove it" in rig.ctl("task", "get", rig.steps(plan)["use"]["task_id"])
     assert contents(rig) == {"notes": "mine\n", "same": "data\n"}
 
 

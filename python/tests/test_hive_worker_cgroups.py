@@ -21,14 +21,14 @@ def test_an_exit_rule_does_not_complete_a_step_whose_child_was_killed_for_memory
     group.mkdir()
     (group / "memory.limit_in_bytes").write_text("9223372036854771712\n")
     rig.start_worker("--cgroup", str(group))
-    plan, steps = rig.run(f"""steps:
+    _, steps = rig.run(f"""steps:
   - name: count
     run: cd {group}/hive-*/ && echo oom_kill 1 > memory.oom_control; exit {code}
     resources: {{memory: 32MiB}}
     retry: {{max_attempts: 1}}
     on_exit: {{{code}: complete}}""")
     assert steps["count"]["state"] == "failed"
-    assert "out of memory: killed at its limit of 32MiB" in rig.ctl("task", "get", f"{plan}/count")
+    assert "out of memory: killed at its limit of 32MiB" in rig.ctl("task", "get", steps["count"]["task_id"])
 
 
 @pytest.mark.parametrize("is_default", [True, False])
