@@ -6,14 +6,15 @@ import contextlib
 import hashlib
 import itertools
 import os
+import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterable
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..context import Context
+from ..context import Context, TaskStoppedError
 from ..errors import (
     DataLossError,
     DeadlineExceededError,
@@ -40,6 +41,8 @@ _THREADS = 3
 _OLDER_NODE_PIECES_MAX = 1000
 _REQUEST_SECONDS = 30.0
 _PAUSE_SECONDS_MAX = 2.0
+_SLOW_SECONDS = 25.0  # a node gives up a response after 30 s, and a request after 60 s
+_CANCEL_POLL_SECONDS = 0.1
 _UPLOADS_MAX = 3
 PASSING_ERRORS = (UnavailableError, NotLeaderError, DeadlineExceededError, ResourceExhaustedError)
 
@@ -71,7 +74,9 @@ class Transfer:
         self._seconds = settings.timeout
         self._waits_forever = task is not None
         self._nodes = Nodes(settings.urls)
-        self._connections = BlockingConnections(settings, self._nodes)
+        self._connections = BlockingConnections(settings, self._nodes, allows_slow_link=True)
+        self._turn: contextlib.AbstractContextManager[object] = contextlib.nullcontext()
+        self._one_at_a_time = threading.Lock()
         self._task = task
         self._cache = cache
         self._progress = progress
@@ -209,6 +214,8 @@ class Transfer:
                 if not window:
                     return
                 moved, size = window.popleft()
+                while not wait([moved], _CANCEL_POLL_SECONDS).done:
+                    self._raise_if_canceled()
                 moved.result()
                 done += size
 
@@ -223,7 +230,7 @@ class Transfer:
         while True:
             url = self._nodes.current
             try:
-                reply = self._connections.send_to(url, request, min(self._seconds, _REQUEST_SECONDS))
+                reply = self._try(url, request)
             except PASSING_ERRORS as failure:
                 is_full = isinstance(failure, ResourceExhaustedError) and bool(failure.field)
                 if not self._waits_forever and (is_full or time.monotonic() + pause > ends_at):
@@ -237,9 +244,24 @@ class Transfer:
             self._raise_if_canceled()
             pause = min(2 * pause, _PAUSE_SECONDS_MAX)
 
+    def _try(self, url: str, request: Request) -> Reply:
+        """Pieces that share a slow link can all run out of time, so after one such failure they take turns."""
+        with self._turn:
+            began_at = time.monotonic()
+            try:
+                return self._connections.send_to(url, request, min(self._seconds, _REQUEST_SECONDS))
+            except PASSING_ERRORS:
+                if time.monotonic() - began_at >= _SLOW_SECONDS:
+                    self._turn = self._one_at_a_time
+                raise
+
     def _raise_if_canceled(self) -> None:
-        if self._task is not None:
-            self._task.raise_if_canceled()
+        try:
+            if self._task is not None:
+                self._task.raise_if_canceled()
+        except TaskStoppedError:
+            self._connections.abort()  # on a slow link, the pieces under way can take minutes
+            raise
 
     def _tell(self, failure: HiveError | None) -> None:
         message = f"waiting for the file store: {failure.message}" if failure else ""  # 1.1.0 nodes match these words
