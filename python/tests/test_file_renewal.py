@@ -22,6 +22,7 @@ from hive_orchestration.testing import Server
 
 USES = ("result", "async_result", "step", "child", "restart", "payload", "async_payload", "signal", "plan", "schedule")
 FILES = {}
+STEP_TRIES = iter(["remote", "result"])  # outside the function, which may be replayed between the tries
 
 
 @task(max_attempts=1)
@@ -52,6 +53,16 @@ def durable(ctx: Context, use: str, source: Optional[File] = None) -> str:
     return source.path().read_text()
 
 
+@task(max_attempts=2, backoff=0.001)
+def give_lost_first(ctx: Context) -> File:
+    return FILES["remote" if ctx.attempt == 1 else "result"]
+
+
+@task(max_attempts=1)
+def step_gives_lost_first(ctx: Context) -> File:
+    return File.of(ctx.step("give", lambda: FILES[next(STEP_TRIES)], max_attempts=2, backoff=0.001))
+
+
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     """A node from which all of FILES have expired. The source of "changed" has other content since."""
@@ -67,7 +78,7 @@ def server(tmp_path_factory):
         node.stop()
         node._arguments.clear()  # from here on nothing expires, however long a test takes
         node.start()
-        with Worker(tasks=[read, give, give_async, durable], url=node.url):
+        with Worker(tasks=[read, give, give_async, durable, give_lost_first, step_gives_lost_first], url=node.url):
             yield node
 
 
@@ -120,6 +131,11 @@ def test_a_file_that_cannot_be_uploaded_again_is_refused(name, why):
     plan.call(read, FILES[name])
     with pytest.raises(InvalidArgumentError, match=why):
         plan.submit()
+
+
+@pytest.mark.parametrize("function", [give_lost_first, step_gives_lost_first])
+def test_a_lost_file_in_a_result_leads_to_a_retry(function):
+    assert function.submit().result(timeout=20).path().read_text() == "result"
 
 
 @task(max_attempts=1)

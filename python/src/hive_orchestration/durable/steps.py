@@ -126,8 +126,8 @@ class Step(Work):
                 return
         try:
             journal.send(self, self._record(end), blocks=blocks)
-        except FileGoneError as failure:
-            journal.send(self, self._record(_final(str(failure))))
+        except FileGoneError as failure:  # a retry can store the file anew
+            journal.send(self, self._record(self._failed(TaskError(str(failure)))))
         except (TypeError, ValueError, RecursionError) as failure:
             hint = ", or pass result_type= to the step" if isinstance(failure, MissingAnnotationError) else ""
             journal.send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}{hint}")))

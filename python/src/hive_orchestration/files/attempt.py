@@ -16,7 +16,7 @@ from ..reports.encoding import Report, to_json
 from ..transport.settings import Settings
 from ..values.references import file_refs_in
 from .piece_cache import PieceCache
-from .renewal import FileGoneError, Upload, due_in, is_watched, renew, upload_and_watch
+from .renewal import Upload, due_in, is_watched, renew, upload_and_watch
 from .transfer import Progress, Transfer
 
 _LOOKUP_SECONDS = 5.0
@@ -88,8 +88,7 @@ class AttemptFiles:
             try:
                 renew(transfer, due_in(files))
             except HiveError as failure:
-                # As when the node refuses the file: another attempt stores it anew.
-                raise TaskError(f"result: {failure}", is_retryable=isinstance(failure, FileGoneError)) from None
+                raise TaskError(f"result: {failure}") from None  # a retry can store the file anew
 
     def _store_outputs(self, *, has_completed: bool) -> list[dict[str, Any]]:
         stored = []
