@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import os
+import secrets
 import socket
 from typing import Any, Dict, Mapping, Optional, Sequence
 
@@ -13,6 +15,7 @@ from ..messages.records import Id, Items, Record
 from ..transport.calls import Calls
 
 _PAGE = 1000
+_FIRST_PID_NAMESPACE = 0xEFFFFFFC  # the inode that Linux gives it
 _STATUSES = ("", "active", "idle", "busy", "draining")
 
 
@@ -39,7 +42,8 @@ class WorkerCalls(Calls):
         """
         if isinstance(capabilities, str) or not isinstance(role or "", str):
             raise InvalidArgumentError("must be a list of strings", field="capabilities", next_step='write ["python"]')
-        spec: Dict[str, Any] = {"name": name or worker_id or own_name(), "role": role or worker_type, "slots": slots}
+        name = name or worker_id or own_name() + _namespace_suffix(os.getpid())
+        spec: Dict[str, Any] = {"name": name, "role": role or worker_type, "slots": slots}
         spec["capabilities"] = list(capabilities or ())
         spec["labels"] = dict(labels or {})
         if metadata:
@@ -85,8 +89,18 @@ class WorkerCalls(Calls):
 
 
 def own_name() -> str:
-    """A name that no other process of this network has now."""
+    """The host and the process. Two containers on the host's network can have the same."""
     return f"{socket.gethostname()}-{os.getpid()}"
+
+
+@functools.cache
+def _namespace_suffix(_process: int) -> str:
+    """Tells this process from those with the same id in other PID namespaces; empty in the host's own."""
+    try:
+        is_own = os.stat("/proc/self/ns/pid").st_ino != _FIRST_PID_NAMESPACE
+    except OSError:
+        return ""
+    return f"-{secrets.token_hex(3)}" if is_own else ""
 
 
 def _beat(path: str, status: str) -> Steps[WorkerChange]:
