@@ -15,8 +15,8 @@ DETAILS = ("error", "retry_after_ms")
 
 _ACTIONS = (SEND_AGAIN, SEND_WITHOUT, DROP, FAIL_STEP, FAIL_ATTEMPT, STOP_ATTEMPT)
 _PASSING = ("unavailable", "not_leader", "deadline_exceeded")
-_OMISSIBLE = (*DETAILS, "files", "hold_limits_ms")
-_FAILED_FIELD = re.compile(r"failed\.(\w+)")
+_OMISSIBLE = (*DETAILS, "files", "hold_limits_ms")  # this worker's failures have no result
+_KEY = re.compile(r"^\w+")
 
 
 def advice_for(text: bytes, item: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -39,8 +39,7 @@ def _fallback(report: Mapping[str, Any], status: Mapping[str, Any]) -> Mapping[s
     if code == "invalid_argument":
         if step and (step.get("outcome") != "failed" or step.get("is_retryable")):
             return {"action": FAIL_STEP, "message": message}
-        named = _FAILED_FIELD.match(field)
-        for key in [named[1]] if named else DETAILS:
+        for key in _KEY.findall(field.removeprefix("failed.")) or DETAILS:
             if key in failed and key in _OMISSIBLE:
                 return {"action": SEND_WITHOUT, "omit": key}
     is_retryable = field.startswith("completed.files") or failed.get("is_retryable", False)
