@@ -32,7 +32,7 @@ class FakeNode:
                 self.end_headers()
                 self.wfile.write(text)
 
-            do_GET = do_POST = do_DELETE = serve  # noqa: N815 - the names that http.server asks for
+            do_GET = do_POST = do_PUT = do_DELETE = serve  # noqa: N815 - the names that http.server asks for
 
             def log_message(self, *_: Any) -> None: ...
 
