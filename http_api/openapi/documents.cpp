@@ -5,6 +5,7 @@
 
 #include "http_api/openapi/openapi.hpp"
 #include "http_api/openapi/page_files.hpp"
+#include "http_api/openapi/portable_document.hpp"
 #include "http_api/requests/extra_routes.hpp"
 
 namespace hive::gateway {
@@ -22,15 +23,18 @@ api::handler file_answer(std::string content_type, std::string text) {
 }
 
 /// Builds the document at its first request, so that a node starts without that work.
-api::handler document_answer(const json_pool_ptr& pool, const std::string& version, const std::string& prefix) {
+api::handler document_answer(const json_pool_ptr& pool, const std::string& version, const std::string& prefix,
+                             bool is_portable) {
   struct lazy_document {
     std::once_flag once;
     api::handler answer;
   };
-  const auto answer = [version, prefix, document = std::make_shared<lazy_document>()](const api_call& call) {
+  const auto answer = [version, prefix, is_portable,
+                       document = std::make_shared<lazy_document>()](const api_call& call) {
     std::call_once(document->once, [&] {
       auto description = describe_api(version);
       description["servers"][0]["url"] = prefix + "/api/v1";
+      if (is_portable) description = portable_document(std::move(description));
       document->answer = file_answer("application/json", description.dump() + "\n");
     });
     document->answer(call);
@@ -47,7 +51,8 @@ constexpr std::string_view everybody = "Ping";
 }  // namespace
 
 void add_documents(api& to, const std::string& version, const std::string& prefix) {
-  to.add("GET /openapi.json", document_answer(to.pool(), version, prefix), everybody);
+  to.add("GET /openapi.json", document_answer(to.pool(), version, prefix, false), everybody);
+  to.add("GET /openapi-portable.json", document_answer(to.pool(), version, prefix, true), everybody);
   to.add("GET /", file_answer("text/html; charset=utf-8", std::string(page_html)), everybody);
   to.add("GET /page.css", file_answer("text/css; charset=utf-8", std::string(page_css)), everybody);
   to.add("GET /page.js", file_answer("text/javascript; charset=utf-8", std::string(page_js)), everybody);

@@ -213,7 +213,7 @@ json describe_api(const std::string& version) {
            {{"title", "hive"},
             {"description", api_conventions},
             {"version", version},
-            {"license", {{"name", "Apache-2.0"}}}}},
+            {"license", {{"name", "Apache-2.0"}, {"identifier", "Apache-2.0"}}}}},
           {"servers", {{{"url", "/api/v1"}}}},
           {"paths", std::move(paths)},
           // The node's own user and holders of a certificate need no token.
