@@ -58,7 +58,7 @@ def running_api() -> Iterator[str]:
                 node.terminate()
 
 
-def read_document(url: str) -> str:
+def read_document(url: str, name: str = "openapi.json") -> str:
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with direct.open(url + "/openapi.json", timeout=TIMEOUT_S) as response:
+    with direct.open(f"{url}/{name}", timeout=TIMEOUT_S) as response:
         return str(response.read().decode())
