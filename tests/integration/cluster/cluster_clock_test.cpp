@@ -1,4 +1,5 @@
 // Members of a cluster whose wall clocks do not agree.
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "tests/http_connection.hpp"
@@ -60,7 +61,12 @@ TEST_CASE("a short-lived leader whose clock is a day ahead stops no timer of the
   members.wait_leader();
   const auto ended = take(connection->wait_task(begun, 60s));
   CHECK(ended.status().state() == v1::TASK_STATE_FAILED);
-  CHECK(ended.status().attempt() == 5);
+  CHECK(ended.status().failures() == 5);
+  // An assignment that was lost with the leader takes an attempt number, and is no failure.
+  const auto lost = std::ranges::count_if(ended.status().past_attempts(), [](const v1::PastAttempt& past) {
+    return past.reason() == v1::REASON_LEASE_RETURNED || past.reason() == v1::REASON_WORKER_LOST;
+  });
+  CHECK(ended.status().attempt() == 5 + lost);
   auto queued = task_of("nobody_does_this");
   queued.mutable_timeouts()->set_queue_ms(500);
   const auto waiting = take(connection->create_task(queued)).id;
