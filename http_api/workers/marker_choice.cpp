@@ -1,5 +1,9 @@
+// The Python and TypeScript workers up to release 1.1.0 replace markers, and send no header that says so. They are
+// known by their request instead. The patterns are narrow, because a worker that matched by chance would get no values.
 #include "http_api/workers/marker_choice.hpp"
 
+#include <algorithm>
+#include <array>
 #include <string>
 #include <string_view>
 
@@ -8,23 +12,36 @@
 namespace hive::gateway {
 namespace {
 
-/// The Python and TypeScript workers up to release 1.1.0 replace markers, and send no header that says so. TypeScript
-/// sends no User-Agent either. They are known by the order of the members in their request, which no proxy changes.
-bool is_released_package(std::string_view body) {
+constexpr std::string_view released_python_agent = "hive-orchestration (Python)";
+
+/// The members that a released worker sends or leaves out, depending on its options.
+constexpr std::array<std::string_view, 5> optional_members{"labels", "resources", "grace_ms", "lifetime_ms",
+                                                           "type_modules"};
+
+/// The other members of each released worker's request, in their order. TypeScript sends no User-Agent, and a proxy may
+/// replace Python's.
+constexpr std::array<std::string_view, 3> released_requests{
+    "role capabilities slots queues name task_types incarnation running ",                 // Python 1.0.0
+    "role capabilities slots queues supports_files name task_types incarnation running ",  // Python 1.1.0
+    "name slots task_types queues capabilities supports_files incarnation running ",       // TypeScript 1.1.0
+};
+
+bool is_released_package(const http::request& opening) {
+  if (opening.header("User-Agent") == released_python_agent) return true;
   std::string members;
-  visit_json_parts(body, [&](const std::string& key, std::string_view) { members.append(key).append(" "); });
-  const bool is_python = members.starts_with("role capabilities labels slots queues ");
-  const bool is_typescript = members.starts_with("name slots task_types queues capabilities ");
-  return (is_python || is_typescript) && members.find(" incarnation ") != std::string::npos &&
-         members.ends_with(" running ");
+  visit_json_parts(opening.body, [&](const std::string& key, std::string_view) {
+    if (std::ranges::count(optional_members, key) == 0) members.append(key).append(" ");
+  });
+  return std::ranges::count(released_requests, members) != 0;
 }
 
 }  // namespace
 
-result<bool> keeps_markers(const http::request& opening) {
+result<marker_choice> marker_choice_of(const http::request& opening) {
   const std::string_view choice = opening.header(markers_header);
-  if (choice.empty()) return is_released_package(opening.body);
-  if (choice == "keep" || choice == "resolve") return choice == "keep";
+  if (choice.empty()) return is_released_package(opening) ? marker_choice::released_package : marker_choice::node;
+  if (choice == "keep") return marker_choice::worker;
+  if (choice == "resolve") return marker_choice::node;
   return error{errc::invalid_argument, "must be keep or resolve", markers_header};
 }
 

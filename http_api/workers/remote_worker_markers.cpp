@@ -62,6 +62,12 @@ class resolution_job : public std::enable_shared_from_this<resolution_job> {
   const callback done_;
 };
 
+bool must_resolve(const v1::TaskAssignment& stored, marker_choice choice) {
+  // A worker that replaces markers itself cannot tell them from what a template has inserted.
+  if (choice == marker_choice::worker) return stored.has_marker_lookalikes();
+  return choice == marker_choice::node && (stored.has_marker_lookalikes() || !stored.marker_offsets().empty());
+}
+
 /// Null unless this takes no time and succeeds.
 std::shared_ptr<v1::TaskAssignment> resolve_at_once(const v1::TaskAssignment& stored) {
   if (stored.ByteSizeLong() > json_pool::small_bytes_max) return nullptr;
@@ -73,9 +79,7 @@ std::shared_ptr<v1::TaskAssignment> resolve_at_once(const v1::TaskAssignment& st
 }  // namespace
 
 const v1::TaskAssignment* remote_worker::prepare(const key& id, const v1::TaskAssignment& stored, work& taken) {
-  // A worker that replaces markers itself cannot tell them from what a template has inserted.
-  const bool must_resolve = stored.has_marker_lookalikes() || (!markers_.are_kept && !stored.marker_offsets().empty());
-  if (!must_resolve) return &stored;
+  if (!must_resolve(stored, markers_.choice)) return &stored;
   auto resolved = resolved_ && resolving_ == id ? std::move(resolved_) : resolve_at_once(stored);
   if (!resolved) {
     unresolved_.push_back(id);

@@ -216,10 +216,10 @@ worker_routes::worker_routes(api& routes) : node_(routes.node()), pool_(routes.p
   const auto opening = [this](const api_call& call) {
     auto request = read_registration(call);
     if (!request) return refuse(call.exchange, request.failure());
-    const auto are_kept = keeps_markers(call.request);
-    if (!are_kept) return refuse(call.exchange, are_kept.failure());
-    node_->connection().shared().post([this, request = std::move(*request), are_kept = *are_kept,
-                                       exchange = call.exchange] { open(request, are_kept, exchange); });
+    const auto choice = marker_choice_of(call.request);
+    if (!choice) return refuse(call.exchange, choice.failure());
+    node_->connection().shared().post([this, request = std::move(*request), choice = *choice,
+                                       exchange = call.exchange] { open(request, choice, exchange); });
   };
   routes.add("POST /sessions", opening, "RegisterWorker");
   routes.add("POST /sessions/{session_id}/claim", in_session(read_claim), "ReportTasks");
@@ -258,7 +258,7 @@ api::handler worker_routes::in_session(result<session_step> (*read_step)(api_cal
   };
 }
 
-void worker_routes::open(v1::RegisterWorkerRequest request, bool are_markers_kept, const http::exchange_ptr& exchange) {
+void worker_routes::open(v1::RegisterWorkerRequest request, marker_choice choice, const http::exchange_ptr& exchange) {
   const std::string name = request.spec().name();
   // The answer to an earlier try may have been lost: nobody knows that session.
   if (const auto known = by_name_.find(name); known != by_name_.end()) known->second->end();
@@ -271,8 +271,7 @@ void worker_routes::open(v1::RegisterWorkerRequest request, bool are_markers_kep
     by_name_.erase(name);
     workers_.erase(id);
   };
-  const auto worker =
-      std::make_shared<remote_worker>(node_, std::move(request), forget, marker_policy{are_markers_kept, pool_});
+  const auto worker = std::make_shared<remote_worker>(node_, std::move(request), forget, marker_policy{choice, pool_});
   workers_.emplace(id, worker);
   by_name_.emplace(name, worker.get());
   worker->start([id, exchange](const result<v1::RegisterWorkerResponse>& reply) {

@@ -24,7 +24,7 @@ class worker_routes {
   [[nodiscard]] silence_clock::hold hold_session_of(std::string_view path) const;
 
  private:
-  void open(v1::RegisterWorkerRequest request, bool are_markers_kept, const http::exchange_ptr& exchange);
+  void open(v1::RegisterWorkerRequest request, marker_choice choice, const http::exchange_ptr& exchange);
   /// `read_step` turns a request into the step that its session takes.
   api::handler in_session(result<session_step> (*read_step)(api_call&));
 

@@ -13,7 +13,8 @@ from hive_orchestration.testing import Server
 
 LOOKALIKES = [{"hive_result_of": "parsed"}, {"hive_item": True}, "${{ 1 + 1 }}"]
 RELEASED_PYTHON = {"role": "", "capabilities": [], "labels": {}, "slots": 1, "queues": [], "name": "", "task_types": []}
-RELEASED_TYPESCRIPT = {"name": "", "slots": 1, "task_types": [], "queues": [], "capabilities": []}
+HAND_WRITTEN = {"name": "", "slots": 1, "task_types": [], "queues": [], "capabilities": []}
+RELEASED_TYPESCRIPT = {**HAND_WRITTEN, "grace_ms": 120000, "supports_files": True}
 _numbers = itertools.count()
 
 
@@ -133,18 +134,28 @@ def test_an_object_that_names_no_need_or_item_stays(node):
 
 
 @pytest.mark.parametrize(
-    ("spec", "choice", "is_kept"),
+    ("spec", "headers", "is_kept"),
     [
-        (None, "keep", True),
-        (RELEASED_PYTHON, "", True),
-        (RELEASED_TYPESCRIPT, "", True),
-        (RELEASED_TYPESCRIPT, "resolve", False),
+        (None, {"Hive-Markers": "keep"}, True),
+        (None, {"User-Agent": "hive-orchestration (Python)"}, True),
+        (RELEASED_PYTHON, {"User-Agent": "a proxy"}, True),
+        (RELEASED_TYPESCRIPT, {}, True),
+        (RELEASED_TYPESCRIPT, {"Hive-Markers": "resolve"}, False),
+        (HAND_WRITTEN, {}, False),
     ],
 )
-def test_a_worker_that_resolves_markers_itself_gets_them(node, spec, choice, is_kept):
-    worker, plan = HttpWorker(node, spec, {"Hive-Markers": choice} if choice else {}), PlanBuilder()
+def test_only_a_worker_that_resolves_markers_itself_gets_them(node, spec, headers, is_kept):
+    worker, plan = HttpWorker(node, spec, headers), PlanBuilder()
     plan.call(worker.take, plan.call(same, 1))
     assert worker.spec_in(plan)["payload"] == ({"hive_result_of": "same"} if is_kept else 1)
+
+
+def test_a_released_worker_gets_no_value_that_it_would_resolve_again(node):
+    worker, plan = HttpWorker(node, RELEASED_PYTHON), PlanBuilder()
+    marker = {"hive_result_of": "same"}
+    first = plan.call(same, LOOKALIKES)
+    plan.step("take", worker.take.task_type, ["${{ steps.same.json }}", marker], needs=first, has_templates=True)
+    assert worker.spec_in(plan)["payload"] == [LOOKALIKES, marker]
 
 
 def test_an_unknown_choice_is_refused(node):
