@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Client, PlanBuilder, TaskCanceledError, TaskError, TaskFailedError, task } from "hive-orchestration";
+import { type Api, Client, PlanBuilder, TaskCanceledError, TaskError, TaskFailedError, task } from "hive-orchestration";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { collect, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
@@ -173,6 +173,19 @@ test("a result that looks like a marker, and an item's large integer, reach the 
   const run = await client.submitPlan(plan);
   expect(await run.result({ step })).toEqual([lookalike, [2n ** 70n]]);
   expect(await run.result({ step: mixed })).toEqual([lookalike, lookalike]);
+});
+
+test("a session that is opened with a raw request gets the values of markers", async () => {
+  const named = task("named", () => "Ada");
+  await work([named]);
+  const body = { name: "raw", task_types: ["raw"], grace_ms: 60_000 };
+  const { session_id } = await client.request<Api.Session>("POST", "/sessions", { body });
+  const plan = new PlanBuilder("raw");
+  plan.call(task<string, void>("raw"), plan.call(named, undefined));
+  await client.submitPlan(plan);
+  const path = `/sessions/${session_id}/claim`;
+  const { tasks } = await client.request<Api.Claim>("POST", path, { body: {}, waitMs: 20_000 });
+  expect(tasks.map(({ spec }) => spec.payload)).toEqual(["Ada"]);
 });
 
 test("a failed plan names its step, and can be run again", async () => {

@@ -33,6 +33,7 @@ export interface Request extends RequestOptions {
   path: string;
   /** Shared by all tries of a change, so that the node carries out only one of them. */
   callId?: string;
+  headers?: Record<string, string>;
   /** Repeats the request until its signal aborts, while the cluster is unavailable or full. Gets each failure. */
   onWait?: (error: HiveError) => void;
 }
@@ -279,8 +280,7 @@ export class Connection {
     signal: AbortSignal,
     accept: string,
   ) {
-    // Workers resolve markers, because only they can pass bytes or `undefined` inside an input.
-    const headers: Record<string, string> = { accept, "hive-markers": "keep" };
+    const headers: Record<string, string> = { accept, ...request.headers };
     const token = this.#token();
     if (token) headers.authorization = `Bearer ${token}`;
     if (request.callId) headers["hive-call-id"] = request.callId;

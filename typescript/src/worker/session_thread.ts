@@ -54,8 +54,10 @@ async function openAt(url: string, probeTimeoutMs: number): Promise<Api.Session>
     lifetime_ms: retiresAt && Math.max(retiresAt - Date.now(), 1),
     running: new Raw(shared.held),
   };
+  // The worker resolves markers, because only it can pass bytes or `undefined` inside an input.
+  const request = { method: "POST", path: "/sessions", body, headers: { "hive-markers": "keep" } };
   const sentNs = clockNs();
-  const session = await connection.once<Api.Session>(url, { method: "POST", path: "/sessions", body }, ANSWER_MS);
+  const session = await connection.once<Api.Session>(url, request, ANSWER_MS);
   shared.heardNs = sentNs;
   patienceMs = Math.max(session.grace_ms / 4, 2 * probeMs); // a distant node is not a silent one
   return session;
