@@ -89,6 +89,20 @@ test("a worker gives a slow request more time whenever it repeats it", async () 
   expect(timeouts).toEqual([5000, 10_000, 20_000, 5000]);
 });
 
+test("a small request does not reset the timeout of a large one", async () => {
+  const timeouts: number[] = [];
+  const failsIfLarge = async (_url: string, { body }: { body: unknown }, timeoutMs: number) => {
+    if (body !== "large") return;
+    timeouts.push(timeoutMs);
+    throw new Error("timed out");
+  };
+  const session = new Session({ once: failsIfLarge } as unknown as Connection, 1, "", "");
+  for (const body of ["large", "small", "large"]) {
+    await session.post("/reports", body, { isLarge: body === "large" }).catch(() => {});
+  }
+  expect(timeouts).toEqual([5000, 10_000]);
+});
+
 test("a client gives up on a node that stays down, and says where it tried", async () => {
   const node = await ownNode();
   await node.kill();

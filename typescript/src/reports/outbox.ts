@@ -8,9 +8,12 @@ const BATCH_MAX = 1000;
 const BATCH_CHARACTERS_MAX = 1 << 20;
 // A record can create a child, and the node serves nobody else while it applies a batch. This weight allows 200.
 const RECORD_CHARACTERS_MIN = BATCH_CHARACTERS_MAX / 200;
+const LARGE_CHARACTERS = 128 << 10;
 const RESEND_MS = 50;
 
 export interface Report {
+  /** The name of its attempt. */
+  owner: string;
   kind: "end" | "record" | "other";
   /** The JSON of a TaskReport. It can be replaced until `onTaken` is called. */
   text: string;
@@ -20,16 +23,24 @@ export interface Report {
 }
 
 /** Sends one request. Undefined means that the worker has stopped. */
-export type SendReports = (batch: Report[]) => Promise<Answer[] | undefined>;
+export type SendReports = (batch: Report[], isLarge: boolean) => Promise<Answer[] | undefined>;
 
 function weigh({ kind, text }: Report): number {
   return Math.max(text.length, kind === "record" ? RECORD_CHARACTERS_MIN : 0);
 }
 
-/** Reports on their way to the node, in order. While one batch travels, the next gathers. */
+/**
+ * Reports on their way to the node, in order for each attempt. While one batch travels, the next gathers. Large reports
+ * travel in requests of their own, so that a slow upload does not hold up other attempts.
+ */
 export class Outbox {
   readonly #line = new Queue<Report>();
+  /** Large reports, and the later reports of their attempts. */
+  readonly #largeLine = new Queue<Report>();
+  /** Each attempt's last unanswered report in `#largeLine`. */
+  readonly #lastDiverted = new Map<string, Report>();
   readonly #filled = new Bell();
+  readonly #diverted = new Bell();
   #isClosed = false;
 
   constructor(readonly send: SendReports) {}
@@ -41,23 +52,46 @@ export class Outbox {
 
   /** Sends until {@link close} is called. */
   async run(): Promise<void> {
-    while (!this.#isClosed) {
-      if (this.#line.size === 0) await this.#filled.wait();
-      await nextTurn(); // short tasks that have just arrived join this batch
-      const batch = this.#line.take(BATCH_MAX, BATCH_CHARACTERS_MAX, weigh);
-      for (const report of batch) report.onTaken?.();
-      await this.#deliver(batch);
-    }
+    await Promise.all([this.#sendLine(), this.#sendLargeLine()]);
   }
 
   close(): void {
     this.#isClosed = true;
     this.#filled.ring();
+    this.#diverted.ring();
   }
 
-  async #deliver(batch: Report[]): Promise<void> {
+  async #sendLine(): Promise<void> {
+    while (!this.#isClosed) {
+      if (this.#line.size === 0) await this.#filled.wait();
+      await nextTurn(); // short tasks that have just arrived join this batch
+      const [batch, diverted]: [Report[], Report[]] = [[], []];
+      for (const report of this.#line.take(BATCH_MAX, BATCH_CHARACTERS_MAX, weigh)) {
+        report.onTaken?.();
+        const isDiverted = this.#lastDiverted.has(report.owner) || report.text.length > LARGE_CHARACTERS;
+        if (isDiverted) this.#lastDiverted.set(report.owner, report);
+        (isDiverted ? diverted : batch).push(report);
+      }
+      await this.#deliver(batch, false); // it may have earlier reports of the diverted attempts
+      for (const report of diverted) this.#largeLine.push(report);
+      if (diverted.length > 0) this.#diverted.ring();
+    }
+  }
+
+  async #sendLargeLine(): Promise<void> {
+    while (!this.#isClosed) {
+      if (this.#largeLine.size === 0) await this.#diverted.wait();
+      const batch = this.#largeLine.take(BATCH_MAX, BATCH_CHARACTERS_MAX, weigh);
+      await this.#deliver(batch, true);
+      for (const report of batch) {
+        if (this.#lastDiverted.get(report.owner) === report) this.#lastDiverted.delete(report.owner);
+      }
+    }
+  }
+
+  async #deliver(batch: Report[], isLarge: boolean): Promise<void> {
     for (let left = batch; left.length > 0 && !this.#isClosed; ) {
-      const answers = await this.#ask(left);
+      const answers = await this.#ask(left, isLarge);
       if (!answers) return;
       left = left.filter((report, index) => {
         const answer = withAdvice(answers[index] as Answer, report);
@@ -71,9 +105,9 @@ export class Outbox {
     }
   }
 
-  async #ask(batch: Report[]): Promise<Answer[] | undefined> {
+  async #ask(batch: Report[], isLarge: boolean): Promise<Answer[] | undefined> {
     try {
-      return await this.send(batch);
+      return await this.send(batch, isLarge);
     } catch (error) {
       if (!(error instanceof HiveError)) throw error;
       const code = hasCode(error, "invalid_argument") ? "invalid_argument" : "unavailable";
@@ -81,8 +115,8 @@ export class Outbox {
       if (code === "unavailable") return batch.map(() => ({ status, advice: { action: "send_again" } }));
       if (batch.length === 1) return [{ status }];
       // One report, such as a result that is too large, has spoiled the whole request. Halving finds it.
-      await this.#deliver(batch.slice(0, batch.length >> 1));
-      await this.#deliver(batch.slice(batch.length >> 1));
+      await this.#deliver(batch.slice(0, batch.length >> 1), isLarge);
+      await this.#deliver(batch.slice(batch.length >> 1), isLarge);
       return undefined;
     }
   }

@@ -40,7 +40,7 @@ export class Reporter {
   ) {}
 
   put(kind: Report["kind"], body: Body, onAnswer: (answer: Answer) => void = (answer) => this.#check(answer)): Report {
-    const report = { kind, text: this.#text(body), onAnswer };
+    const report = { owner: this.name, kind, text: this.#text(body), onAnswer };
     this.outbox.put(report);
     return report;
   }
@@ -91,6 +91,7 @@ export class Reporter {
     const write = () => this.#text({ log: { stream, data: piece.data, offset, has_offset: true } });
     this.#unsentBytes += LOG_PIECE_COST_BYTES;
     this.outbox.put({
+      owner: this.name,
       kind: "other",
       get text() {
         return write();

@@ -51,7 +51,7 @@ export class Engine implements Services {
   readonly around: Around | undefined;
   readonly failures: FailureLog;
   readonly replaysAlways: boolean;
-  readonly outbox = new Outbox((batch) => this.#sendReports(batch));
+  readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
   /** Resolves when the worker has ended. Rejects if it could not go on. */
   readonly done: Promise<void>;
   /** Resolves when the worker has registered for the first time. */
@@ -217,7 +217,7 @@ export class Engine implements Services {
       this.#released.clear();
       this.#registration.setHeld(body.running.text);
       try {
-        const claim = await session.post<Api.Claim>("/claim", body, { wait: `${waitMs}ms` }, waitMs);
+        const claim = await session.post<Api.Claim>("/claim", body, { query: { wait: `${waitMs}ms` }, waitMs });
         this.#accept(session, claim.tasks);
         this.#heedCancels(claim.cancel.map(nameOf));
         session.isDrained = claim.is_draining;
@@ -323,22 +323,19 @@ export class Engine implements Services {
     if (this.#stopsAt !== undefined) this.#changed.ring();
   }
 
-  async #sendReports(batch: Report[]): Promise<Answer[] | undefined> {
+  async #sendReports(batch: Report[], isLarge: boolean): Promise<Answer[] | undefined> {
     const session = await this.#registration.opened();
     if (!session) return undefined;
-    const freesSlot = this.#stopsAt === undefined && batch.some((report) => report.kind === "end");
+    // Only one request at a time takes tasks here. A late second response could bring a task that has already ended.
+    const takesTasks = !isLarge && this.#stopsAt === undefined && batch.some((report) => report.kind === "end");
     const reports = new Raw(`[${batch.map((report) => report.text).join(",")}]`);
     const body = { reports, prefetch: Math.min(this.#slots.tasksAhead, this.#options.prefetchMax) };
-    const query = { claim: freesSlot ? CLAIM_MAX : undefined };
+    const query = { claim: takesTasks ? CLAIM_MAX : undefined };
     const sentNs = clockNs();
-    const { items, tasks } = await session.post<{ items: Answer[]; tasks?: Api.TaskAssignment[] }>(
-      "/reports",
-      body,
-      query,
-    );
-    session.heardNs = sentNs;
+    const { items, tasks } = await session.post<Api.ReportTasksResponse>("/reports", body, { query, isLarge });
+    if (sentNs > session.heardNs) session.heardNs = sentNs;
     if (tasks) this.#accept(session, tasks);
-    for (const { warning, journal, task_id } of items as Api.TaskResultItem[]) {
+    for (const { warning, journal, task_id } of items) {
       if (!warning || journal?.entry?.key?.count !== 1) continue;
       this.connection.logger.warn(`a call may never start task=${task_id} call=${journal.entry.key.name}: ${warning}`);
     }

@@ -8,10 +8,18 @@ import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_
 const ANSWER_MS = 5000;
 const ANSWER_MS_MAX = 320_000;
 
+interface PostOptions {
+  query?: Query;
+  /** How long the node may hold the request. */
+  waitMs?: number;
+  /** Large requests have their own timeout, which the small ones beside them do not reset. */
+  isLarge?: boolean;
+}
+
 /** One registration at one node. */
 export class Session {
   readonly #abort = new AbortController();
-  /** The timeouts of the paths whose last request has failed. */
+  /** The timeouts of the kinds of request whose last request has failed. */
   readonly #answerMs = new Map<string, number>();
   /** Whether the node was asked for no new tasks. */
   isDraining = false;
@@ -28,12 +36,13 @@ export class Session {
   ) {}
 
   /** A failure doubles the next timeout, or a request that is large for its link would be repeated for ever. */
-  async post<Body>(path: string, body: unknown, query?: Query, waitMs = 0): Promise<Body> {
+  async post<Body>(path: string, body: unknown, { query, waitMs = 0, isLarge }: PostOptions = {}): Promise<Body> {
     const request = { method: "POST", path: this.path + path, body, query, signal: this.#abort.signal };
-    const answerMs = this.#answerMs.get(path) ?? ANSWER_MS;
-    this.#answerMs.set(path, Math.min(2 * answerMs, ANSWER_MS_MAX));
+    const kind = isLarge ? "large" : path;
+    const answerMs = this.#answerMs.get(kind) ?? ANSWER_MS;
+    this.#answerMs.set(kind, Math.min(2 * answerMs, ANSWER_MS_MAX));
     const answer = await this.connection.once<Body>(this.url, request, waitMs + answerMs);
-    this.#answerMs.delete(path);
+    this.#answerMs.delete(kind);
     return answer;
   }
 
