@@ -44,7 +44,7 @@ def test_after_a_crash_inputs_are_replaced_and_a_changed_one_is_saved(rig):
     assert rig.wait(plan)["use"]["state"] == "completed"
     assert rig.ctl("task", "outputs", f"{plan}/use") == "data\ndata\n"
     assert contents(rig) == {"notes": "mine\n", "in.hive-saved": "data\nmore\n"}
-    assert "was saved as 'in.hive-saved'" in rig.ctl("task", "logs", rig.steps(plan)["use"]["task_id"])
+    assert "was saved as 'in.hive-saved'" in rig.try_ctl("task", "logs", rig.steps(plan)["use"]["task_id"]).stderr
 
 
 def test_a_file_of_the_user_stays_even_if_it_equals_the_input(rig):

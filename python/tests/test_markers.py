@@ -79,7 +79,7 @@ def test_an_http_worker_gets_results_parts_and_values_unchanged(node):
     first = plan.call(parsed, json.dumps(value))
     each = plan.call(same.with_options(items=[{"k": 1}, "fail", None], max_failures=1))
     skipped = plan.call(same.with_options(condition="false"), 1)
-    plan.call(worker.take.with_options(trigger="all_done"), [first, first["a"][-3], each, each[0]["k"], skipped])
+    plan.call(worker.take.with_options(trigger="ended"), [first, first["a"][-3], each, each[0]["k"], skipped])
     expected = [value, LOOKALIKES[0], [{"k": 1}, None, None], 1, None]
     assert json.dumps(worker.spec_in(plan)["payload"]) == json.dumps(expected)
 
@@ -152,9 +152,9 @@ def test_only_a_worker_that_resolves_markers_itself_gets_them(node, spec, header
 
 def test_a_released_worker_gets_no_value_that_it_would_resolve_again(node):
     worker, plan = HttpWorker(node, RELEASED_PYTHON), PlanBuilder()
-    marker = {"hive_result_of": "same"}
-    first = plan.call(same, LOOKALIKES)
-    plan.step("take", worker.take.task_type, ["${{ steps.same.json }}", marker], needs=first, has_templates=True)
+    marker = {"hive_result_of": "parsed"}
+    first = plan.call(parsed, json.dumps(LOOKALIKES))
+    plan.step("take", worker.take.task_type, ["${{ steps.parsed.json }}", marker], needs=first, has_templates=True)
     assert worker.spec_in(plan)["payload"] == [LOOKALIKES, marker]
 
 
