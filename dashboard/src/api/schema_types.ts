@@ -631,6 +631,8 @@ export interface components {
              * @example worker-0000000000001
              */
             readonly preferred_worker_id?: string;
+            /** @description If the type is named after a function: the module of the function that the caller meant, at most 256 bytes. A worker can compare it with its own. It is no part of the idempotency hash or the cache key, and the node drops it until all members run release 1.2.0 or later. */
+            type_module?: string;
         };
         /**
          * @description A task to create.
@@ -962,6 +964,34 @@ export interface components {
              * @description The node's time, for comparing with due times.
              */
             now_at?: string;
+            /**
+             * Format: uint32
+             * @description Replaces the assignment's `attempts_left`, because new work in the journal resets the count of failures. Not set until all members run release 1.2.0 or later.
+             */
+            attempts_left: number;
+        };
+        /**
+         * @description The worker's next step.
+         *
+         *     - `send_again`: Send the same report again after a short pause.
+         *     - `send_without`: Remove the key `omit` from the report's `failed`, and send the report again.
+         *     - `drop`: Forget the report. The attempt goes on.
+         *     - `fail_step`: Record the durable function's step as failed with `message`, without a retry.
+         *     - `fail_attempt`: Report `failed` instead, with `message` and `is_retryable`.
+         *     - `stop_attempt`: The attempt is no longer yours. Stop it, and report its end unless this report did.
+         * @enum {string}
+         */
+        ReportAdviceAction: "send_again" | "send_without" | "drop" | "fail_step" | "fail_attempt" | "stop_attempt";
+        /** @description What a worker must do about a refused report. */
+        ReportAdvice: {
+            /** @description What to do. */
+            action?: components["schemas"]["ReportAdviceAction"];
+            /** @description For `send_without`: the key to remove, such as "result". */
+            omit?: string;
+            /** @description For `fail_step` and `fail_attempt`: the failure's message. */
+            message?: string;
+            /** @description For `fail_attempt`: true if another attempt may succeed. */
+            is_retryable: boolean;
         };
         /** @description The outcome of creating, changing or reporting on one task. */
         TaskResultItem: {
@@ -985,6 +1015,8 @@ export interface components {
             journal?: components["schemas"]["JournalAnswer"];
             /** @description Set if no known worker offers the resources of a new, retried, moved or called task. */
             warning?: string;
+            /** @description Set if a worker's report was refused: what the worker must do about it. */
+            advice?: components["schemas"]["ReportAdvice"];
         };
         /** @description The task that was created, or that its idempotency or unique key refers to. */
         CreatedTask: WithRequired<components["schemas"]["TaskResultItem"], "task_id" | "state">;
@@ -5999,6 +6031,13 @@ export interface components {
             journal?: components["schemas"]["JournalPage"];
             /** @description The resources that the attempt may use, if the task asks for any. */
             grant?: components["schemas"]["ResourceGrant"];
+            /**
+             * Format: uint32
+             * @description How many more attempts may fail, including this one. At 1, a failure is not retried. Not set until all members run release 1.2.0 or later.
+             */
+            attempts_left: number;
+            /** @description True if the node has replaced the payload's markers. Whatever still looks like a marker is then data. */
+            is_payload_resolved?: boolean;
         };
         /**
          * @description A worker that runs tasks over HTTP. Without `slots`, it has one.
@@ -6343,7 +6382,7 @@ export interface components {
         };
         /** @description The outcome of a worker's reports. */
         ReportTasksResponse: {
-            /** @description One outcome for each report, in order. `failed_precondition` means that the attempt is stale, and the worker must drop the task. */
+            /** @description One outcome for each report, in order. A refused report has `status`, and `advice` says what to do about it. */
             items: components["schemas"]["TaskResultItem"][];
             /** @description With `claim`: new tasks to run. */
             tasks?: components["schemas"]["TaskAssignment"][];
@@ -6428,6 +6467,8 @@ export type Reason = components['schemas']['Reason'];
 export type ItemCounts = components['schemas']['ItemCounts'];
 export type JournalEntry = components['schemas']['JournalEntry'];
 export type JournalAnswer = components['schemas']['JournalAnswer'];
+export type ReportAdviceAction = components['schemas']['ReportAdviceAction'];
+export type ReportAdvice = components['schemas']['ReportAdvice'];
 export type TaskResultItem = components['schemas']['TaskResultItem'];
 export type CreatedTask = components['schemas']['CreatedTask'];
 export type CreateTasksResponse = components['schemas']['CreateTasksResponse'];

@@ -156,7 +156,7 @@ function outputSpecs(outputs: NonNullable<TaskOptions["outputs"]>): Api.OutputSp
 
 type SetByTheNode = "plan_id" | "step_index" | "made_for" | "required_worker_id" | "preferred_worker_id";
 type SetByCallers = "type" | "payload" | "files" | "fan_out" | "cache";
-type WithoutOption = "stage" | "annotations" | "trace_state";
+type WithoutOption = "stage" | "annotations" | "trace_state" | "type_module";
 /** Every other field is required, so the compiler reports a new field of the schema that has no option. */
 type OptionFields = {
   [Field in Exclude<keyof Api.TaskSpec, SetByTheNode | SetByCallers | WithoutOption>]: Api.TaskSpec[Field];

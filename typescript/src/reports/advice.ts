@@ -2,22 +2,25 @@
 import { parse, stringify } from "../base/json.js";
 import type * as Api from "../generated/api.js";
 
-const ACTIONS = ["send_again", "send_without", "drop", "fail_step", "fail_attempt", "stop_attempt"] as const;
+/** The actions that this release can follow. */
+const ACTIONS: (Api.ReportAdviceAction | undefined)[] = [
+  "send_again",
+  "send_without",
+  "drop",
+  "fail_step",
+  "fail_attempt",
+  "stop_attempt",
+];
 const OPTIONAL_KEYS = ["result", "content_type", "files", "error", "retry_after_ms", "hold_limits_ms"];
 
-export interface Advice {
-  action: (typeof ACTIONS)[number];
-  omit?: string;
-  message?: string;
-  is_retryable?: boolean;
-}
+type Advice = Partial<Api.ReportAdvice>;
 
 /** The node's answer to one report. It has a `status` and `advice` if the report was refused. */
 export type Answer = Partial<Omit<Api.TaskResultItem, "advice">> & { advice?: Advice };
 
 /** The answer with advice, if it is a refusal. The report is read only if the node gave none. */
 export function withAdvice(answer: Answer, report: { readonly text: string }): Answer {
-  if (!answer.status || (answer.advice && ACTIONS.includes(answer.advice.action))) return answer;
+  if (!answer.status || ACTIONS.includes(answer.advice?.action)) return answer;
   return { ...answer, advice: fallbackAdvice(JSON.parse(report.text), answer.status) };
 }
 

@@ -48,10 +48,6 @@ const STOP_MESSAGES = {
   shut_down: "the worker is stopping",
 };
 
-function attemptsLeftIn(message: object | undefined): number | undefined {
-  return (message as { attempts_left?: number } | undefined)?.attempts_left || undefined;
-}
-
 /** One attempt of a task at a worker. */
 export class Attempt implements Link {
   readonly reporter: Reporter;
@@ -84,7 +80,7 @@ export class Attempt implements Link {
     readonly services: Services,
   ) {
     this.spec = assignment.spec;
-    this.#attemptsLeft = attemptsLeftIn(assignment);
+    this.#attemptsLeft = assignment.attempts_left;
     this.reporter = new Reporter(name, services.outbox, () => this.stop("canceled"));
   }
 
@@ -230,7 +226,7 @@ export class Attempt implements Link {
 
   ask(body: Body, onAnswer: (answer: Answer) => void): void {
     this.reporter.put("record", body, (answer) => {
-      this.#attemptsLeft = attemptsLeftIn(answer.journal) ?? this.#attemptsLeft;
+      this.#attemptsLeft = answer.journal?.attempts_left || this.#attemptsLeft;
       onAnswer(answer);
     });
   }
@@ -344,7 +340,7 @@ export class Attempt implements Link {
     let input = decode(spec.payload, spec.content_type);
     try {
       const isItem = assignment.item_count > 0;
-      if ((isItem || assignment.inputs.length > 0) && !("is_payload_resolved" in assignment))
+      if ((isItem || assignment.inputs.length > 0) && !assignment.is_payload_resolved)
         input = withValues(input, this.inputs, isItem ? [assignment.item] : []);
       if (task.config.input) input = await validate(task.config.input, input, "payload");
     } catch (error) {
