@@ -237,6 +237,9 @@ void add_record(const open_journal& journal, const v1::Command& command, v1::Jou
   list_news(journal, record, answer);
   answer.set_is_cancel_pending(is_cancel_pending(journal.status));
   answer.set_now_unix_ms(journal.on.now);
+  if (!journal.on.has(feature::attempts_left)) return;
+  const v1::TaskSpec spec = require_spec_without_payload(journal.on, journal.id);
+  answer.set_attempts_left(attempts_left_of(journal.status, spec.retry(), journal.on.state.limits));
 }
 
 }  // namespace hive::core

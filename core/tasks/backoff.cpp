@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "core/state/plan_record.hpp"
+#include "core/state/task_state.hpp"
 
 namespace hive::core {
 namespace {
@@ -30,6 +31,11 @@ std::int64_t scale(std::int64_t value, std::int64_t factor, std::int64_t cap) {
 
 std::uint32_t attempts_of(const v1::RetryPolicy& policy, const core_limits& limits) {
   return policy.max_attempts() == 0 ? limits.retry_attempts : policy.max_attempts();
+}
+
+std::uint32_t attempts_left_of(const v1::TaskStatus& status, const v1::RetryPolicy& policy, const core_limits& limits) {
+  const std::uint32_t allowed = attempts_of(policy, limits);
+  return is_undoing(status) || status.failures() >= allowed ? 1 : allowed - status.failures();
 }
 
 std::int64_t backoff_ms(const v1::RetryPolicy& policy, const core_limits& limits, std::uint32_t failures, task_id id,

@@ -12,6 +12,10 @@ namespace hive::core {
 /// Attempts that a task has; the default if the policy says 0.
 std::uint32_t attempts_of(const v1::RetryPolicy& policy, const core_limits& limits);
 
+/// How many more attempts of a held task may fail, including the current one; at least 1. A step's retry condition or
+/// retry time, or a total timeout, can end the task sooner.
+std::uint32_t attempts_left_of(const v1::TaskStatus& status, const v1::RetryPolicy& policy, const core_limits& limits);
+
 /// Delay before the next attempt after `failures` (from 1) failed ones: min(max, initial * multiplier^(failures-1)),
 /// less the jitter: a hash of task and attempt, so that every node gets the same. Integers only, no overflow.
 std::int64_t backoff_ms(const v1::RetryPolicy& policy, const core_limits& limits, std::uint32_t failures, task_id id,

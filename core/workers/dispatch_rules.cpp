@@ -13,6 +13,7 @@
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/state/task_at_work.hpp"
+#include "core/tasks/backoff.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/task_hooks.hpp"
 #include "core/workers/isolation.hpp"
@@ -70,6 +71,8 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
   message.set_task_id(id.value);
   message.set_attempt(status.attempt());
   message.set_session(worker.session());
+  if (on.has(feature::attempts_left))
+    message.set_attempts_left(attempts_left_of(status, message.spec().retry(), on.state.limits));
   if (status.has_grant()) *message.mutable_grant() = status.grant();
   if (status.has_timeouts()) {
     arm_run_timeout(on, id, status, message.spec());

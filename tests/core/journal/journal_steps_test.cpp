@@ -109,6 +109,18 @@ TEST_CASE_METHOD(journal_fixture, "a failed attempt keeps the journal, and a new
   CHECK(entries(id).size() == 5);
 }
 
+TEST_CASE_METHOD(journal_fixture, "a journal's answer has the attempts left, which only new work raises") {
+  v1::TaskSpec spec = of_type("function");
+  spec.mutable_retry()->set_max_attempts(2);
+  const auto id = run(spec);
+  do_step(id, "first");
+  give_up(id, 0, /*is_retryable=*/true);
+  pass(60'000);
+  CHECK(take().at(0).attempts_left() == 1);
+  CHECK(sent(id, step_report(id, step_named("first"))).journal().attempts_left() == 1);
+  CHECK(sent(id, step_report(id, step_named("second"))).journal().attempts_left() == 2);
+}
+
 TEST_CASE_METHOD(journal_fixture, "steps that changed code passes by are named in an event") {
   const auto id = run();
   v1::TaskReport made = step_report(id, step_named("new"));

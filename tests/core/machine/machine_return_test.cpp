@@ -26,6 +26,39 @@ TEST_CASE("a task that had not started is not blamed for a lost worker") {
   CHECK_FALSE(hive.complete(worker, bystander, 2).has_status());
 }
 
+TEST_CASE("an assignment's attempts left count failures, and neither lost workers nor earlier runs") {
+  core_limits limits;
+  limits.retry_attempts = 2;
+  machine_fixture hive{limits};
+  hive.raise_rules();
+  const auto task = hive.created();
+  auto worker = hive.registered();
+  const auto attempts_left = [&] {
+    REQUIRE(hive.leased(worker) == ids{task});
+    return hive.out.assignments[0].message.attempts_left();
+  };
+  CHECK(attempts_left() == 2);
+  hive.end_worker(worker, true);
+  worker = hive.registered();
+  CHECK(attempts_left() == 2);
+  hive.fail(worker, task, 2, true);
+  hive.now += 10'000;
+  hive.tick();
+  CHECK(attempts_left() == 1);
+  hive.fail(worker, task, 3, true);
+  REQUIRE(hive.status(task).state() == v1::TASK_STATE_FAILED);
+  hive.retry(task);
+  CHECK(attempts_left() == 2);
+}
+
+TEST_CASE("below rules level 21 an assignment has no attempts left") {
+  machine_fixture hive;
+  hive.raise_rules(level_20);
+  const auto task = hive.created();
+  REQUIRE(hive.leased(hive.registered()) == ids{task});
+  CHECK(hive.out.assignments[0].message.attempts_left() == 0);
+}
+
 TEST_CASE("a task that is given back again and again fails in the end") {
   core_limits limits;
   limits.returns_max = 3;
