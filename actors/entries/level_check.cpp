@@ -3,8 +3,10 @@
 #include <string_view>
 
 #include "base/level_20_fields.hpp"
+#include "base/type_module.hpp"
 #include "core/machine/commands.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive {
 namespace {
@@ -37,6 +39,7 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
       command.mutable_register_worker()->mutable_spec()->clear_grants_max();
     }
   }
+  if (!has_feature(level, core::feature::type_modules)) clear_type_modules(command);
   // No command needs more than the highest level, and level_of() reads all of it.
   if (level >= core::rules_level_max || core::level_of(command) <= level) return std::nullopt;
   // A publisher can do without its metadata, and send the event again.

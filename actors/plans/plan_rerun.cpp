@@ -7,6 +7,7 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/prepare_then.hpp"
+#include "base/type_module.hpp"
 #include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/rerun/reuse_choice.hpp"
@@ -39,6 +40,7 @@ result<plan_commands> prepare_same_version(const service_context& context, const
 std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
   request.clear_on_behalf_of();
   request.clear_call_identity();
+  clear_type_modules(request);
   core::content_hash hash;
   hash.add(request.SerializeAsString());
   return hash.value();

@@ -8,6 +8,7 @@
 
 #include "base/label_search.hpp"
 #include "base/level_20_fields.hpp"
+#include "base/type_module.hpp"
 #include "hive/v1/bulk.pb.h"
 #include "hive/v1/limit.pb.h"
 #include "hive/v1/plan.pb.h"
@@ -77,6 +78,8 @@ result<void> adapt_to_release_1_1(caf::message& request) {
   if (bulk != nullptr && !bulk->change().filter().label_contains().empty()) return label_search_in_bulk_change();
   if (dynamic_cast<const v1::ListTasksRequest*>(message) != nullptr)
     move_label_search_to_labels(static_cast<v1::ListTasksRequest&>(edit_message(request)));
+  else if (message != nullptr && has_type_modules(*message))
+    clear_type_modules(edit_message(request));
   return {};
 }
 

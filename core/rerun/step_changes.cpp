@@ -125,6 +125,7 @@ std::size_t step_changes::document_id(version& plan, std::uint32_t number) {
     v1::PlanStep& step = *planned.mutable_step();
     step.set_sub_plan(static_cast<std::uint32_t>(document_id(plan, step.sub_plan())));
     step.clear_zone_offsets();
+    planned.mutable_task()->clear_type_module();
   }
   const std::size_t next = ids_by_content_.size() + 1;
   return plan.document_ids[number] = ids_by_content_.emplace(content.SerializeAsString(), next).first->second;

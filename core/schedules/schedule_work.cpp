@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/edition.hpp"
+#include "base/type_module.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/definitions/step_defaults.hpp"
 #include "core/queries/run_defaults.hpp"
@@ -79,6 +80,13 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
   // A schedule of an earlier release is compared in that release's form, so setting it again leaves it as it is.
   schedule_content asked = split_content(command, stored.work.takes_queue_defaults() && command.has_asked());
   asked.work.set_expression_edition(stored.work.expression_edition());
+  // A repeated create is a replay from any module. Any other request updates the modules.
+  if (command.is_new() && on.has(feature::type_modules)) {
+    for (schedule_content* const content : {&stored, &asked}) {
+      clear_type_modules(content->spec);
+      clear_type_modules(content->work);
+    }
+  }
   return comparable(on, std::move(stored)) == comparable(on, std::move(asked));
 }
 

@@ -12,6 +12,8 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "base/type_module.hpp"
+
 namespace hive::core {
 namespace {
 
@@ -36,6 +38,14 @@ void add_message(content_hash& hash, const google::protobuf::MessageLite& messag
   scratch.clear();
   message.AppendToString(&scratch);
   hash.add(scratch);
+}
+
+/// A plan is the same whichever modules its steps name.
+void add_step(content_hash& hash, const v1::PlanStepSpec& step, std::string& scratch) {
+  if (step.task().type_module().empty() && !step.sub_plan().has_document()) return add_message(hash, step, scratch);
+  v1::PlanStepSpec plain = step;
+  clear_type_modules(plain);
+  add_message(hash, plain, scratch);
 }
 
 /// Removes fields from a serialized message, which is cheaper than clearing them in a copy of the message.
@@ -93,9 +103,10 @@ std::uint64_t row_hash_of(std::string_view bytes) {
 
 std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& asked) {
   std::string scratch = spec.SerializeAsString();
-  // Who asks again does so with another trace.
+  // Who asks again does so with another trace, and maybe from another module.
   erase_fields(scratch, {v1::TaskSpec::kIdempotencyKeyFieldNumber, v1::TaskSpec::kRetryFieldNumber,
-                         v1::TaskSpec::kTraceParentFieldNumber, v1::TaskSpec::kTraceStateFieldNumber});
+                         v1::TaskSpec::kTraceParentFieldNumber, v1::TaskSpec::kTraceStateFieldNumber,
+                         v1::TaskSpec::kTypeModuleFieldNumber});
   content_hash hash;
   hash.add(scratch);
   add_message(hash, asked, scratch);
@@ -109,12 +120,13 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   v1::TaskSpec parent = request.parent_spec();
   parent.clear_trace_parent();
   parent.clear_trace_state();
+  parent.clear_type_module();
   add_message(hash, parent, scratch);
   const v1::PlanDocument& document = request.document();
   hash.add(document.name());
   hash.add(std::to_string(static_cast<int>(document.failure_policy())));
   hash.add(std::to_string(document.deadline_ms()));
-  for (const v1::PlanStepSpec& step : document.steps()) add_message(hash, step, scratch);
+  for (const v1::PlanStepSpec& step : document.steps()) add_step(hash, step, scratch);
   v1::PlanDocument rest;
   *rest.mutable_parameters() = document.parameters();
   rest.set_arguments(document.arguments());
@@ -128,6 +140,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   *rest.mutable_limits() = document.limits();
   *rest.mutable_sub_plans() = document.sub_plans();
   *rest.mutable_outputs() = document.outputs();
+  clear_type_modules(rest);
   if (rest.ByteSizeLong() > 0) add_message(hash, rest, scratch);  // plans without these keep the hash that they had
   return hash.value();
 }

@@ -15,6 +15,7 @@
 namespace hive::core {
 namespace {
 
+constexpr std::size_t type_module_bytes_max = 256;
 constexpr std::uint32_t role_bytes_max = 64;
 constexpr std::uint32_t worker_labels_max = 64;
 constexpr std::uint32_t worker_metadata_bytes_max = 64 << 10;
@@ -117,6 +118,8 @@ result<void> check_spec_texts(const v1::TaskSpec& spec, const core_limits& limit
     auto checked = check_name(spec.content_type(), limits.name_bytes_max, path + "content_type");
     if (!checked) return checked;
   }
+  if (auto checked = check_text(spec.type_module(), type_module_bytes_max, path + "type_module"); !checked)
+    return checked;
   if (!spec.trace_parent().empty() && !parse_trace_parent(spec.trace_parent()))
     return invalid(path + "trace_parent",
                    reworded("must be a W3C traceparent: 00-<32 hex digits>-<16 hex digits>-01",

@@ -6,10 +6,12 @@
 #include <optional>
 #include <type_traits>
 
+#include "client/calls/newer_fields.hpp"
 #include "client/client.hpp"
 #include "client/worker.hpp"
 #include "tests/client/fake_node.hpp"
 #include "tests/config/scoped_variable.hpp"
+#include "wire/messages/any_message.hpp"
 
 using namespace std::chrono_literals;
 
@@ -191,6 +193,17 @@ TEST_CASE("label_contains travels as a field, but as a label without a key to a 
   CHECK(node.script().last_list.ShortDebugString() == (is_released
                                                            ? R"(labels { value: "shop" } labels { key: "env" })"
                                                            : R"(labels { key: "env" } label_contains: "shop")"));
+}
+
+TEST_CASE("a node of release 1.1.0 gets no type_module, because it would store the unknown field") {
+  hive::v1::UploadPlanPartRequest part;
+  hive::v1::TaskSpec& task = *part.add_steps()->mutable_task();
+  task.set_type("cleanup");
+  const std::string without = part.SerializeAsString();
+  task.set_type_module("billing");
+  caf::message request = hive::pack_message(part);
+  REQUIRE(hive::adapt_to_release_1_1(request));
+  CHECK(hive::view_message(request)->SerializeAsString() == without);
 }
 
 TEST_CASE("a request with a field that release 1.0.0 would ignore is not sent to such a node") {

@@ -31,6 +31,24 @@ TEST_CASE("below rules level 20 a worker registers without the modules of its ty
   CHECK(command.register_worker().spec().type_modules().empty());
 }
 
+TEST_CASE("below rules level 21 no task enters the log with its module") {
+  std::vector<v1::Command> commands(5);
+  const std::vector<v1::TaskSpec*> specs{
+      commands[0].mutable_create_task()->mutable_spec(), commands[1].mutable_create_plan()->add_steps()->mutable_task(),
+      commands[2].mutable_create_plan()->mutable_begin()->mutable_documents()->add_plans()->add_steps()->mutable_task(),
+      commands[3].mutable_set_schedule()->mutable_spec()->mutable_task(),
+      commands[4].mutable_report()->mutable_record()->mutable_call()->mutable_task()};
+  for (std::size_t i = 0; i < commands.size(); ++i) {
+    INFO(i);
+    const std::string without = commands[i].SerializeAsString();
+    specs[i]->set_type_module("billing");
+    CHECK_FALSE(fit_to_level(commands[i], core::level_21).has_value());
+    CHECK(specs[i]->type_module() == "billing");
+    CHECK_FALSE(fit_to_level(commands[i], core::level_20).has_value());
+    CHECK(commands[i].SerializeAsString() == without);
+  }
+}
+
 TEST_CASE("a listing that is too large for members of release 1.1.0 stays out of their log") {
   v1::Command command;
   command.mutable_change_files()->mutable_add_tree()->add_entries()->set_path(std::string(4 << 20, 'a'));

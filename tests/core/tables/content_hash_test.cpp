@@ -38,6 +38,7 @@ TEST_CASE("what makes no difference to a task makes none to the hash of its cont
   other.mutable_labels()->SwapElements(0, 1);
   other.mutable_required_capabilities()->SwapElements(0, 1);
   other.set_content_type("application/json");
+  other.set_type_module("billing");
   CHECK(hash_of(other) == hash);
   // Defaults are settings of the node, which may change.
   core_limits limits;
@@ -80,6 +81,20 @@ TEST_CASE("the hash of a plan's content covers its head, its parent and its step
   SECTION("a payload") { plan.mutable_document()->mutable_steps(0)->mutable_task()->set_payload("1"); }
   SECTION("a step more") { plan.mutable_document()->add_steps()->set_name("c"); }
   CHECK(content_hash_of(plan) != hash);
+}
+
+TEST_CASE("the modules of a plan's tasks make no difference to the hash of its content") {
+  v1::CreatePlanRequest plan;
+  v1::PlanDocument& document = *plan.mutable_document();
+  const std::vector<v1::TaskSpec*> specs{
+      plan.mutable_parent_spec(), document.add_steps()->mutable_task(),
+      document.add_steps()->mutable_sub_plan()->mutable_document()->add_steps()->mutable_task(),
+      document.add_sub_plans()->mutable_document()->add_steps()->mutable_task()};
+  const auto hash = content_hash_of(plan);
+  for (v1::TaskSpec* const spec : specs) {
+    spec->set_type_module("billing");
+    CHECK(content_hash_of(plan) == hash);
+  }
 }
 
 // Hashes are stored: what was created before an upgrade must be known again after it.

@@ -1,0 +1,46 @@
+#include "base/type_module.hpp"
+
+#include <vector>
+
+#include <google/protobuf/descriptor.h>
+
+#include "hive/v1/task.pb.h"
+
+namespace hive {
+namespace {
+
+/// The fields that are set, and that hold messages.
+std::vector<const google::protobuf::FieldDescriptor*> message_fields_of(const google::protobuf::Message& message) {
+  std::vector<const google::protobuf::FieldDescriptor*> fields;
+  message.GetReflection()->ListFields(message, &fields);
+  std::erase_if(fields, [](const auto* field) { return field->message_type() == nullptr; });
+  return fields;
+}
+
+}  // namespace
+
+// NOLINTBEGIN(misc-no-recursion): the parsers bound the depth of a message
+bool has_type_modules(const google::protobuf::Message& message) {
+  if (const auto* const spec = dynamic_cast<const v1::TaskSpec*>(&message)) return !spec->type_module().empty();
+  const auto& reflection = *message.GetReflection();
+  for (const auto* const field : message_fields_of(message)) {
+    if (!field->is_repeated() && has_type_modules(reflection.GetMessage(message, field))) return true;
+    for (int i = 0; field->is_repeated() && i < reflection.FieldSize(message, field); ++i) {
+      if (has_type_modules(reflection.GetRepeatedMessage(message, field, i))) return true;
+    }
+  }
+  return false;
+}
+
+void clear_type_modules(google::protobuf::Message& message) {
+  if (auto* const spec = dynamic_cast<v1::TaskSpec*>(&message)) return spec->clear_type_module();
+  const auto& reflection = *message.GetReflection();
+  for (const auto* const field : message_fields_of(message)) {
+    if (!field->is_repeated()) clear_type_modules(*reflection.MutableMessage(&message, field));
+    for (int i = 0; field->is_repeated() && i < reflection.FieldSize(message, field); ++i)
+      clear_type_modules(*reflection.MutableRepeatedMessage(&message, field, i));
+  }
+}
+// NOLINTEND(misc-no-recursion)
+
+}  // namespace hive
