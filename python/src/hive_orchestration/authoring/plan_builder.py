@@ -9,6 +9,7 @@ from ..client.plan_document import Document, PlanLike, plan_document
 from ..client.plan_results import PlanCreated
 from ..errors import InvalidArgumentError
 from ..messages.exchange import milliseconds, text_of
+from ..messages.type_modules import StepModules, with_step_modules
 from ..values.codec import Codec
 from ..values.step_refs import (
     ArrayRef,
@@ -52,6 +53,7 @@ class PlanBuilder:
         self._steps: List[Dict[str, Any]] = []
         self._names: Dict[str, int] = {}
         self._codecs: Dict[str, Codec] = {}
+        self._modules: Dict[str, Union[str, StepModules]] = {}
 
     def step(
         self,
@@ -92,6 +94,8 @@ class PlanBuilder:
         name = function.task_type if count == 1 else f"{function.task_type}-{count}"
         step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **options)
         self._names[function.task_type] = count
+        if function.type_module:
+            self._modules[name] = function.type_module
         if function.signature.result_codec is not None:
             self._codecs[name] = function.signature.result_codec
         return step
@@ -119,7 +123,10 @@ class PlanBuilder:
             sub_plan = {"document": plan.document() if isinstance(plan, PlanBuilder) else plan_document(plan)}
         needed = _names_of(needs)
         payload = _with_templates(dict(params or {}), needed)
-        return self.step(name, "", payload, needs=needed, **{"has_templates": True, **options, "sub_plan": sub_plan})
+        step = self.step(name, "", payload, needs=needed, **{"has_templates": True, **options, "sub_plan": sub_plan})
+        if isinstance(plan, PlanBuilder) and plan._modules:
+            self._modules[name] = dict(plan._modules)
+        return step
 
     def wait_for_signal(
         self,
@@ -153,11 +160,15 @@ class PlanBuilder:
         """The plan as the node takes it."""
         return plan_document({**self._head, "steps": self._steps})
 
+    def _document_with_modules(self) -> Document:
+        """:meth:`document` has no modules, so that every release takes it, however the program sends it."""
+        return with_step_modules(self.document(), self._modules)
+
     def submit(self, parent_task_id: str = "", client: Optional[Client] = None) -> PlanCreated:
         """Hands the plan to the node, under a task that exists or one of its own. Blocks, or is awaited in ``async
         def``."""
         parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
-        return (client or get_client())._submit(parent, self.document(), "", dict(self._codecs))
+        return (client or get_client())._submit(parent, self._document_with_modules(), "", dict(self._codecs))
 
 
 def _names_of(needs: Any) -> List[str]:

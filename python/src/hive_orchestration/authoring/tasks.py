@@ -31,6 +31,7 @@ from ..client.task_calls import task_spec
 from ..context import Context, context_for_call
 from ..context.tracing import traced
 from ..messages.specs import Spec
+from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from .signatures import ITEM_MARKER, Signature
 from .task_options import UnknownOptionError, split_options
 
@@ -64,6 +65,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.function = function
         self.task_type = task_type or function.__name__
         self.is_default_type = not task_type
+        self.type_module = "" if task_type else _module_of(function)
+        """The module that tells this function from others of its name; empty if it matches any."""
         self.options, self._own_options = split_options(options)
         self.signature = Signature(function, self._own_options.get("strict", False))
         self.fails_on_change = self._own_options.get("on_change") == "fail"
@@ -134,7 +137,7 @@ class TaskFunction(Generic[P, Returned, Result]):
     def spec_of(self, args: Any, kwargs: Any) -> Spec:
         """The task that a call is."""
         payload, options = self.parts_of(args, kwargs)
-        return traced(task_spec(self.task_type, payload, **options))
+        return with_module(traced(task_spec(self.task_type, payload, **options)), self.type_module)
 
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
@@ -163,6 +166,12 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def _specs(self, iterables: Iterable[Iterable[Any]]) -> List[Spec]:
         return [self.spec_of(args, {}) for args in zip(*iterables)]
+
+
+def _module_of(function: Callable[..., Any]) -> str:
+    """A script does not know its module's name. multiprocessing imports it under a second one."""
+    module = getattr(function, "__module__", None) or ""
+    return "" if module in ("__main__", "__mp_main__") or len(module.encode()) > MODULE_BYTES_MAX else module
 
 
 def _unpickled(

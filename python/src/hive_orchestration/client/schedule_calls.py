@@ -9,6 +9,7 @@ from ..messages.answers import Schedule
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.records import Id, Items
+from ..messages.type_modules import with_module
 from ..transport.calls import Calls
 from .definition_calls import definition_call
 from .plan_document import PlanLike, PlanSource, plan_document
@@ -85,16 +86,19 @@ class ScheduleCalls(Calls):
         }
         if end:
             spec["end_at"] = life_query(end=end)["end"]
-        if plan is not None:
+        if document_with_modules := getattr(plan, "_document_with_modules", None):
+            spec["plan"] = document_with_modules()
+        elif plan is not None:
             spec["plan"] = plan.document() if hasattr(plan, "document") else plan_document(plan)
         if definition:
             spec["definition"] = definition_call(definition, params)
         elif params is not None:
             raise InvalidArgumentError("applies only to a definition", field="params")
+        module = getattr(task_type, "type_module", "")
         if hasattr(task_type, "parts_of"):
             task_type, payload, task_options = _call_of(task_type.with_options(**task_options), payload)  # type: ignore[union-attr]
         if task_type or (plan is None and not definition):
-            spec["task"] = task_spec(task_type, payload, **task_options)
+            spec["task"] = with_module(task_spec(task_type, payload, **task_options), module)
             del spec["task"]["idempotency_key"]  # each time makes a task of its own
         body = {"spec": spec, "is_new": is_new, **texts_of(expected_revision=expected_revision)}
         return self.ask(change("POST", "/schedules", body, is_repeatable=True), Schedule.of)

@@ -10,6 +10,7 @@ from ..authoring.tasks import TaskFunction
 from ..client.definition_calls import definition_call
 from ..client.task_calls import task_spec
 from ..errors import InvalidArgumentError
+from ..messages.type_modules import with_module
 from ..values.codec import Codec
 
 
@@ -21,21 +22,24 @@ class Child(NamedTuple):
     call: Callable[[], dict[str, Any]]
 
 
-def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Child:
-    """Raises InvalidArgumentError if ``target`` is no task function, type or plan, and no definition is named."""
+def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_modules: bool = False) -> Child:
+    """Raises InvalidArgumentError if ``target`` is no task function, type or plan, and no definition is named.
+    ``has_modules``: the call names the modules of its functions."""
     is_parameter = isinstance(target, TaskFunction) and target.signature.accepts("detach")
     flags = {"is_detached": True} if not is_parameter and kwargs.pop("detach", False) else {}
     if isinstance(target, TaskFunction):
 
         def call() -> dict[str, Any]:
             payload, options = target.parts_of(tuple(args), kwargs)
-            return {**_task(target.task_type, payload, **options), **flags}
+            made = _task(target.task_type, payload, **options)
+            with_module(made["task"], target.type_module if has_modules else "")
+            return {**made, **flags}
 
         return Child(target.task_type, target.signature.result_codec, call)
     if isinstance(target, str):
         return Child(target, None, lambda: {**_task(target, *args, **kwargs), **flags})
     if isinstance(target, PlanBuilder) and not args and not kwargs:
-        document = target.document()
+        document = target._document_with_modules() if has_modules else target.document()
         return Child(document.get("name") or "plan", None, lambda: {"plan": document, **flags})
     if target is None and not args and kwargs.keys() - {"params"} == {"definition"}:
         wanted = definition_call(kwargs["definition"], kwargs.get("params"))

@@ -108,7 +108,9 @@ class Front:
 
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
         """See :meth:`Context.call`."""
-        child = child_of(target, args, kwargs)
+        # A cluster that counts the attempts left has no member of release 1.1.0, which would refuse a module.
+        has_modules = bool(self.journal.context._assignment.get("attempts_left"))
+        child = child_of(target, args, kwargs, has_modules=has_modules)
         key = self._next_key(CALL, child.name)
         work = None
         if not self._is_recorded(key):

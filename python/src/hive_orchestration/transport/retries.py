@@ -11,11 +11,13 @@ from typing import Sequence
 from ..errors import (
     DeadlineExceededError,
     HiveError,
+    InvalidArgumentError,
     NotLeaderError,
     PermissionDeniedError,
     ResourceExhaustedError,
     UnavailableError,
 )
+from ..messages import type_modules
 from ..messages.exchange import Request
 
 _log = logging.getLogger("hive_orchestration")
@@ -24,6 +26,7 @@ _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
 _TRY_TIMEOUT = 10.0
 _WARN_AFTER = 3.0
+_OMIT_MODULES_SECONDS = 60.0  # the nodes can be upgraded at any time
 _LATE_SECONDS = 0.1  # the answer that there is nothing yet comes just after the caller's time
 
 
@@ -51,6 +54,8 @@ class Nodes:
     def __init__(self, urls: Sequence[str]) -> None:
         self.urls = tuple(urls)
         self._current = 0
+        self.omits_modules_until = 0.0
+        """By ``time.monotonic()``. Set when a node has refused ``type_module``."""
 
     @property
     def current(self) -> str:
@@ -78,6 +83,8 @@ class Tries:
         self._warns_at = time.monotonic() + request.wait + _WARN_AFTER
         self._has_lost_answer = False
         self.url = nodes.current
+        if nodes.omits_modules_until and time.monotonic() < nodes.omits_modules_until:
+            self._omit_modules()
 
     def seconds(self) -> float:
         """How long this try may take: never 0, and not all that is left if another node could be asked instead."""
@@ -91,6 +98,10 @@ class Tries:
         DeadlineExceededError if that was the caller's.
         """
         failure.follows_lost_answer = self._has_lost_answer
+        is_module = isinstance(failure, InvalidArgumentError) and failure.field.endswith(type_modules.FIELD)
+        if is_module and self._omit_modules():
+            self._nodes.omits_modules_until = time.monotonic() + _OMIT_MODULES_SECONDS
+            return 0.0
         if not self._may_repeat(failure):
             raise failure
         if isinstance(failure, (UnavailableError, NotLeaderError)):
@@ -109,6 +120,14 @@ class Tries:
             self._warns_at = self._ends_at
             _log.warning("%s; retrying for up to %.0f s", failure, self._ends_at - time.monotonic())
         return pause
+
+    def _omit_modules(self) -> bool:
+        """Whether that has changed the request."""
+        body = type_modules.body_without_modules(self.request)
+        if body == self.request.body:
+            return False
+        self.request = dataclasses.replace(self.request, body=body)
+        return True
 
     def _may_repeat(self, failure: HiveError) -> bool:
         if isinstance(failure, ResourceExhaustedError) and failure.field:

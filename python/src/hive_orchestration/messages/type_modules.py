@@ -1,0 +1,59 @@
+"""A task spec's ``type_module``: the module of the function that the caller meant."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any, Union
+
+from .exchange import API, Request, encode
+
+FIELD = "type_module"
+MODULE_BYTES_MAX = 256
+
+StepModules = Mapping[str, Union[str, "StepModules"]]
+"""By the name of a step: its function's module, or the modules of the plan that it runs."""
+
+_PATHS = (f"{API}/tasks", f"{API}/plans", f"{API}/schedules")
+_HOLDERS = ("spec", "task", "plan", "document", "steps", "sub_plan")  # the members that lead to task specs
+
+
+def with_module(spec: dict[str, Any], module: str) -> dict[str, Any]:
+    """Sets the field, unless ``module`` is empty."""
+    if module:
+        spec[FIELD] = module
+    return spec
+
+
+def with_step_modules(document: dict[str, Any], modules: StepModules) -> dict[str, Any]:
+    """A copy of a plan's document whose steps have their modules."""
+
+    def completed(step: dict[str, Any]) -> dict[str, Any]:
+        module = modules.get(step["name"])
+        if not module:
+            return step
+        if isinstance(module, str):
+            return {**step, "task": {**step["task"], FIELD: module}}
+        inner = with_step_modules(step["sub_plan"]["document"], module)
+        return {**step, "sub_plan": {**step["sub_plan"], "document": inner}}
+
+    return {**document, "steps": [completed(step) for step in document["steps"]]} if modules else document
+
+
+def body_without_modules(request: Request) -> bytes | None:
+    """The request's body for a node of release 1.1.0 or older, which refuses the field."""
+    if request.path not in _PATHS or request.body is None or FIELD.encode() not in request.body:
+        return request.body
+    body = json.loads(request.body)
+    _remove_modules(body)
+    return encode(body)
+
+
+def _remove_modules(value: Any) -> None:
+    if isinstance(value, list):
+        for one in value:
+            _remove_modules(one)
+    elif isinstance(value, dict):
+        value.pop(FIELD, None)
+        for name in value.keys() & _HOLDERS:
+            _remove_modules(value[name])
