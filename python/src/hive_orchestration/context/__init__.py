@@ -82,6 +82,7 @@ class Context(DurableCalls):
         assignment: Optional[Mapping[str, Any]] = None,
         *,
         attempt: int = 0,
+        is_last_attempt: bool = True,
         item: Any = None,
         item_index: int = 0,
         item_count: int = 0,
@@ -97,6 +98,7 @@ class Context(DurableCalls):
             or {
                 "spec": {"payload": payload},
                 "attempt": attempt,
+                "attempts_left": 1 if is_last_attempt else 2,
                 "item": item,
                 "item_index": item_index,
                 "item_count": item_count or (0 if item is None else item_index + 1),
@@ -139,6 +141,12 @@ class Context(DurableCalls):
         """Which try this is, from 1. It grows with each, so a store that refuses writes with an older one is safe from
         attempts that were given up."""
         return int(self._assignment.get("attempt", 0))
+
+    @property
+    def is_last_attempt(self) -> bool:
+        """Whether the task has no retry left if it fails now; True without a worker. Do not compare ``attempt`` with
+        ``max_attempts`` instead: lost workers, suspensions and manual retries also raise it."""
+        return self._attempts_left() <= 1
 
     @property
     def task_type(self) -> str:
@@ -257,6 +265,9 @@ class Context(DurableCalls):
             if self._canceled is not None:
                 self._canceled.clear()
                 self._canceled.was_seen = False
+
+    def _attempts_left(self) -> int:
+        return int(self._assignment.get("attempts_left", 1))
 
     def _has_seen_stop(self) -> bool:
         return self._was_stop_seen or (self._canceled is not None and self._canceled.was_seen)

@@ -24,6 +24,8 @@ class Ledger:
         self.known_number = self.last_number = 0
         self.canceled_number = 0
         """The highest number of an entry that a cancel has closed."""
+        self.attempts_left = 0
+        """How many more attempts may fail, as the node has last said; 0 if it has not."""
         self._early: dict[Key, Entry] = {}
         self._pending_since = -1
         self._first_canceled_number = 0
@@ -54,6 +56,7 @@ class Ledger:
 
     def add_answer(self, answer: Mapping[str, Any], *, is_quiet: bool) -> list[Key]:
         """The same for a JournalAnswer."""
+        self.attempts_left = answer.get("attempts_left") or self.attempts_left
         entries = [Entry(fields) for fields in answer.get("closed", ())]
         if "entry" in answer:
             entries.append(Entry(answer["entry"]))

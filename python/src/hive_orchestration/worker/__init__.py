@@ -8,7 +8,7 @@ import logging
 import os
 import secrets
 import time
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import contextmanager
 from types import TracebackType
 from typing import (
     TYPE_CHECKING,
@@ -44,6 +44,7 @@ if TYPE_CHECKING:
 Result = TypeVar("Result")
 Hook = TypeVar("Hook", bound=Callable[[], Any])
 AroundHook = TypeVar("AroundHook", bound=Callable[[Context], Any])
+FailureHook = TypeVar("FailureHook", bound=Callable[[Context, Any], Any])
 
 LOG_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 _POLL_SECONDS = 0.05
@@ -185,17 +186,22 @@ class Worker:
 
     def around_task(self, hook: AroundHook) -> AroundHook:
         """Decorator: run each task inside a generator that takes the :class:`Context` and yields once, or inside the
-        context manager that a function returns. The task's exception is raised at the ``yield``.
+        context manager that a function returns. The task's exception is raised at the ``yield``. A hook that
+        does not raise it again completes the task, and the worker logs a warning.
 
         Either can be async, and then runs on the worker's event loop, also around a plain function."""
         if inspect.iscoroutinefunction(hook):
             raise InvalidArgumentError("must yield once", field="hook", next_step="the task runs at the yield")
-        function: Callable[[Context], Any] = hook
-        if inspect.isasyncgenfunction(hook):
-            function = asynccontextmanager(function)
-        elif inspect.isgeneratorfunction(hook):
-            function = contextmanager(function)
-        self._hooks.around.append(function)
+        self._hooks.around.append(hook)
+        return hook
+
+    def on_failure(self, hook: FailureHook) -> FailureHook:
+        """Decorator: call a function, plain or async, with the :class:`Context` and the exception when a task has
+        failed for good. It is not called for a failure that is retried, or for a cancel.
+
+        A failure without an exception, such as a timeout or a killed process, comes as a :class:`TaskError`. An
+        exception in the hook is logged, and does not change the task."""
+        self._hooks.failure.append(hook)
         return hook
 
     def run(self) -> None:

@@ -73,6 +73,7 @@ class Child:
         self._functions = functions
         self._hooks = hooks
         self._around = hooks.around_on(self._loop)
+        self._on_failure = hooks.failure_on(self._loop)
         self._options = options
         self._settings = options.settings()
         self._loop_thread: Optional[LoopThread] = None
@@ -152,7 +153,9 @@ class Child:
             flush_streams()  # a later task may get this process killed
             with self._sending:
                 run.has_ended = True
-                self._parent.send_bytes(marshal.dumps((END, report.pack(), is_last)))
+                end = (END, report.pack(), is_last, run.is_failure_final, run.has_called_hooks)
+                self._parent.send_bytes(marshal.dumps(end))
+            run.failure = None  # its traceback holds the function's variables
             if run.link is not None:
                 run.link.close()
 
@@ -169,7 +172,7 @@ class Child:
 
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
         function = self._functions[assignment["spec"]["type"]]
-        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
+        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around, None, self._on_failure)
         run.settings = self._settings
         run.child, run.link = self, None
         current.set(run)

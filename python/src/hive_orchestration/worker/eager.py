@@ -28,9 +28,8 @@ from ..messages.specs import Spec
 from ..reports.encoding import Report
 from ..reports.failures import sendable
 from .eager_store import EagerStore
-from .run import CANCELED, Run
+from .run import CANCELED, DEFAULT_ATTEMPTS, Run
 
-_ATTEMPTS = 3  # the node's default
 _numbers = itertools.count(1)
 _store = EagerStore()
 
@@ -170,11 +169,12 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
     spec.pop("fan_out", None)
     task = _begin(spec, place)
     task_id = task["id"]
-    attempts_max = spec.get("retry", {}).get("max_attempts") or _ATTEMPTS
+    attempts_max = spec.get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS
     link = LocalLink(max_attempts=attempts_max, run_in_place=run_in_place)
     failures = 0
     for attempt in itertools.count(1):
         assignment = {"task_id": task_id, "attempt": attempt, "spec": json.loads(sent), **place}
+        assignment["attempts_left"] = attempts_max - failures
         if (page := link.page())["entries"] or page["generation"]:
             assignment["journal"] = page
         run = _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])

@@ -14,15 +14,15 @@ from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Seque
 
 from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
-from ..context.tracing import continuing_trace, has_opentelemetry
 from ..durable.link import Services
 from ..errors import HiveError, InternalError
 from ..messages.exchange import Request
 from ..reports.advice import DROP, STOP_ATTEMPT
 from ..reports.encoding import Report, name_of
 from ..resources.held_shares import HeldShares
-from .capture import capturing, capturing_all_threads, start_capture, stop_capture
-from .hooks import Around, Hooks
+from .capture import start_capture, stop_capture
+from .final_failures import FinalFailures
+from .hooks import Hooks
 from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
@@ -68,10 +68,7 @@ class Engine:
         self._name = spec["name"]
         self._functions = dict(functions)
         self._options = options
-        around: List[Around] = [continuing_trace] if has_opentelemetry() else []
-        if options.capture_output:
-            around.append(capturing_all_threads if options.processes else capturing)
-        self._hooks = Hooks(list(hooks.start), list(hooks.stop), around + hooks.around)
+        self._hooks = hooks.with_builtins(options)
         self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._released: Set[str] = set()  # what has left _held since the current claim was sent
@@ -86,6 +83,9 @@ class Engine:
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
         self._slots = self._open_slots(HeldShares(spec.get("resources", {})))
         self._around = self._hooks.around_on(self._slots.loop)
+        self._on_failure = self._hooks.failure_on(self._slots.loop)
+        self._final_failures = FinalFailures(self._on_failure)
+        self._cleanup.callback(self._final_failures.close)
         self._services = Services(
             self.ask,
             self.ask_soon,
@@ -271,7 +271,7 @@ class Engine:
         tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._around
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
-            run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services)
+            run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services, self._on_failure)
             run.settings = self._settings
             if run.name in self._held or run.name in self._released:
                 continue  # it came with the answer to a report while the claim was on its way
@@ -401,6 +401,8 @@ class Engine:
         elif advice and advice["action"] != DROP:
             self._heed_refusal(report, item)
         elif report.kind == "end":
+            if not advice and item.get("state") == "failed":
+                self._final_failures.add(run)
             self._release(run)
         elif report.kind == "confirm":
             run.arrived_at = time.monotonic()
@@ -426,6 +428,7 @@ class Engine:
 
     def _release(self, run: Run) -> None:
         """The node has answered the attempt's end."""
+        run.failure = None  # its traceback holds the function's variables
         self._released.add(run.name)
         self._held.pop(run.name, None)
         if self._imposed:

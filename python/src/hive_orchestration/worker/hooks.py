@@ -1,4 +1,4 @@
-"""Code that runs when a worker starts and stops, and around each task."""
+"""Code that runs when a worker starts and stops, around each task, and after a task has failed for good."""
 
 from __future__ import annotations
 
@@ -8,11 +8,15 @@ import inspect
 import logging
 import os
 from concurrent import futures
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from types import TracebackType
 from typing import Any, AsyncContextManager, Awaitable, Callable, ContextManager, List, Optional
 
 from ..context import Context
+from ..context.tracing import continuing_trace, has_opentelemetry
+from .capture import capturing, capturing_all_threads
+from .options import WorkerOptions
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -20,6 +24,9 @@ _ASYNC_STOP_SECONDS = 10.0  # a hung function may be blocking the loop
 
 Around = Callable[[Context], ContextManager[Any]]
 """Makes the context manager that one task runs in."""
+
+OnFailure = Callable[[Context, BaseException], None]
+"""Calls the failure hooks, and waits for them. Does not raise."""
 
 LoopSource = Callable[[], asyncio.AbstractEventLoop]
 """Returns the event loop of the async task functions, which runs on another thread."""
@@ -32,11 +39,31 @@ class Hooks:
     start: List[Callable[[], Any]] = field(default_factory=list)
     stop: List[Callable[[], Any]] = field(default_factory=list)
     around: List[Callable[[Context], Any]] = field(default_factory=list)
-    """Each makes a context manager, plain or async."""
+    """Each is a generator function or makes a context manager, plain or async."""
+    failure: List[Callable[[Context, Any], Any]] = field(default_factory=list)
+
+    def with_builtins(self, options: WorkerOptions) -> Hooks:
+        """A copy with the package's own hooks around tasks."""
+        around: List[Around] = [continuing_trace] if has_opentelemetry() else []
+        if options.capture_output:
+            around.append(capturing_all_threads if options.processes else capturing)
+        return Hooks(list(self.start), list(self.stop), around + self.around, list(self.failure))
 
     def around_on(self, loop: LoopSource) -> List[Around]:
         """The hooks around tasks, with the async ones bound to the loop."""
-        return [functools.partial(_make_manager, hook, loop) for hook in self.around]
+        return [functools.partial(_make_manager, _as_manager(hook), loop) for hook in self.around]
+
+    def failure_on(self, loop: LoopSource) -> Optional[OnFailure]:
+        """The failure hooks as one function, with the async ones bound to the loop; None if there are none."""
+
+        def call_all(context: Context, failure: BaseException) -> None:
+            for hook in self.failure:
+                try:
+                    _call(functools.partial(hook, context, failure), loop)
+                except BaseException:
+                    _log.exception("a failure hook failed task=%s", context.task_id)
+
+        return call_all if self.failure else None
 
     def run_start(self, loop: LoopSource) -> None:
         """Raises the exception of the first hook that fails."""
@@ -94,6 +121,31 @@ class OnLoop:
         return None
 
 
+class SwallowWatch:
+    """Encloses the hooks around a task, and calls ``swallowed`` if one of them got an exception that none let pass."""
+
+    def __init__(self, swallowed: Callable[[BaseException], None]) -> None:
+        self._swallowed = swallowed
+        self._seen: Optional[BaseException] = None
+
+    def inside_hook(self, _kind: object, failure: Optional[BaseException], _where: object) -> None:
+        """The exit callback to push after each hook."""
+        if failure is not None:
+            self._seen = failure
+
+    def outside_hooks(self, _kind: object, failure: Optional[BaseException], _where: object) -> None:
+        """The exit callback to push before the first hook."""
+        seen, self._seen = self._seen, None
+        if seen is not None and failure is None:
+            self._swallowed(seen)
+
+
+def _as_manager(hook: Callable[[Context], Any]) -> Callable[[Context], Any]:
+    if inspect.isasyncgenfunction(hook):
+        return asynccontextmanager(hook)
+    return contextmanager(hook) if inspect.isgeneratorfunction(hook) else hook
+
+
 def _make_manager(hook: Callable[[Context], Any], loop: LoopSource, context: Context) -> ContextManager[Any]:
     made = hook(context)
     manager: ContextManager[Any] = OnLoop(made, loop) if hasattr(made, "__aenter__") else made
@@ -103,8 +155,15 @@ def _make_manager(hook: Callable[[Context], Any], loop: LoopSource, context: Con
 def _call(hook: Callable[[], Any], loop: LoopSource, timeout: Optional[float] = None) -> None:
     returned = hook()
     if inspect.isawaitable(returned):
-        asyncio.run_coroutine_threadsafe(_awaited(returned), loop()).result(timeout)
+        raised = asyncio.run_coroutine_threadsafe(_awaited(returned), loop()).result(timeout)
+        if raised is not None:
+            raise raised
 
 
-async def _awaited(awaitable: Awaitable[Any]) -> None:
-    await awaitable
+async def _awaited(awaitable: Awaitable[Any]) -> Optional[BaseException]:
+    """Returns a SystemExit or KeyboardInterrupt, which would end the loop."""
+    try:
+        await awaitable
+    except (SystemExit, KeyboardInterrupt) as raised:
+        return raised
+    return None

@@ -328,9 +328,7 @@ class Processes:
             while True:
                 kind, *details = marshal.loads(process.tasks.recv_bytes())
                 if kind == END:
-                    if details[1]:
-                        process.is_spent = True
-                    return Report.unpack(details[0])
+                    return _take_end(run, process, details)
                 if kind == LOG:
                     run.log(*details)
                 elif kind == PROGRESS:
@@ -360,6 +358,17 @@ class Processes:
             self._fail(InternalError(str(failure)))
         time.sleep(_BROKEN_PAUSE_SECONDS)
         return Report("returned", {"why": "the worker could not start a process", "is_workers_cause": True})
+
+
+def _take_end(run: Run, process: _Process, details: Sequence[Any]) -> Report:
+    packed, is_last, is_failure_final, has_called_hooks = details
+    report = Report.unpack(packed)
+    if is_last:
+        process.is_spent = True
+    if report.kind == "failed":
+        run.failure_message = report.body["message"]
+        run.is_failure_final, run.has_called_hooks = is_failure_final, has_called_hooks
+    return report
 
 
 def _warn_of_threads() -> None:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import contextvars
 import logging
 import os
 import threading
 import time
 from collections.abc import Coroutine
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
 
@@ -20,7 +22,7 @@ from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
-from .hooks import Around, OnLoop
+from .hooks import Around, OnFailure, OnLoop, SwallowWatch
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("hive_orchestration.worker")
 
+DEFAULT_ATTEMPTS = 3  # the node's default
 _LOG_PIECE_MAX = 48 * 1024
 _STOPS = (TaskStoppedError, asyncio.CancelledError)
 
@@ -53,14 +56,19 @@ class Run(Context):
         "_link",
         "_log_bytes",
         "_log_lock",
+        "_on_failure",
         "_read_inputs",
         "_services",
         "_tell",
         "arrived_at",
         "began_at",
+        "failure",
+        "failure_message",
         "function",
+        "has_called_hooks",
         "has_ended",
         "has_grant",
+        "is_failure_final",
         "is_lost",
         "is_overdue",
         "name",
@@ -82,6 +90,7 @@ class Run(Context):
         read_inputs: ReadInputs,
         around: Sequence[Around] = (),
         services: Optional[Services] = None,
+        on_failure: Optional[OnFailure] = None,
     ) -> None:
         self._assign(assignment)
         self.function = function
@@ -102,6 +111,14 @@ class Run(Context):
         self._tell: Optional[Tell] = tell
         self._read_inputs = read_inputs
         self._around = around
+        self._on_failure = on_failure
+        self.failure: Optional[BaseException] = None
+        """The exception with which the attempt has failed, if it was raised in this process."""
+        self.failure_message = ""
+        self.is_failure_final = False
+        """Whether the worker knew that the failure would not be retried, and has logged it as an error."""
+        self.has_called_hooks = False
+        """Whether the failure hooks have been called."""
         self._files: Optional[AttemptFiles] = None
         self.settings: Optional[Settings] = None
         """How the worker reaches its node, for files."""
@@ -122,8 +139,7 @@ class Run(Context):
             if self._around:
                 value = None  # a hook may swallow the exception
                 with ExitStack() as hooks:
-                    for hook in self._around:
-                        hooks.enter_context(hook(self))
+                    self._enter(hooks)
                     value = self._begin()
             else:
                 value = self._begin()
@@ -138,6 +154,8 @@ class Run(Context):
             report = self._with_files(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
             os._exit(0 if report.kind == "completed" else 1)
+        if self.is_failure_final and report.kind == "failed":
+            self._call_failure_hooks()
         return report
 
     async def execute_async(self) -> Report:
@@ -165,7 +183,33 @@ class Run(Context):
             report = self._last_report(None, failure)
         finally:
             self.task = None
-        return await asyncio.to_thread(self._with_files, report) if self._has_files(report) else report
+        if self._has_files(report):
+            report = await asyncio.to_thread(self._with_files, report)
+        if self.is_failure_final and report.kind == "failed" and self._on_failure is not None:
+            # Not the loop's executor: async hooks need its threads, for example to look up a host.
+            thread = ThreadPoolExecutor(1, "hive-failure")
+            variables = contextvars.copy_context()
+            called = thread.submit(lambda: variables.run(self._call_failure_hooks))
+            thread.shutdown(wait=False)
+            await asyncio.wrap_future(called)
+        return report
+
+    def _call_failure_hooks(self) -> None:
+        if self._on_failure is not None:
+            self.has_called_hooks = True
+            self._on_failure(self, TaskError(self.failure_message) if self.failure is None else self.failure)
+
+    def _warn_of_swallowed(self, failure: BaseException) -> None:
+        """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
+        is_suspended = self._durable is not None and self._durable.journal.ending is not None
+        if is_suspended or (self._is_canceled and isinstance(failure, _STOPS)):
+            return
+        _log.warning(
+            "an around_task hook swallowed an exception, so the task completes; raise it again to fail the task %s: %s",
+            self.describe(),
+            type(failure).__name__,
+            exc_info=failure,
+        )
 
     def attempt_files(self) -> Optional[AttemptFiles]:
         with self._log_lock:
@@ -221,6 +265,22 @@ class Run(Context):
         report.journal = journal.last_note(number)
         return report
 
+    def _attempts_allowed(self) -> int:
+        return int(self._assignment["spec"].get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS)
+
+    def _attempts_left_by_node(self) -> int:
+        """0 until all nodes run release 1.2.0 or later."""
+        told = self._durable.journal.ledger.attempts_left if self._durable is not None else 0
+        return int(told or self._assignment.get("attempts_left", 0))
+
+    def _attempts_left(self) -> int:
+        if left := self._attempts_left_by_node():
+            return left
+        # An estimate. A durable function's attempt number also counts its suspensions.
+        allowed = self._attempts_allowed()
+        is_durable = self._durable is not None or has_history(self._assignment)
+        return allowed if is_durable else allowed - (self.attempt - 1) % allowed  # a manual retry starts anew
+
     def node_link(self) -> NodeLink:
         """The way from this attempt to its journal."""
         assert self._services is not None
@@ -275,13 +335,23 @@ class Run(Context):
             self._was_stop_seen = True
             self.task.cancel()
 
+    def _enter(self, hooks: ExitStack) -> None:
+        watch = SwallowWatch(self._warn_of_swallowed)
+        hooks.push(watch.outside_hooks)
+        for hook in self._around:
+            hooks.enter_context(hook(self))
+            hooks.push(watch.inside_hook)
+
     async def _enter_async(self, hooks: AsyncExitStack) -> None:
+        watch = SwallowWatch(self._warn_of_swallowed)
+        hooks.push(watch.outside_hooks)
         for hook in self._around:
             manager = hook(self)
             if isinstance(manager, OnLoop):
                 await hooks.enter_async_context(manager.manager)
             else:
                 hooks.enter_context(manager)
+            hooks.push(watch.inside_hook)
 
     def _begin(self) -> Any:
         self.raise_if_canceled()
@@ -336,7 +406,9 @@ class Run(Context):
         try:
             return self._report_of(failure)
         except BaseException:  # an exception class can override anything
-            return Report("failed", {"message": sendable(type(failure).__name__), "is_retryable": True})
+            self.failure, self.is_failure_final = None, False  # the node's answer decides
+            self.failure_message = sendable(type(failure).__name__)
+            return Report("failed", {"message": self.failure_message, "is_retryable": True})
 
     def _report_of(self, failure: BaseException) -> Report:
         if self._is_canceled and isinstance(failure, _STOPS):
@@ -348,10 +420,21 @@ class Run(Context):
         if self.stop_reason == TIMED_OUT or self._has_seen_stop():
             return self.stopped()
         is_retryable = None if isinstance(failure, TaskError) else self._is_retryable(failure)
-        return self._failed(failure_report(failure, text, is_retryable), None if is_expected else failure)
+        return self._failed(failure_report(failure, text, is_retryable), failure, is_expected=is_expected)
 
-    def _failed(self, body: Mapping[str, Any], failure: Optional[BaseException] = None) -> Report:
-        _log.warning("a task failed %s: %s", self.describe(), body["message"], exc_info=failure)
+    def _failed(
+        self, body: Mapping[str, Any], failure: Optional[BaseException] = None, *, is_expected: bool = False
+    ) -> Report:
+        message = body["message"]
+        self.failure, self.failure_message = failure, message
+        # Only the node knows what follows a request to stop, or the death of a process that may have used its journal.
+        is_last = failure is not None and 1 in (self._attempts_left_by_node(), self._attempts_allowed())
+        self.is_failure_final = not self.stop_reason and (is_last or not body.get("is_retryable"))
+        if self.is_failure_final:
+            shown = TaskError(message) if failure is None else failure
+            _log.error("a task failed %s: %s", self.describe(), message, exc_info=shown)
+        else:
+            _log.warning("a task failed %s: %s", self.describe(), message, exc_info=None if is_expected else failure)
         return Report("failed", body)
 
     def stopped(self) -> Report:
