@@ -77,6 +77,8 @@ def _add_shared_flags(parser: argparse.ArgumentParser) -> None:
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--slots", type=int, metavar="N", help="run N tasks at a time, on threads (default: 1)")
     mode.add_argument("--processes", type=int, metavar="N", help="run N tasks at a time, in child processes")
+    start_help = "how processes start; with spawn, each imports MODULE itself and shares no connection (default: fork)"
+    parser.add_argument("--start-method", choices=("fork", "spawn"), help=start_help)
     parser.add_argument("--capture-output", action="store_true", help="copy print and logging to the task's log")
     levels = ("debug", "info", "warning", "error")
     parser.add_argument("--log-level", choices=levels, help="lowest level to log (default: info)")
@@ -111,10 +113,11 @@ def _worker_arguments(chosen: Dict[str, Any]) -> Optional[List[str]]:
         return None
     flags = [
         f"--{name.replace('_', '-')}={chosen[name]}"
-        for name in ("slots", "processes", "log_level")
+        for name in ("slots", "processes", "start_method", "log_level")
         if chosen[name] is not None
     ]
-    return [chosen["module"], *flags, *(["--capture-output"] if chosen["capture_output"] else [])]
+    switches = [f"--{name.replace('_', '-')}" for name in ("capture_output",) if chosen[name]]
+    return [chosen["module"], *flags, *switches]
 
 
 def _work(options: Dict[str, Any]) -> int:
@@ -127,6 +130,7 @@ def _work(options: Dict[str, Any]) -> int:
     resources, is_detecting = dict(options.pop("resources", ())), options.pop("detect", False)
     if "slots" in options:
         options = {"processes": 0, "tasks_per_process_max": 0, "process_memory_max": 0, "cgroup": "none", **options}
+        options.setdefault("start_method", "fork")
     elif options.get("processes"):
         options["slots"] = 1
 
@@ -152,6 +156,12 @@ def _work(options: Dict[str, Any]) -> int:
 def _find_worker(target: str) -> Worker:
     name, _, attribute = target.partition(":")
     module = _import(name)
+    worker = _worker_of(module, name, attribute)
+    worker._imports = [module.__name__]
+    return worker
+
+
+def _worker_of(module: ModuleType, name: str, attribute: str) -> Worker:
     if attribute:
         worker = getattr(module, attribute, None)
         if not isinstance(worker, Worker):

@@ -6,6 +6,7 @@ Each limited process gets a group ``hive-PID-N``, where PID is the worker's.
 from __future__ import annotations
 
 import errno
+import functools
 import itertools
 import logging
 import os
@@ -13,6 +14,7 @@ import re
 import signal
 import threading
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -111,16 +113,9 @@ class MemoryGroups:
                 self._has_warned = True
                 return None
 
-    def remove_all(self) -> None:
-        """Undoes everything. Works in a forked process too, also after the worker has died."""
-        leaf = self._base / f"{self._prefix}worker"
-        for group in self._base.glob(f"{self._prefix}[0-9]*"):
-            _remove_group(group)
-        if leaf.exists():
-            with suppress(OSError):
-                (self._base / "cgroup.subtree_control").write_text("-memory")
-                _move_members(leaf, self._base)
-                leaf.rmdir()
+    def remover(self) -> Callable[[], None]:
+        """A function that undoes everything, also in another process after the worker has died. It can be pickled."""
+        return functools.partial(_remove_all, self._base, self._prefix)
 
     def _prepare(self) -> None:
         for group in self._base.glob("hive-*"):
@@ -135,6 +130,17 @@ class MemoryGroups:
             leaf.mkdir(exist_ok=True)
             _move_members(self._base, leaf)
         (self._base / "cgroup.subtree_control").write_text("+memory")
+
+
+def _remove_all(base: Path, prefix: str) -> None:
+    leaf = base / f"{prefix}worker"
+    for group in base.glob(f"{prefix}[0-9]*"):
+        _remove_group(group)
+    if leaf.exists():
+        with suppress(OSError):
+            (base / "cgroup.subtree_control").write_text("-memory")
+            _move_members(leaf, base)
+            leaf.rmdir()
 
 
 def _is_version_1(group: Path) -> bool:

@@ -55,6 +55,11 @@ class CredentialSource:
         self._latest = self._stamps(), self._read()
         self._check_at = 0.0
 
+    @property
+    def fixed_token(self) -> Optional[str]:
+        """The token; None if it is read from a file."""
+        return None if self._token_file else self._token
+
     def current(self) -> Credentials:
         """The credentials for a request. A renewal is noticed within a second."""
         if self._files and time.monotonic() >= self._check_at:

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import dataclasses
 import inspect
-import logging
 import os
 import secrets
 import time
-from contextlib import contextmanager
 from types import TracebackType
 from typing import (
     TYPE_CHECKING,
@@ -17,7 +15,7 @@ from typing import (
     Coroutine,
     Dict,
     Iterable,
-    Iterator,
+    List,
     Mapping,
     Optional,
     Sequence,
@@ -36,6 +34,9 @@ from .engine import Engine
 from .hooks import Hooks
 from .options import WorkerOptions
 from .signals import ending_by_signals
+from .spawning import Recipe, check_not_importing
+from .stderr_logging import LOG_FORMAT as LOG_FORMAT
+from .stderr_logging import logging_to_stderr
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -46,7 +47,6 @@ Hook = TypeVar("Hook", bound=Callable[[], Any])
 AroundHook = TypeVar("AroundHook", bound=Callable[[Context], Any])
 FailureHook = TypeVar("FailureHook", bound=Callable[[Context, Any], Any])
 
-LOG_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 _POLL_SECONDS = 0.05
 
 
@@ -93,6 +93,7 @@ class Worker:
         idle_exit: float = 0.0,
         lifetime: float = 0.0,
         cgroup: str = "auto",
+        start_method: str = "fork",
     ) -> None:
         """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
         tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions made
@@ -104,6 +105,8 @@ class Worker:
 
         ``processes``: run tasks in this many child processes, one each at a time; 0: on threads. A child is replaced
         after ``tasks_per_process_max`` tasks, or once it has used more than ``process_memory_max`` bytes; 0: no limit.
+        ``start_method``: with "fork", children are copies of this program, and share the connections that it has open.
+        With "spawn", each child imports the program itself.
         ``kill_grace``: seconds that a task gets to stop when asked; then its process is killed, or its thread logged.
         ``capture_output``: copy what functions print and log to their task's log.
         ``replay_always``: for tests; durable functions are suspended and replayed after every entry.
@@ -136,9 +139,11 @@ class Worker:
             idle_exit=idle_exit,
             lifetime=lifetime,
             cgroup=cgroup,
+            start_method=start_method,
         )
         self._functions: Dict[str, TaskFunction[Any, Any, Any]] = {}
         self._hooks = Hooks()
+        self._imports: List[str] = []  # for spawned children: the module that the command line names
         self._engine: Optional[Engine] = None
         self.add(*tasks)
 
@@ -209,7 +214,7 @@ class Worker:
         second signal cancels what runs. Raises what the nodes refuse the worker for.
 
         Logs to stderr, unless the program has configured ``logging``."""
-        with _logging_to_stderr():
+        with logging_to_stderr():
             engine = self._prepare()
             with ending_by_signals(self.drain, self.stop):
                 engine.start()
@@ -221,6 +226,7 @@ class Worker:
         self._prepare().start()
 
     def _prepare(self) -> Engine:
+        check_not_importing()
         if self._engine is not None and not self._engine.done.is_set():
             raise InvalidArgumentError("is already running", field="worker", next_step="call stop() and wait() first")
         if not self._functions:
@@ -236,10 +242,13 @@ class Worker:
             "task_types": list(self._functions),
             "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
         }
-        modules = {name: _module_of(function) for name, function in self._functions.items() if function.is_default_type}
+        modules = {name: one.type_module or "__main__" for name, one in self._functions.items() if one.is_default_type}
         if modules:
             spec["type_modules"] = modules
-        self._engine = Engine(spec, self._functions, self._hooks, self._options)
+        recipe = None
+        if self._options.start_method == "spawn":
+            recipe = Recipe(self, self._functions, self._hooks, self._options, self._imports)
+        self._engine = Engine(spec, self._functions, self._hooks, self._options, recipe)
         return self._engine
 
     def _override(self, **options: Any) -> None:
@@ -288,29 +297,3 @@ class Worker:
         if self._engine is None:
             raise InvalidArgumentError("has not been started", field="worker", next_step="call start() or run()")
         return self._engine
-
-
-def _module_of(function: TaskFunction[Any, Any, Any]) -> str:
-    """multiprocessing imports a script under a second name. The node lets ``__main__`` match any module."""
-    module = getattr(function.function, "__module__", None) or "__main__"
-    return "__main__" if module == "__mp_main__" else module
-
-
-@contextmanager
-def _logging_to_stderr() -> Iterator[None]:
-    """Show the package's own messages, and leave the root logger to the program."""
-    logger = logging.getLogger("hive_orchestration")
-    if logger.hasHandlers():
-        yield
-        return
-    handler = logging.StreamHandler()
-    handler.setFormatter(logging.Formatter(LOG_FORMAT))
-    handler.addFilter(lambda _: not logging.root.handlers)  # the program may configure logging later
-    level = logger.level
-    logger.addHandler(handler)
-    logger.setLevel(level or logging.INFO)
-    try:
-        yield
-    finally:
-        logger.removeHandler(handler)
-        logger.setLevel(level)

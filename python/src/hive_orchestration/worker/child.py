@@ -9,14 +9,15 @@ that they are read while the function runs. A durable function also sends JOURNA
 from __future__ import annotations
 
 import asyncio
+import atexit
 import functools
 import marshal
 import os
 import sys
 import threading
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from multiprocessing.connection import Connection
-from typing import Any, Mapping, Optional, Tuple
+from typing import Any, Callable, ContextManager, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
@@ -30,11 +31,42 @@ from ..resources import shares_of
 from ..resources.confinement import Confinement, Meter, peak_memory_bytes
 from ..resources.descendants import MARK_VARIABLE
 from .hooks import Hooks
+from .inherited import InheritedFiles
 from .options import WorkerOptions
 from .run import Run
 from .thread_jobs import ThreadJobs
 
 READY, BROKEN, LOG, PROGRESS, END, JOURNAL = range(6)
+
+
+class Program(NamedTuple):
+    """What a child runs."""
+
+    functions: Mapping[str, TaskFunction[Any, Any, Any]]
+    hooks: Hooks
+    options: WorkerOptions
+
+
+def run_child(load: Callable[[], ContextManager[Program]], files: Sequence[int]) -> None:
+    """The life of a child. Returns when the parent ends it, or when it is due to be replaced."""
+    parent, stops = Connection(files[0]), Connection(files[1])
+    try:
+        grant = marshal.loads(parent.recv_bytes())
+    except (EOFError, OSError):  # the parent has died
+        return
+    inherited = InheritedFiles()
+    with ExitStack() as end:
+        try:
+            if grant is not None:
+                Confinement(shares_of({"grant": grant}))
+            child = Child((parent, stops), *end.enter_context(load()))
+            child.start()
+        except BaseException as failure:
+            parent.send_bytes(marshal.dumps((BROKEN, traceback_of(failure))))
+        else:
+            child.serve((READY, inherited.connections()), is_for_one_task=grant is not None)
+        atexit._run_exitfuncs()
+    flush_streams()  # the parent kills this process as soon as its connection closes
 
 
 class _ChildRun(Run):
@@ -60,7 +92,7 @@ class _ChildRun(Run):
 
 
 class Child:
-    """The life of one child process."""
+    """Runs the hooks and tasks of one child process."""
 
     def __init__(
         self,
@@ -91,23 +123,16 @@ class Child:
         if self._run is not None:
             self._run.leave_worker()
 
-    def serve(self) -> None:
-        """Returns when the parent ends this child, or when it is due to be replaced."""
-        try:
-            grant = marshal.loads(self._parent.recv_bytes())
-        except (EOFError, OSError):  # the parent has died
-            return
-        try:
-            if grant is not None:
-                Confinement(shares_of({"grant": grant}))
-            self._hooks.run_start(self._loop)
-        except BaseException as failure:
-            self._parent.send_bytes(marshal.dumps((BROKEN, traceback_of(failure))))
-            return
+    def start(self) -> None:
+        """Runs the start hooks, and raises if one fails."""
+        self._hooks.run_start(self._loop)
+
+    def serve(self, ready: Tuple[Any, ...], *, is_for_one_task: bool) -> None:
+        """Sends the message ``ready``, runs tasks, and then the stop hooks."""
         threading.Thread(target=self._listen_for_stops, name="hive-stops", daemon=True).start()
         with suppress(EOFError, OSError):  # the parent has died
-            self._parent.send_bytes(marshal.dumps((READY,)))
-            self._run_tasks(is_for_one_task=grant is not None)
+            self._parent.send_bytes(marshal.dumps(ready))
+            self._run_tasks(is_for_one_task=is_for_one_task)
         self._hooks.run_stop(self._loop)
 
     def forward(self, run: Run, *message: Any) -> bool:

@@ -30,6 +30,7 @@ from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
 from .sender import Sender
 from .session import Registration, Session
 from .slots import Slots
+from .spawning import Recipe
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -56,8 +57,9 @@ class Engine:
         functions: Mapping[str, TaskFunction[Any, Any, Any]],
         hooks: Hooks,
         options: WorkerOptions,
+        recipe: Optional[Recipe] = None,
     ) -> None:
-        """Runs the start hooks, and raises if one fails."""
+        """Runs the start hooks, and raises if one fails. With a ``recipe``, child processes are spawned."""
         settings = self._settings = options.settings()
         self.active = threading.Event()
         """Set once the worker has been registered."""
@@ -81,7 +83,7 @@ class Engine:
         self._busy_at = time.monotonic()
         self._looks_at = 0.0  # for tasks that run too long
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
-        self._slots = self._open_slots(HeldShares(spec.get("resources", {})))
+        self._slots = self._open_slots(HeldShares(spec.get("resources", {})), recipe)
         self._around = self._hooks.around_on(self._slots.loop)
         self._on_failure = self._hooks.failure_on(self._slots.loop)
         self._final_failures = FinalFailures(self._on_failure)
@@ -96,13 +98,15 @@ class Engine:
         )
         renew_in_children(self)
 
-    def _open_slots(self, shares: HeldShares) -> Slots:
+    def _open_slots(self, shares: HeldShares, recipe: Optional[Recipe]) -> Slots:
         options = self._options
         with ExitStack() as undo:
             if options.capture_output:
                 start_capture()
                 undo.callback(stop_capture)
-            processes = Processes(self._functions, self._hooks, options, self._fail) if options.processes else None
+            processes = None
+            if options.processes:
+                processes = Processes(self._functions, self._hooks, options, self._fail, recipe)
             holds = self._registration.holds_leases
             slots = Slots(options.slot_count, self._ended, options.prefetch_max, processes, shares, may_go_on=holds)
             undo.callback(slots.close)

@@ -3,36 +3,50 @@
 Forking a process with threads can copy a lock that nobody will release. So the worker forks once, before it starts its
 threads, and that single-threaded copy forks every child. Children see the program as it was then, closures included,
 and nothing is pickled or imported again. The forker also kills the children when the worker dies.
+
+With ``start_method="spawn"``, the forker is a new interpreter that has imported only this package. Its children
+therefore inherit nothing of the program, and import it themselves.
 """
 
 from __future__ import annotations
 
+import functools
+import multiprocessing.spawn
+import multiprocessing.util
 import os
 import signal
 import socket
 import struct
+import subprocess
+import sys
 import threading
 import time
 import traceback
 from contextlib import suppress
-from typing import Callable, NoReturn, Sequence, Set
+from multiprocessing.connection import Connection
+from typing import Callable, NoReturn, Optional, Sequence, Set
 
 from ..base.forks import renew_in_children
 from .child import flush_streams
+from .inherited import forget_exit_handlers
 from .signals import ending_by_signals
 
 _NUMBER = struct.Struct("q")
 _FORK = 0  # any other request is the id of a child to end
 _FILES_MAX = 2
 _REAP_SECONDS = 1.0  # a process in an uninterruptible system call outlives SIGKILL
+_BOOT = f"import sys; sys.path[:] = sys.argv[2:]; from {__name__} import serve_spawned; serve_spawned(int(sys.argv[1]))"
+
+ChildMain = Callable[[Sequence[int]], None]
+CleanUp = Optional[Callable[[], None]]
 
 
 class Forker:
     """The worker's end. Thread-safe. Methods raise OSError if the forker has died."""
 
-    def __init__(self, child_main: Callable[[Sequence[int]], None], clean_up: Callable[[], None]) -> None:
+    def __init__(self, child_main: ChildMain, clean_up: CleanUp, *, is_spawned: bool = False) -> None:
         """``child_main`` runs in each child, with the file descriptors that were given to :meth:`fork`. ``clean_up``
-        runs in the forker after the last child, even if the worker was killed."""
+        runs in the forker after the last child, even if the worker was killed. ``is_spawned`` pickles both."""
         self._socket, theirs = socket.socketpair()
         for end in (self._socket, theirs):
             end.setblocking(True)  # whatever socket.setdefaulttimeout() says
@@ -40,10 +54,17 @@ class Forker:
         self.has_died = False
         renew_in_children(self)
         flush_streams()
+        self._wait: Callable[[], object]
         with theirs:
-            self._pid = os.fork()
-            if self._pid == 0:
-                _run_detached(lambda: _serve(theirs, child_main, clean_up))
+            if is_spawned:
+                self._wait = _spawn(theirs).wait
+            elif pid := os.fork():
+                self._wait = functools.partial(os.waitpid, pid, 0)
+            else:
+                _run_detached(lambda: _serve_forked(theirs, child_main, clean_up))
+        if is_spawned:
+            with Connection(os.dup(self._socket.fileno())) as connection, suppress(ConnectionError):
+                connection.send((child_main, clean_up))  # if the forker has died, the first fork says so
 
     def renew(self) -> None:
         """In a forked process: the forker must see its connection close when the worker dies."""
@@ -65,7 +86,7 @@ class Forker:
         with self._lock:
             self._socket.close()
         with suppress(ChildProcessError):
-            os.waitpid(self._pid, 0)
+            self._wait()
 
     def _ask(self, request: int, files: Sequence[int]) -> int:
         answer = b""
@@ -85,12 +106,33 @@ def kill_group(pid: int) -> None:
             kill(pid, signal.SIGKILL)
 
 
+def serve_spawned(file: int) -> NoReturn:
+    """The main program of a spawned forker. ``file`` is its end of the connection to the worker."""
+    os.set_inheritable(file, False)
+    with Connection(os.dup(file)) as connection:
+        child_main, clean_up = connection.recv()
+    _run_detached(lambda: _serve(socket.socket(fileno=file), child_main, clean_up))
+
+
+def _spawn(theirs: socket.socket) -> subprocess.Popen[bytes]:
+    flags = multiprocessing.util._args_from_interpreter_flags()  # type: ignore[attr-defined]
+    paths = [os.path.abspath(one) for one in sys.path]
+    command = [multiprocessing.spawn.get_executable(), *flags, "-c", _BOOT, str(theirs.fileno()), *paths]
+    return subprocess.Popen(command, pass_fds=[theirs.fileno()], start_new_session=True)
+
+
+def _serve_forked(worker: socket.socket, child_main: ChildMain, clean_up: CleanUp) -> None:
+    forget_exit_handlers()  # here, so that each child keeps those that its after-fork callbacks register
+    _serve(worker, child_main, clean_up)
+
+
 def _run_detached(main: Callable[[], None]) -> NoReturn:
     """The whole life of a forked process. Only the worker decides when it ends: Ctrl-C and a service manager's SIGTERM
     reach all processes, and must not end tasks that may still finish."""
     code = 1
     try:
-        os.setsid()
+        if os.getsid(0) != os.getpid():
+            os.setsid()
         signal.set_wakeup_fd(-1)
         with ending_by_signals(lambda: None, lambda: None):
             main()
@@ -102,7 +144,7 @@ def _run_detached(main: Callable[[], None]) -> NoReturn:
         os._exit(code)
 
 
-def _serve(worker: socket.socket, child_main: Callable[[Sequence[int]], None], clean_up: Callable[[], None]) -> None:
+def _serve(worker: socket.socket, child_main: ChildMain, clean_up: CleanUp) -> None:
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     children: Set[int] = set()
     with suppress(OSError):
@@ -123,10 +165,11 @@ def _serve(worker: socket.socket, child_main: Callable[[Sequence[int]], None], c
         kill_group(pid)
     for pid in children:
         _reap(pid)
-    clean_up()
+    if clean_up is not None:
+        clean_up()
 
 
-def _fork(worker: socket.socket, files: Sequence[int], child_main: Callable[[Sequence[int]], None]) -> int:
+def _fork(worker: socket.socket, files: Sequence[int], child_main: ChildMain) -> int:
     """The child's id, or a negated errno."""
     for file in files:
         os.set_inheritable(file, False)

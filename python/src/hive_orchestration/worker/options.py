@@ -42,6 +42,7 @@ class WorkerOptions:
     lifetime: float
     cgroup: str
     replay_always: bool = False
+    start_method: str = "fork"
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)
@@ -62,6 +63,12 @@ class WorkerOptions:
         for name in ("tasks_per_process_max", "process_memory_max"):
             if getattr(self, name) and not self.processes:
                 raise InvalidArgumentError("only applies to process mode", field=name, next_step="also set processes")
+        if self.start_method not in ("fork", "spawn"):
+            raise InvalidArgumentError(f'must be "fork" or "spawn", got {self.start_method!r}', field="start_method")
+        if self.start_method != "fork" and not self.processes:
+            raise InvalidArgumentError(
+                "only applies to process mode", field="start_method", next_step="also set processes"
+            )
         if self.cgroup not in ("auto", "none") and not self.processes:
             raise InvalidArgumentError("only applies to process mode", field="cgroup", next_step="also set processes")
 

@@ -11,7 +11,7 @@ import socket
 import threading
 import time
 from collections import deque
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from multiprocessing.connection import Connection
 from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
@@ -25,11 +25,13 @@ from ..resources import shares_of
 from ..resources.cgroups import MemoryGroup, MemoryGroups
 from ..resources.descendants import Descendants
 from ..resources.lingering import Lingering
-from .child import BROKEN, END, JOURNAL, LOG, PROGRESS, Child
+from .child import BROKEN, END, JOURNAL, LOG, PROGRESS, Program, run_child
 from .forker import Forker, kill_group
 from .hooks import Hooks
+from .inherited import ConnectionWarnings
 from .options import WorkerOptions
 from .run import Run
+from .spawning import Recipe
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -38,7 +40,7 @@ _BROKEN_PAUSE_SECONDS = 1.0
 
 
 class _StartError(Exception):
-    """A start hook failed in a child. The message is its traceback."""
+    """An import or a start hook failed in a child. The message is its traceback."""
 
 
 class _TaskMessage(NamedTuple):
@@ -77,11 +79,12 @@ class _Process:
         self.tasks.close()
         self._stops.close()
 
-    def wait_ready(self) -> None:
+    def wait_ready(self, warnings: ConnectionWarnings) -> None:
         """Wait for the start hooks."""
         kind, *details = marshal.loads(self.tasks.recv_bytes())
         if kind == BROKEN:
             raise _StartError(*details)
+        warnings.warn(*details)
         self.is_ready = True
 
     def send_task(self, message: _TaskMessage) -> None:
@@ -143,17 +146,19 @@ class Processes:
         hooks: Hooks,
         options: WorkerOptions,
         fail: Callable[[HiveError], None],
+        recipe: Optional[Recipe] = None,
     ) -> None:
         """Returns when the start hooks have run in every child. Raises InternalError if a child cannot start.
-        ``fail`` is called later if no child can ever start again."""
-
-        def child_main(files: Sequence[int]) -> None:
-            Child((Connection(files[0]), Connection(files[1])), functions, hooks, options).serve()
-
+        ``fail`` is called later if no child can ever start again. With a ``recipe``, the children are spawned."""
         self._fail = fail
-        _warn_of_threads()
+        self._warnings = ConnectionWarnings(options.settings().urls)
+        if recipe is None:
+            _warn_of_threads()
+        load = functools.partial(nullcontext, Program(functions, hooks, options)) if recipe is None else recipe.load
         groups = self._groups = MemoryGroups.find(options.cgroup)
-        self._forker = Forker(child_main, groups.remove_all if groups else lambda: None)
+        self._forker = Forker(
+            functools.partial(run_child, load), groups.remover() if groups else None, is_spawned=recipe is not None
+        )
         self._idle: Deque[_Process] = deque()
         self._lock = threading.Lock()  # guards _busy and _killed
         self._busy: Dict[Run, _Process] = {}
@@ -162,7 +167,7 @@ class Processes:
         try:
             self._idle.extend(_Process(self._forker) for _ in range(options.processes))
             for process in self._idle:
-                process.wait_ready()
+                process.wait_ready(self._warnings)
         except (_StartError, OSError, EOFError) as failure:
             self.close()
             raise InternalError(f"a worker process did not start: {str(failure) or 'it died'}") from None
@@ -231,7 +236,7 @@ class Processes:
             self._busy[run] = process
         report, broken = None, None
         try:
-            process.wait_ready()
+            process.wait_ready(self._warnings)
             if not run.stop_reason:
                 process.send_task(message)
                 report = self._follow(run, process)
@@ -298,7 +303,7 @@ class Processes:
                 self._busy[run] = process
             try:
                 if not was_idle:
-                    process.wait_ready()
+                    process.wait_ready(self._warnings)
                 if run.stop_reason:  # a later request finds the child in _busy
                     self._release(run)
                     self._idle.append(process)
@@ -378,7 +383,7 @@ def _warn_of_threads() -> None:
     if names:
         _log.warning(
             "the worker forks a program that has threads; children lack them, and hang on a lock that one of them"
-            " holds now; start them in an on_start hook threads=%s",
+            ' holds now; start them in an on_start hook, or set start_method="spawn" threads=%s',
             ",".join(names),
         )
 

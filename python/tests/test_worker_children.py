@@ -1,0 +1,171 @@
+"""What the children of process mode inherit, and what happens when they end."""
+
+import atexit
+import contextlib
+import json
+import logging
+import os
+import socket
+import sqlite3
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import pytest
+from waiting_for import SECONDS
+
+from hive_orchestration import InvalidArgumentError, Worker, create_task, get_client, get_task, task
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+
+APP = """
+import atexit, os, socket
+from pathlib import Path
+from hive_orchestration import Worker, create_task, set_client, Client, task
+
+database = socket.socket()
+database.bind(("127.0.0.1", 0))
+hooks = []
+atexit.register(Path(f"exited-{os.getpid()}").touch)
+
+@task
+def describe():
+    print("captured")
+    return {"pid": os.getpid(), "port": database.getsockname()[1], "hooks": hooks, "child": create_task("unused")}
+
+def around(ctx):
+    hooks.append("around")
+    yield
+
+def new_worker(**options):
+    worker = Worker(tasks=[describe], processes=1, tasks_per_process_max=1, capture_output=True, **options)
+    worker.around_task(around)
+    return worker
+"""
+SUBMIT = """
+    import json
+    set_client(Client(os.environ.pop("HIVE_URL")))
+    with worker:
+        handles = [describe.submit() for _ in range(2)]
+        print(json.dumps([[one.task_id, one.result(timeout=60)] for one in handles]), file=open("results", "w"))
+"""
+
+
+def run_script(folder, text):
+    (folder / "script.py").write_text(text)
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+    command = [sys.executable, "script.py"]
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=90, check=False)
+
+
+def check_spawned(folder, results, hooks):
+    """Each child has imported the program, run its hooks, reached the node, and run its exit handlers."""
+    assert len({result["pid"] for _, result in results}) == 2
+    for task_id, result in results:
+        assert result["hooks"] == hooks
+        assert get_task(result["child"]).task_type == "unused"
+        assert get_client().get_task_logs(task_id) == "captured\n"
+        assert (folder / f"exited-{result['pid']}").exists()
+
+
+@pytest.mark.parametrize(
+    ("setup", "hooks"),
+    [
+        ('worker = new_worker(start_method="spawn")\nworker.on_start(lambda: hooks.append("start"))\nGUARD', ["start"]),
+        ('GUARD\n    worker = new_worker(start_method="spawn")', []),
+        ('worker = new_worker(start_method="spawn")\nGUARD\n    worker.around_task(around)', ["around"]),
+    ],
+    ids=["global worker", "worker under the guard", "hook under the guard"],
+)
+def test_spawned_children_import_a_script_themselves(hive_server, tmp_path, setup, hooks):
+    ended = run_script(tmp_path, APP + setup.replace("GUARD", 'if __name__ == "__main__":') + SUBMIT)
+    assert ended.returncode == 0, ended.stderr
+    check_spawned(tmp_path, json.loads((tmp_path / "results").read_text()), [*hooks, "around"])
+
+
+def test_the_command_line_spawns_children_with_connections_of_their_own(hive_server, tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as database:
+        connect = f"database = socket.create_connection({database.getsockname()})\n"
+        (tmp_path / "app.py").write_text(APP + connect + "worker = new_worker()\n")
+        command = [sys.executable, "-m", "hive_orchestration", "worker", "app", "--start-method=spawn"]
+        environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+        with subprocess.Popen(command, cwd=tmp_path, env=environment, stderr=subprocess.PIPE, text=True) as worker:
+            try:
+                ended = [get_task(create_task("describe"), wait=3 * SECONDS) for _ in range(2)]
+            finally:
+                worker.terminate()
+                log = worker.communicate()[1]
+    assert "WARNING" not in log
+    assert ended[0].result["port"] != ended[1].result["port"]
+    check_spawned(tmp_path, [(one.id, one.result) for one in ended], ["around"])
+
+
+def test_a_script_without_a_guard_is_told_to_add_one(hive_server, tmp_path):
+    ended = run_script(tmp_path, APP + 'new_worker(start_method="spawn").run()')
+    assert ended.returncode == 1
+    assert 'start the worker under if __name__ == "__main__"' in ended.stderr
+
+
+def test_a_function_that_no_child_can_import_is_refused_at_the_start():
+    def local():
+        pass
+
+    with pytest.raises(InvalidArgumentError, match=r"cannot import a task function.*local.*top level of a module"):
+        Worker(tasks=[local], processes=1, start_method="spawn").start()
+    with pytest.raises(InvalidArgumentError, match=r'"fork" or "spawn".*start_method'):
+        Worker(processes=1, start_method="clone")
+    with pytest.raises(InvalidArgumentError, match=r"only applies to process mode.*start_method"):
+        Worker(start_method="spawn")
+
+
+@task
+def nothing():
+    pass
+
+
+def test_each_inherited_connection_gets_one_warning(hive_server, tmp_path, caplog, request):
+    worker = Worker(tasks=[nothing], processes=2, tasks_per_process_max=1)
+    with contextlib.ExitStack() as files:
+        server = files.enter_context(socket.create_server(("127.0.0.1", 0)))
+        *shared, reopened = (files.enter_context(socket.create_connection(server.getsockname())) for _ in range(3))
+        worker.on_start(reopened.close)
+        datagrams = files.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        datagrams.connect(server.getsockname())
+        pair = [files.enter_context(end) for end in socket.socketpair()]
+        files.enter_context(contextlib.closing(sqlite3.connect(tmp_path / "db"))).execute("create table rows (a)")
+        nothing.submit()  # opens a connection to the node
+        socket.setdefaulttimeout(5)
+        request.addfinalizer(lambda: socket.setdefaulttimeout(None))
+        with worker:
+            for _ in range(3):
+                nothing.submit().result(timeout=SECONDS)
+        found = [record.args for record in caplog.records if "open before the fork" in record.msg]
+        numbers = [number for _, number, _ in found]
+        peer = "{}:{}".format(*server.getsockname())
+        assert [one for one in found if one[2] == peer] == [("a socket", one.fileno(), peer) for one in shared]
+        assert not {one.fileno() for one in (server, datagrams, *pair)}.intersection(numbers)
+        assert [kind for kind, _, peer in found if peer == str(tmp_path / "db")] == ["an SQLite connection"]
+        assert not [peer for _, _, peer in found if hive_server.url.endswith(peer)]
+        assert all(os.get_blocking(one.fileno()) for one in shared)
+    warning = next(record for record in caplog.records if "open before the fork" in record.msg)
+    assert warning.levelno == logging.WARNING
+    assert 'start_method="spawn"' in warning.getMessage()
+
+
+def test_a_child_runs_its_own_exit_handlers_and_no_inherited_one(hive_server, tmp_path, request):
+    worker = Worker(processes=1, tasks_per_process_max=2)
+    kept = []
+
+    @worker.task
+    def register(number: int):
+        atexit.register((tmp_path / f"own-{number}").touch)
+        kept.append(tempfile.TemporaryDirectory(dir=tmp_path))
+
+    inherited = atexit.register((tmp_path / "inherited").touch)
+    request.addfinalizer(lambda: atexit.unregister(inherited))
+    with tempfile.TemporaryDirectory(dir=tmp_path) as folder:
+        with worker:
+            for number in range(3):
+                register.submit(number).result(timeout=SECONDS)
+        assert {path.name for path in tmp_path.iterdir()} == {"own-0", "own-1", "own-2", Path(folder).name}
