@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from waiting_for import SECONDS
 
-from hive_orchestration import InvalidArgumentError, Worker, create_task, get_client, get_task, task
+from hive_orchestration import Context, InvalidArgumentError, Worker, create_task, get_client, get_task, task
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -169,3 +169,24 @@ def test_a_child_runs_its_own_exit_handlers_and_no_inherited_one(hive_server, tm
             for number in range(3):
                 register.submit(number).result(timeout=SECONDS)
         assert {path.name for path in tmp_path.iterdir()} == {"own-0", "own-1", "own-2", Path(folder).name}
+
+
+@pytest.mark.parametrize("is_durable", [False, True])
+def test_an_attempt_fails_if_a_subprocess_was_killed_for_memory(hive_server, tmp_path, is_durable):
+    """A folder stands for a cgroup of version 1, and the task writes there what the kernel would."""
+    (tmp_path / "memory.limit_in_bytes").touch()
+    worker = Worker(processes=1, cgroup=str(tmp_path), resources={"memory": "1GiB"})
+
+    def count_lines():
+        for group in tmp_path.glob("hive-*"):
+            (group / "memory.oom_control").write_text("oom_kill_disable 0\nunder_oom 0\noom_kill 1\n")
+        return 0
+
+    @worker.task(resources={"memory": "32MiB"}, max_attempts=1)
+    def pipeline(ctx: Context):
+        return ctx.step("count", count_lines) if is_durable else count_lines()
+
+    with worker:
+        ended = get_task(pipeline.submit().task_id, wait=SECONDS)
+    assert (ended.state, ended.message) == ("failed", "out of memory: killed at its limit of 32MiB")
+    assert not get_client().get_journal(ended.id)

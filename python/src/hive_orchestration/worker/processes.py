@@ -239,13 +239,17 @@ class Processes:
             process.wait_ready(self._warnings)
             if not run.stop_reason:
                 process.send_task(message)
-                report = self._follow(run, process)
+                report = self._follow(run, process, group)
         except _StartError as failure:
             broken = failure
         except (OSError, EOFError):
             pass
         was_killed = self._release(run)
-        if report and not was_killed and not run.was_stopped(report):
+        # Version 1 of cgroups kills only the largest process, and the function may not have noticed.
+        if report and group and not run.was_stopped(report) and (why := group.describe_kill()):
+            usage, report = report.usage, run.crashed(why)
+            report.usage = usage
+        elif report and not was_killed and not run.was_stopped(report):
             process.descendants = None  # a task that ends by itself may leave a daemon behind
         code = self._end(process, run, _STOP_HOOKS_SECONDS if report else 0.0)
         if report:
@@ -327,7 +331,7 @@ class Processes:
             return None
         return process
 
-    def _follow(self, run: Run, process: _Process) -> Report:
+    def _follow(self, run: Run, process: _Process, group: Optional[MemoryGroup] = None) -> Report:
         relay: Optional[Relay] = None
         try:
             while True:
@@ -339,6 +343,8 @@ class Processes:
                 elif kind == PROGRESS:
                     run.tell("progress", details[0])
                 elif kind == JOURNAL:
+                    if group and group.describe_kill():  # a wrong result must not get into the journal
+                        raise EOFError
                     if relay is None:
                         relay = Relay(run.node_link(), process.reply, functools.partial(process.notify, run.name))
                         run.note_cancel = relay.note_cancel
