@@ -79,6 +79,8 @@ def _add_shared_flags(parser: argparse.ArgumentParser) -> None:
     mode.add_argument("--processes", type=int, metavar="N", help="run N tasks at a time, in child processes")
     start_help = "how processes start; with spawn, each imports MODULE itself and shares no connection (default: fork)"
     parser.add_argument("--start-method", choices=("fork", "spawn"), help=start_help)
+    check_help = "fail an attempt that was submitted for another module's function of the same name"
+    parser.add_argument("--check-modules", action="store_true", help=check_help)
     parser.add_argument("--capture-output", action="store_true", help="copy print and logging to the task's log")
     levels = ("debug", "info", "warning", "error")
     parser.add_argument("--log-level", choices=levels, help="lowest level to log (default: info)")
@@ -116,7 +118,7 @@ def _worker_arguments(chosen: Dict[str, Any]) -> Optional[List[str]]:
         for name in ("slots", "processes", "start_method", "log_level")
         if chosen[name] is not None
     ]
-    switches = [f"--{name.replace('_', '-')}" for name in ("capture_output",) if chosen[name]]
+    switches = [f"--{name.replace('_', '-')}" for name in ("capture_output", "check_modules") if chosen[name]]
     return [chosen["module"], *flags, *switches]
 
 

@@ -94,6 +94,7 @@ class Worker:
         lifetime: float = 0.0,
         cgroup: str = "auto",
         start_method: str = "fork",
+        check_modules: bool = False,
     ) -> None:
         """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
         tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions made
@@ -110,6 +111,8 @@ class Worker:
         ``kill_grace``: seconds that a task gets to stop when asked; then its process is killed, or its thread logged.
         ``capture_output``: copy what functions print and log to their task's log.
         ``replay_always``: for tests; durable functions are suspended and replayed after every entry.
+        ``check_modules``: fail an attempt that was submitted for a function of the same name in another module, instead
+        of running it with a warning.
 
         ``resources``: pools to offer besides or instead of the detected ones: amounts, or lists of items. In
         process mode, a task's process is confined to its share. ``cgroup``: the folder of the cgroup below which
@@ -140,6 +143,7 @@ class Worker:
             lifetime=lifetime,
             cgroup=cgroup,
             start_method=start_method,
+            check_modules=check_modules,
         )
         self._functions: Dict[str, TaskFunction[Any, Any, Any]] = {}
         self._hooks = Hooks()

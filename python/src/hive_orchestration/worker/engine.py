@@ -23,6 +23,7 @@ from ..resources.held_shares import HeldShares
 from .capture import start_capture, stop_capture
 from .final_failures import FinalFailures
 from .hooks import Hooks
+from .modules import ModuleCheck
 from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
@@ -71,6 +72,7 @@ class Engine:
         self._functions = dict(functions)
         self._options = options
         self._hooks = hooks.with_builtins(options)
+        self._modules = ModuleCheck(functions, is_enforced=options.check_modules)
         self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._released: Set[str] = set()  # what has left _held since the current claim was sent
@@ -284,6 +286,8 @@ class Engine:
             self._held[run.name] = run
             if "unreadable" in assignment:
                 self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
+            elif conflict := self._modules.find_conflict(assignment["spec"]):
+                self._ended(run, run.crashed(conflict))
             elif assignment.get("must_confirm_start"):
                 self._outbox.put(run, "confirm", _STARTED.encode(run.name))
             else:

@@ -43,6 +43,7 @@ class WorkerOptions:
     cgroup: str
     replay_always: bool = False
     start_method: str = "fork"
+    check_modules: bool = False
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)

@@ -1,0 +1,37 @@
+"""Notices a call that was meant for a function of the same name in another module."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from typing import Any
+
+from ..authoring.tasks import TaskFunction
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_WARNINGS_MAX = 1000
+
+
+class ModuleCheck:
+    """Compares the module that a task names with that of the worker's function."""
+
+    def __init__(self, functions: Mapping[str, TaskFunction[Any, Any, Any]], *, is_enforced: bool) -> None:
+        self._modules = {task_type: function.type_module for task_type, function in functions.items()}
+        self._is_enforced = is_enforced
+        self._warned: set[tuple[str, str]] = set()
+
+    def find_conflict(self, spec: Mapping[str, Any]) -> str:
+        """Why the attempt must fail; empty if it may run. If the check is not enforced, warns once instead."""
+        task_type, called = spec["type"], spec.get("type_module")
+        own = self._modules[task_type]
+        if called == own or not called or not own or called == "__main__":
+            return ""
+        conflict = f"the task was submitted as {called}.{task_type}, but this worker has {own}.{task_type}"
+        advice = f'name the types apart with @task("NAME"), or write @task("{task_type}") if the function has moved'
+        if self._is_enforced:
+            return f"{conflict}; {advice}"
+        if (task_type, called) not in self._warned and len(self._warned) < _WARNINGS_MAX:
+            self._warned.add((task_type, called))
+            _log.warning("%s, and runs it; %s; with check_modules=True, such an attempt fails", conflict, advice)
+        return ""
