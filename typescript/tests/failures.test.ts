@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { Client, type Context, TaskError, task } from "hive-orchestration";
 import { expect, test } from "vitest";
-import { sharedNode, work } from "./scene.js";
+import { reaches, sharedNode, work } from "./scene.js";
 
 const { server } = await sharedNode();
 
@@ -29,6 +29,37 @@ test("only the last failure is logged as an error and reaches onFailure", async 
   await worker.drain();
   expect([isLast, errors, hooked]).toEqual([[false, false, true], [error], [[3, error]]]);
   for (const one of [1, 2]) expect(warnings).toContainEqual(expect.stringContaining(`attempt=${one}: RangeError`));
+});
+
+test("a suspension does not count against the attempts that are left", async () => {
+  const { hooked, options } = observed();
+  const [error, isLast] = [new RangeError("no"), [] as boolean[]];
+  const woken = task("woken", { maxAttempts: 2, backoff: 1 }, async (_, ctx) => {
+    await ctx.signal("go");
+    isLast.push(ctx.isLastAttempt);
+    throw error;
+  });
+  const worker = await work([woken], options);
+  const handle = await woken.submit();
+  await reaches(handle, "suspended");
+  await handle.signal("go");
+  await handle.ended();
+  await worker.drain();
+  expect([isLast, hooked]).toEqual([[false, true], [[3, error]]]);
+});
+
+test("a step that succeeds in the last attempt gives the task its retries back", async () => {
+  const { hooked, options } = observed();
+  const [error, isLast] = [new RangeError("no"), [] as boolean[]];
+  const stepping = task("stepping", { maxAttempts: 2, backoff: 1 }, async (_, ctx) => {
+    if (ctx.attempt > 1) await ctx.step("progress", () => 1);
+    isLast.push(ctx.isLastAttempt);
+    throw error;
+  });
+  const worker = await work([stepping], options);
+  await (await stepping.submit()).ended();
+  await worker.drain();
+  expect([isLast, hooked]).toEqual([[false, false, true], [[3, error]]]);
 });
 
 test("a timeout and a rejected result reach onFailure, and a cancel does not", async () => {
