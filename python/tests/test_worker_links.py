@@ -1,6 +1,7 @@
 """A Python worker and client on a link that is slow, stalls or is closed."""
 
 import asyncio
+import itertools
 import math
 import threading
 from contextlib import closing, suppress
@@ -21,7 +22,7 @@ from hive_orchestration.transport.blocking import BlockingConnections
 from hive_orchestration.transport.http_connection import HttpConnection
 from hive_orchestration.transport.retries import Nodes
 from hive_orchestration.transport.settings import read_settings
-from hive_orchestration.worker.session import Session
+from hive_orchestration.worker.session import Registration, Session
 
 LARGE = 200_000
 
@@ -167,6 +168,62 @@ def test_after_a_silence_a_task_with_a_free_slot_waits_for_an_answer():
         assert (worker._engine._slots.is_full(), script.reports) == (False, [])
         may_answer.set()
         assert eventually(script.completed, "the task has ended") == ["task-1"]
+
+
+@pytest.mark.parametrize("mode", ["threads", "async", "processes"])
+@pytest.mark.parametrize(("is_kept", "end"), [(True, {"completed": {"result": True}}), (False, {"canceled": {}})])
+def test_after_a_silence_during_its_download_a_task_waits_for_an_answer(monkeypatch, tmp_path, mode, is_kept, end):
+    script, is_silent, checks, answered = Script(), threading.Event(), itertools.count(), tmp_path / "answered"
+
+    def answer(action, place, body):
+        if action != "GET":
+            return script(action, place, body)
+        is_silent.set()
+        return 200, {"entries": [{"kind": "file", "path": ""}]}
+
+    def holds_leases(_registration):
+        if is_silent.is_set() and next(checks) == 2:  # the worker has asked in vain twice
+            if not is_kept:
+                worker._engine._heed_cancels([assignment(1)])
+            answered.touch()
+        return not is_silent.is_set() or answered.exists()
+
+    def on_thread():
+        return answered.exists()
+
+    async def on_loop():
+        return answered.exists()
+
+    def ends():
+        return [
+            {kind: one[kind]} for one in script.reports for kind in ("completed", "failed", "canceled") if kind in one
+        ]
+
+    monkeypatch.setattr(Registration, "holds_leases", holds_leases)
+    spec = {"type": "job", "input_files": [{"path": "in", "file": {"tree": "a" * 64}}]}
+    with FakeNode(answer) as node:
+        worker = Worker(url=node.url, **({"processes": 1} if mode == "processes" else {}))
+        worker.task("job")(on_loop if mode == "async" else on_thread)
+        with worker:
+            script.claims.put([{**assignment(1), "spec": spec}])
+            assert eventually(ends, "the task has ended") == [end]
+
+
+def test_a_task_that_waited_for_a_blocked_event_loop_checks_for_a_silence(monkeypatch):
+    script, checks = Script(), []
+
+    def holds_leases(_registration):
+        checks.append(len(checks) not in (1, 2))  # the silence begins when the task has its slot
+        return checks[-1]
+
+    async def job(**_):
+        return checks[:]
+
+    monkeypatch.setattr(Registration, "holds_leases", holds_leases)
+    with FakeNode(script) as node, Worker(tasks=[job], url=node.url):
+        script.claims.put([assignment(1)])
+        eventually(script.completed, "the task has ended")
+    assert [one["completed"]["result"] for one in script.reports if "completed" in one] == [[True, False, False, True]]
 
 
 def test_a_change_is_not_sent_on_a_connection_that_was_closed_while_idle(hive_server):

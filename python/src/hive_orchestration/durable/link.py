@@ -54,13 +54,14 @@ class Link(Protocol):
 
 @dataclass(frozen=True)
 class Services:
-    """What a worker does for the journals of all its tasks."""
+    """What a worker does for all its tasks and their journals."""
 
     ask: Callable[[Any, bytes], Item]
     ask_soon: Callable[[Any, bytes], Future[Any]]
     fetch: Callable[[Steps[Any]], Any]
     is_draining: Callable[[], bool]
     is_full: Callable[[], bool]
+    holds_leases: Callable[[], bool]
     replays_always: bool
 
 

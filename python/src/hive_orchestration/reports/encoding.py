@@ -8,6 +8,8 @@ from typing import Any
 
 from ..values.codec import plain
 
+_LOG_PIECE_MAX = 48 * 1024
+
 _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain).encode
 
 
@@ -19,6 +21,12 @@ def name_of(attempt: Mapping[str, Any]) -> str:
 def to_json(value: Any) -> bytes:
     """Encodes a value, and uploads its files. Raises TypeError, ValueError or RecursionError unless it is JSON."""
     return _encode(value).encode()
+
+
+def log_pieces(text: str) -> list[str]:
+    """Splits a text so that each piece fits a log report."""
+    size = _LOG_PIECE_MAX if text.isascii() else _LOG_PIECE_MAX // 4
+    return [text[start : start + size] for start in range(0, len(text), size)]
 
 
 class Report:

@@ -4,6 +4,7 @@ Messages are marshaled tuples. The parent first sends the grant of the one task 
 sends an assignment, or nothing to end the child. The child answers its start with READY or BROKEN, and each assignment
 with any number of LOG and PROGRESS messages and then one END. Requests to stop a task come on a second connection, so
 that they are read while the function runs. A durable function also sends JOURNAL messages; see :mod:`.durable.relay`.
+After its downloads, a task sends LEASES, and the parent answers with the reason to stop, or with "" once it may start.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ from .options import WorkerOptions
 from .run import Run
 from .thread_jobs import ThreadJobs
 
-READY, BROKEN, LOG, PROGRESS, END, JOURNAL = range(6)
+READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES = range(7)
 
 
 class Program(NamedTuple):
@@ -79,6 +80,10 @@ class _ChildRun(Run):
     def _new_link(self) -> Link:
         self.link = self.child.link_of(self)
         return self.link
+
+    def await_leases(self) -> None:
+        if reason := self.child.ask(self, LEASES):
+            self.stop(reason)
 
     def progress(self, fraction: float, message: str = "") -> None:
         if self._tell is not None:
@@ -142,17 +147,17 @@ class Child:
                 self._parent.send_bytes(marshal.dumps(message))
             return not run.has_ended
 
+    def ask(self, run: Run, *message: Any) -> Any:
+        """As :meth:`forward`, and returns the parent's answer, or None."""
+        with self._sending:
+            if run.has_ended:
+                return None
+            self._parent.send_bytes(marshal.dumps(message))
+            return marshal.loads(self._parent.recv_bytes())
+
     def link_of(self, run: Run) -> relay.ChildLink:
         """The way from ``run`` to its journal."""
-
-        def exchange(*request: Any) -> Any:
-            with self._sending:
-                if run.has_ended:
-                    return None
-                self._parent.send_bytes(marshal.dumps((JOURNAL, *request)))
-                return marshal.loads(self._parent.recv_bytes())
-
-        send = functools.partial(self.forward, run, JOURNAL)
+        send, exchange = functools.partial(self.forward, run, JOURNAL), functools.partial(self.ask, run, JOURNAL)
         return relay.ChildLink(send, exchange, replays_always=self._options.replay_always)
 
     def _run_tasks(self, *, is_for_one_task: bool) -> None:

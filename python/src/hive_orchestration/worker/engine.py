@@ -96,6 +96,7 @@ class Engine:
             self._registration.fetch,
             lambda: self.is_ending or self._registration.is_drained_by_node(),
             self._slots.is_full,
+            self._registration.holds_leases,
             options.replay_always,
         )
         renew_in_children(self)

@@ -25,7 +25,7 @@ from ..resources import shares_of
 from ..resources.cgroups import MemoryGroup, MemoryGroups
 from ..resources.descendants import Descendants
 from ..resources.lingering import Lingering
-from .child import BROKEN, END, JOURNAL, LOG, PROGRESS, Program, run_child
+from .child import BROKEN, END, JOURNAL, LEASES, LOG, PROGRESS, Program, run_child
 from .forker import Forker, kill_group
 from .hooks import Hooks
 from .inherited import ConnectionWarnings
@@ -237,6 +237,7 @@ class Processes:
         report, broken = None, None
         try:
             process.wait_ready(self._warnings)
+            run.await_leases()
             if not run.stop_reason:
                 process.send_task(message)
                 report = self._follow(run, process, group)
@@ -308,6 +309,7 @@ class Processes:
             try:
                 if not was_idle:
                     process.wait_ready(self._warnings)
+                run.await_leases()
                 if run.stop_reason:  # a later request finds the child in _busy
                     self._release(run)
                     self._idle.append(process)
@@ -342,6 +344,9 @@ class Processes:
                     run.log(*details)
                 elif kind == PROGRESS:
                     run.tell("progress", details[0])
+                elif kind == LEASES:
+                    run.await_leases()
+                    process.reply(run.stop_reason)
                 elif kind == JOURNAL:
                     if group and group.describe_kill():  # a wrong result must not get into the journal
                         raise EOFError

@@ -20,7 +20,7 @@ from ..durable.values import failed_number
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
-from ..reports.encoding import Report, name_of, to_json
+from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
 from .hooks import Around, OnFailure, OnLoop, SwallowWatch
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 _log = logging.getLogger("hive_orchestration.worker")
 
 DEFAULT_ATTEMPTS = 3  # the node's default
-_LOG_PIECE_MAX = 48 * 1024
+LEASE_POLL_SECONDS = 0.02
 _STOPS = (TaskStoppedError, asyncio.CancelledError)
 
 # Why a task is asked to stop.
@@ -133,9 +133,8 @@ class Run(Context):
         """Runs a plain function and returns the report of its end. Does not raise."""
         self.thread_id = threading.get_ident()
         try:
-            self.complete_assignment()
-            if self._declares_files():
-                self._stage_files()
+            if self._needs_downloads():
+                self._download()
             if self._around:
                 value = None  # a hook may swallow the exception
                 with ExitStack() as hooks:
@@ -162,10 +161,8 @@ class Run(Context):
         """The same for an async function."""
         self.task = asyncio.current_task()
         try:
-            if self._lacks_inputs() or self._lacks_entries():
-                await asyncio.to_thread(self.complete_assignment)
-            if self._declares_files():
-                await asyncio.to_thread(self._stage_files)
+            if self._needs_downloads():
+                await asyncio.to_thread(self._download)
             if self._around:
                 value = None
                 async with AsyncExitStack() as hooks:
@@ -221,9 +218,19 @@ class Run(Context):
         spec = self._assignment["spec"]
         return bool(spec.get("input_files") or spec.get("outputs"))
 
-    def _stage_files(self) -> None:
-        if files := self.attempt_files():
+    def _needs_downloads(self) -> bool:
+        return self._declares_files() or self._lacks_inputs() or self._lacks_entries()
+
+    def _download(self) -> None:
+        self.complete_assignment()
+        if self._declares_files() and (files := self.attempt_files()):
             files.stage_inputs()
+        self.await_leases()
+
+    def await_leases(self) -> None:
+        """Call after slow preparations. Waits while the node may have taken the task back, unless it is to stop."""
+        while self._services is not None and not self.stop_reason and not self._services.holds_leases():
+            time.sleep(LEASE_POLL_SECONDS)
 
     def _has_files(self, report: Report) -> bool:
         return (self._files is not None or b'"$file"' in report.result) and self._tell is not None
@@ -483,13 +490,8 @@ class Run(Context):
             return
         if self._durable is not None and self._durable.journal.is_replaying:
             return
-        for piece in _pieces(sendable(text if text.endswith("\n") else text + "\n")):
+        for piece in log_pieces(sendable(text if text.endswith("\n") else text + "\n")):
             with self._log_lock:  # pieces leave in the order of their offsets, whichever threads log them
                 body: Dict[str, Any] = {"stream": stream, "data": piece, "offset": self._log_bytes, "has_offset": True}
                 self._log_bytes += len(piece.encode())
                 self._tell(self, "log", Report("log", body).encode(self.name))
-
-
-def _pieces(text: str) -> List[str]:
-    size = _LOG_PIECE_MAX if text.isascii() else _LOG_PIECE_MAX // 4
-    return [text[start : start + size] for start in range(0, len(text), size)]

@@ -24,7 +24,7 @@ from ..context import current
 from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
 from .processes import Processes
-from .run import CANCELED, Run
+from .run import CANCELED, LEASE_POLL_SECONDS, Run
 from .thread_jobs import ThreadJobs
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -202,6 +202,8 @@ class Slots:
 
     async def _work_async(self, run: Run) -> None:
         self._note_start(run)
+        while not self._may_go_on() and not run.stop_reason:  # another task may have blocked the loop for long
+            await asyncio.sleep(LEASE_POLL_SECONDS)
         report = await (self._execute_with_shares(run) if run.has_grant else run.execute_async())
         self._note_end(run, report, may_block=False)
         following = self._next()
