@@ -7,7 +7,7 @@ from fake_node import FakeNode
 from scripted_node import Script, assignment
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import TaskError, Worker
+from hive_orchestration import File, TaskError, Worker, task
 from hive_orchestration.reports.advice import advice_for
 
 FAILURE = {"action": "fail_attempt", "message": "as advised", "is_retryable": True}
@@ -56,6 +56,17 @@ def test_advice_on_a_log_stops_the_function(advice, end):
         return None if ctx.canceled.wait(SECONDS) else number
 
     assert ends_after(job, {"log": [advice]}) == [end]
+
+
+def test_a_result_file_that_the_node_refuses_leads_to_a_retry(hive_server):
+    @task(backoff=0.001)
+    def give(ctx):
+        (ctx.folder / "out").write_text("text")
+        reference = File(ctx.folder / "out").reference()
+        return {**reference, "bytes": 99} if ctx.attempt == 1 else reference
+
+    with Worker(tasks=[give], url=hive_server.url):
+        assert give.submit().result(SECONDS)["bytes"] == 4
 
 
 def test_only_the_refused_failure_loses_a_field():
