@@ -1,0 +1,1 @@
+"""Runs the conformance scenarios against workers. docs/clients/conformance.md describes both."""

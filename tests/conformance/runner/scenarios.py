@@ -1,0 +1,171 @@
+"""Reads the scenario files, and generates the pairs of features."""
+
+import itertools
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from .errors import UsageError
+
+FOLDER = Path(__file__).resolve().parents[1] / "scenarios"
+_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+
+# The feature that each action needs. Every driver has the actions without one.
+ACTIONS = {
+    **dict.fromkeys(["note", "wait", "block", "value", "repeat", "fail"], ""),
+    **dict.fromkeys(["step", "signal", "sleep", "call", "restart"], "journal"),
+    **dict.fromkeys(["read", "write"], "files"),
+    "log": "logs",
+    "progress": "progress",
+    "items": "resources",
+    "upload": "file_values",
+    "publish": "client",
+}
+FEATURES = {*filter(None, ACTIONS.values())} | {
+    *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "functions"),
+    *("http", "memory_limits", "nohup", "retry_hints", "tokens"),
+}
+
+
+@dataclass(frozen=True)
+class Setup:
+    """What runs before a scenario's first step. Neighbors in a file share it if theirs are equal."""
+
+    node: dict[str, Any] = field(default_factory=dict)
+    worker: dict[str, Any] = field(default_factory=dict)
+    under: str = ""
+    cluster: str = ""
+    credentials: str = ""
+
+
+@dataclass(frozen=True)
+class Scenario:
+    """`steps` has the name and the argument of each step."""
+
+    group: str
+    name: str
+    setup: Setup
+    steps: list[tuple[str, Any]]
+    needs: frozenset[str]
+    is_long: bool
+    timeout_s: float
+
+    @property
+    def title(self) -> str:
+        return f"{self.group}: {self.name}"
+
+
+def all_actions(actions: list[dict[str, Any]]) -> Iterator[tuple[str, Any]]:
+    """The name and argument of each action, including those in steps and calls."""
+    for action in actions:
+        ((name, argument),) = action.items()
+        yield name, argument
+        if name in ("step", "call"):
+            yield from all_actions(argument["actions"] if name == "step" else argument)
+
+
+def load(folder: Path = FOLDER) -> list[Scenario]:
+    """The scenarios of all files. Raises UsageError."""
+    scenarios = []
+    for path in sorted(folder.glob("*.yaml")):
+        try:
+            document = yaml.load(path.read_text(encoding="utf-8"), _LOADER)
+            scenarios += _read_file(path.stem, **_without_anchors(document))
+        except (yaml.YAMLError, AttributeError, KeyError, TypeError, ValueError) as failure:
+            raise UsageError(f"{path}: {failure}") from failure
+    return scenarios
+
+
+def _without_anchors(document: dict[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in document.items() if not key.startswith("x-")}
+
+
+def _read_file(
+    group: str,
+    setup: dict[str, Any] | None = None,
+    scenarios: list[dict[str, Any]] | None = None,
+    pairs: dict[str, Any] | None = None,
+) -> list[Scenario]:
+    written = [*(scenarios or []), *_pairs_of(pairs or {})]
+    return [_read_scenario(group, **{"setup": setup or {}, **one}) for one in written]
+
+
+def _read_scenario(
+    group: str,
+    *,
+    name: str,
+    setup: dict[str, Any],
+    steps: list[Any],
+    needs: list[str] | None = None,
+    long: bool = False,
+    timeout_s: float = 30,
+) -> Scenario:
+    flat = list(_flatten(steps))
+    features = set(needs or [])
+    tasks = [one for step, task in flat if step == "submit" for one in (task, *task.get("after", {}).values())]
+    if any("inputs" in task or "outputs" in task.get("spec", {}) for task in tasks):
+        features.add("files")
+    for action, _ in all_actions([one for task in tasks for one in task["actions"]]):
+        if action not in ACTIONS:
+            raise ValueError(f"{name}: there is no action '{action}'")
+        features.add(ACTIONS[action])
+    if unknown := features - FEATURES - {""}:
+        raise ValueError(f"{name}: there is no feature '{min(unknown)}'")
+    if not any(step in ("expect", "check") for step, _ in flat):
+        raise ValueError(f"{name}: the scenario expects nothing")
+    return Scenario(group, name, Setup(**setup), flat, frozenset(features - {""}), long, timeout_s)
+
+
+def _flatten(steps: list[Any]) -> Iterator[tuple[str, Any]]:
+    """A list among the steps comes from an anchor."""
+    for step in steps:
+        if isinstance(step, list):
+            yield from _flatten(step)
+        else:
+            ((name, argument),) = step.items()
+            yield name, argument
+
+
+class _ConflictError(Exception):
+    """Two features exclude each other."""
+
+
+def _merge(first: Any, second: Any) -> Any:
+    if isinstance(first, dict):
+        return {**first, **{key: _merge(first[key], one) if key in first else one for key, one in second.items()}}
+    if isinstance(first, list):
+        return first + second
+    if first != second:
+        raise _ConflictError
+    return first
+
+
+def _pairs_of(features: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """One scenario for each two features, unless they end the task in different ways."""
+    for (first_name, first), (second_name, second) in itertools.combinations(features.items(), 2):
+        try:
+            yield {"name": f"{first_name} with {second_name}", **_pair(**_merge(first, second))}
+        except _ConflictError:
+            continue
+
+
+def _pair(
+    *,
+    expect: dict[str, Any],
+    submit: dict[str, Any] | None = None,
+    needs: list[str] | None = None,
+    before: list[Any] | None = None,
+    end: dict[str, Any] | None = None,
+    during: list[Any] | None = None,
+) -> dict[str, Any]:
+    if end and len(end) > 1:
+        raise _ConflictError
+    task = _merge(submit or {}, {"actions": [end] if end else []})
+    if end:  # a failure has no values
+        expect = {key: value for key, value in expect.items() if key != "result"}
+    else:
+        expect = {"state": "completed", "failures": 0, "result": [], **expect}
+    return {"needs": needs, "steps": [before or [], {"submit": task}, during or [], {"expect": expect}]}
