@@ -55,6 +55,10 @@ class PlanBuilder:
         self._codecs: Dict[str, Codec] = {}
         self._modules: Dict[str, Union[str, StepModules]] = {}
 
+    def __setstate__(self, state: Dict[str, Any]) -> None:
+        """A pickle of release 1.1.0 has no modules."""
+        vars(self).update({"_modules": {}, **state})
+
     def step(
         self,
         name: str,
