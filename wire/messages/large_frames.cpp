@@ -79,12 +79,13 @@ void note_frame_part(caf::io::scribe& connection) {
 void note_incomplete_frame(caf::io::scribe& connection) {
   if (connection.detached()) return;
   auto& broker = static_cast<caf::io::basp_broker&>(*connection.parent());
-  const auto known = broker.ctx.find(connection.hdl());
-  if (known == broker.ctx.end() || !known->second.id) return;
+  // Not from the connection's context, which names the peer only on the side that has connected.
+  const caf::node_id peer = broker.instance.tbl().lookup_direct(connection.hdl());
+  if (!peer) return;
   const auto now = std::chrono::steady_clock::now();
   frame_arrivals& arrivals = frame_arrivals::get();
   const std::lock_guard lock(arrivals.mutex);
-  arrivals.last[{&broker.system(), known->second.id}] = now;
+  arrivals.last[{&broker.system(), peer}] = now;
   if (now - arrivals.pruned_at < frame_part_memory) return;
   arrivals.pruned_at = now;
   std::erase_if(arrivals.last, [now](const auto& one) { return now - one.second > frame_part_memory; });
