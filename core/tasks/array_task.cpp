@@ -106,9 +106,10 @@ bool stop_array(context& on, const v1::TaskStatus& status, const array_stop& sto
   array_record array = require_array(on, status.array_id());
   v1::Array& row = array.row;
   const bool is_first = !row.has_ending();
-  // Who has ended the plan by an exit code has canceled its other items already.
-  const bool is_more =
-      stop.is_canceling && row.sweep() != v1::Array::SWEEP_CANCEL && row.ending().reason() != v1::REASON_EXIT_RULE;
+  // An exit code that ends the plan, or an internal error, has canceled the other items already.
+  const bool has_canceled =
+      row.ending().reason() == v1::REASON_EXIT_RULE || row.ending().reason() == v1::REASON_INTERNAL_ERROR;
+  const bool is_more = stop.is_canceling && row.sweep() != v1::Array::SWEEP_CANCEL && !has_canceled;
   if (is_first || is_more || stop.how.reason == v1::REASON_INTERNAL_ERROR) {
     set_ending(on, row, status, stop.how);
     row.set_cancel_grace_ms(stop.grace_ms);

@@ -183,6 +183,20 @@ TEST_CASE_METHOD(buggy_fixture, "an array that was being canceled still fails in
   CHECK(run_all() == step_names{"cleanup"});
 }
 
+TEST_CASE_METHOD(buggy_fixture, "a later cancel does not hide an array's internal error") {
+  v1::PlanDocument made = document({{"each"}});
+  fan_out(*made.mutable_steps(0)->mutable_task(), 1, 0);
+  create(made);
+  lease();
+  REQUIRE(is_ok(cancel_step("each").status()));
+  bug = [&](table where, std::string_view) { return where == table::array && failures == 0; };
+  tick_with_bug();
+  REQUIRE(failures == 1);
+  REQUIRE(is_ok(cancel_step("each").status()));
+  confirm_cancel("each[0]");
+  CHECK(has_failed_internally(ids["each"]));
+}
+
 TEST_CASE_METHOD(buggy_fixture, "a plan that cannot fail in order fails at once, with all its steps") {
   create(document({{"a"}, {"running"}, {"lost", {"a"}}, {"last", {"lost", "running"}}}));
   lease();
