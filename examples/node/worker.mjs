@@ -53,7 +53,9 @@ async function send(one) {
   }
 }
 
-// For a refusal without advice: of the whole request, or by a node of release 1.1.0.
+const KNOWN_ACTIONS = ["send_again", "send_without", "drop", "fail_attempt", "stop_attempt"];
+
+// For a refusal without a known advice: of the whole request, or by a node of another release.
 function adviceFor({ code, message }, is_retryable) {
   if (code === "failed_precondition" || code === "not_found") return { action: "stop_attempt" };
   if (code !== "invalid_argument" && code !== "internal") return { action: "send_again" };
@@ -65,7 +67,8 @@ async function report(id, what, isReplacement = false) {
   for (; ; await sleep(250)) {
     const { status, advice } = await send({ ...id, ...what });
     if (!status) return true;
-    const { action, omit, message, is_retryable } = advice ?? adviceFor(status, what.failed?.is_retryable);
+    const isKnown = KNOWN_ACTIONS.includes(advice?.action);
+    const { action, omit, message, is_retryable } = isKnown ? advice : adviceFor(status, what.failed?.is_retryable);
     if (action === "send_again") continue;
     if (action === "send_without") return report(id, { failed: { ...what.failed, [omit]: undefined } }, isReplacement);
     if (action === "fail_attempt" && !isReplacement) await report(id, { failed: { message, is_retryable } }, true);
