@@ -8,7 +8,12 @@ x-sent-again: &sent_again
 x-logging: &logging
   - submit: {actions: [{note: ran}, {wait: go}, {log: refused}, {wait: more}]}
   - expect: {state: running, notes: [ran]}
-# The usual answer to this status would be different in each scenario, so they show that the advice decides.
+x-dropped: &dropped
+  - open: go
+  - expect: {link: {contains: answered}}
+  - open: more
+  - expect: {state: completed, attempt: 1, log: []}
+# A scenario about an advice uses the status that would call for another action, to show that the advice decides.
 x-invalid: &invalid {code: invalid_argument, message: refused by the link}
 x-unavailable: &unavailable {code: unavailable, message: refused by the link}
 
@@ -36,6 +41,43 @@ scenarios:
   - name: without advice, a report is sent again if its item is unavailable
     needs: [http]
     steps: [*running, {link: {answer: {to: completed, times: 2, item: {status: *unavailable}}}}, *sent_again]
+
+  - name: without advice, a report is sent again if its item has another temporary error
+    needs: [http]
+    steps:
+      - *running
+      - link: {answer: {to: completed, item: {status: {code: resource_exhausted, message: busy}}}}
+      - *sent_again
+      - submit: {task: second, actions: [{wait: more}]}
+      - link: {answer: {to: completed, item: {status: {code: deadline_exceeded, message: late}}}}
+      - open: more
+      - expect: {task: second, state: completed, attempt: 1, link: {contains: answered}}
+      - submit: {task: third, actions: [{wait: last}]}
+      - link: {answer: {to: completed, item: {status: {code: not_leader, message: no leader}}}}
+      - open: last
+      - expect: {task: third, state: completed, attempt: 1, link: {contains: answered}}
+
+  - name: a single result that gets status 400 fails the task for good
+    needs: [http]
+    steps:
+      - *running
+      - link: {answer: {to: completed, status: 400, code: invalid_argument}}
+      - open: go
+      - expect: {state: failed, attempt: 1, notes: [ran]}
+
+  - name: without advice, a refused log line is dropped
+    needs: [http]
+    steps:
+      - *logging
+      - link: {answer: {to: log, item: {status: *invalid}}}
+      - *dropped
+
+  - name: an unknown advice counts as none
+    needs: [http]
+    steps:
+      - *running
+      - link: {answer: {to: completed, item: {status: *unavailable, advice: {action: from_a_later_release}}}}
+      - *sent_again
 
   - name: the advice send_again is followed
     needs: [http]
@@ -69,10 +111,7 @@ scenarios:
     steps:
       - *logging
       - link: {answer: {to: log, item: {status: *unavailable, advice: {action: drop}}}}
-      - open: go
-      - expect: {link: {contains: answered}}
-      - open: more
-      - expect: {state: completed, attempt: 1, log: []}
+      - *dropped
 
   - name: the advice stop_attempt is followed
     needs: [http]
@@ -90,6 +129,15 @@ scenarios:
       - link: {answer: {to: record, item: {status: *unavailable, advice: {action: fail_step, message: as advised}}}}
       - open: go
       - expect: {state: failed, message: {contains: as advised}, journal: [step one failed], notes: [ran]}
+
+  - name: without advice, a full journal fails the task for good
+    needs: [http]
+    steps:
+      - submit: {actions: [{step: {name: one, actions: [{note: ran}, {wait: go}]}}]}
+      - expect: {state: running, notes: [ran]}
+      - link: {answer: {to: record, item: {status: {code: resource_exhausted, field: journal, message: it is full}}}}
+      - open: go
+      - expect: {state: failed, attempt: 1, message: {contains: it is full}, journal: []}
 
   - name: a full journal fails the task for good
     needs: [http]
