@@ -97,10 +97,11 @@ class Subject:
             "XDG_CACHE_HOME": str(temporary),
         }
         command = [*_prefix_for(self._setup.under), *self.driver.command, "run", json.dumps(settings)]
+        # Not a session of its own: Linux would give each worker as much processor time as all nodes together.
         with (self._home / "log").open("ab") as log:
             self.processes.append(
                 subprocess.Popen(
-                    command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+                    command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0
                 )
             )
 

@@ -76,7 +76,7 @@ scenarios:
     steps:
       - link: {bytes_per_second: {down: 50000}}
       - submit: {inputs: {in: {text: "${id}", times: 40000}}, actions: [{read: in}]}
-      - expect: {state: running}
+      - expect: {reports: {contains: started}}
       - allow_ms: 500
       - link: cut
       - link: restore

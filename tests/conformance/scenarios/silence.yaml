@@ -1,5 +1,5 @@
 # The worker is silent for longer than its grace period, so the node takes its tasks back.
-setup: {node: {workers.grace_ms: 3000}}
+setup: {node: {workers.grace_ms: 5000}}
 x-works: &works
   - submit: {task: other, actions: []}
   - expect: {task: other, state: completed}

@@ -2,7 +2,7 @@
 setup: {node: {workers.grace_ms: 3000}}
 scenarios:
   - name: a large result arrives, and does not block a later task for ever
-    timeout_s: 45
+    timeout_s: 90
     steps:
       - link: {bytes_per_second: {up: 60000}}
       - submit: {actions: [{note: large}, {repeat: {text: x, times: 400000}}]}
@@ -12,6 +12,7 @@ scenarios:
       - expect: {task: small, state: completed, failures: 0, notes: [large, small]}
 
   - name: files arrive at the slowest supported rate
+    timeout_s: 60
     steps:
       - link: {bytes_per_second: {up: 1000000, down: 1000000}}
       - submit:
