@@ -12,13 +12,13 @@ from subjects import ROOT
 PYTHON_LACKS = {"commands", "cpu_slots", "failure_results"}
 LACKS = {
     "cpp": {"commands", "cpu_slots", "default_name", "http", "memory_limits", "tokens"},
-    "hive-worker": {"client", "file_values", "http", "journal", "progress", "retry_hints", "tokens"},
+    "hive-worker": {"client", "file_values", "functions", "http", "journal", "progress", "retry_hints", "tokens"},
     "python-threads": PYTHON_LACKS | {"memory_limits"},
     "python-async": PYTHON_LACKS | {"memory_limits"},
     "python-processes": PYTHON_LACKS,
     "typescript": PYTHON_LACKS | {"memory_limits", "nohup"},
 }
-HTTP_HAS = {"cluster", "default_name", "drain", "http", "tokens"}
+HTTP_HAS = {"cluster", "default_name", "drain", "functions", "http", "tokens"}
 
 
 def conformance(*arguments):
@@ -33,9 +33,9 @@ FEATURES = set().union(*NEEDS.values())
 
 @pytest.fixture(scope="module")
 def verdicts(request):
-    """One run for all selected scenarios, because they share nodes and workers."""
+    """One run for all selected scenarios, because they share nodes and workers. Two jobs leave room for other tests."""
     tests = [item for item in request.session.items if getattr(item, "function", None) is test_scenario]
-    ended = conformance("-o", "json", *(f"-k{test.callspec.params['name']}" for test in tests))
+    ended = conformance("-j", 2, "-o", "json", *(f"-k{test.callspec.params['name']}" for test in tests))
     assert ended.returncode in (0, 1), ended.stderr
     assert ended.stdout, ended.stderr
     return {one["name"]: one["workers"] for one in json.loads(ended.stdout)["scenarios"]}
@@ -86,6 +86,7 @@ def test_a_driver_that_exits_fails_with_its_output(tmp_path):
         ("hello", 'must print {"task_type"'),
         ('{"task_type": "t", "features": "files"}', 'must print {"task_type"'),
         ('{"task_type": "t", "features": ["file"]}', "there is no feature 'file'"),
+        ('{"task_type": "t", "features": ["commands"]}', 'must print "command"'),
     ],
 )
 def test_a_wrong_description_is_a_usage_error(tmp_path, description, message):
