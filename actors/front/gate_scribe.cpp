@@ -42,15 +42,13 @@ class gate_scribe final : public caf::io::scribe {
     const auto part = from.first(std::min(from.size(), *wanted_ - incoming_.size()));
     const auto* const bytes = reinterpret_cast<const char*>(part.data());
     incoming_.reserve(*wanted_);
-    const std::size_t parts_before = incoming_.size() / frame_part_bytes;
     incoming_.insert(incoming_.end(), bytes, bytes + part.size());
-    if (incoming_.size() / frame_part_bytes > parts_before) note_frame_part(*this);
     if (incoming_.size() == *wanted_) {
       consume(&loop_, incoming_.data(), incoming_.size());
       clear(incoming_);
       if (++reads_ == reads_at_once) come_back();
     } else if (!part.empty()) {
-      note_incomplete_frame(*this);
+      note_frame_part(*this);  // the gate ends a connection whose frame takes too long
     }
     return part.size();
   }

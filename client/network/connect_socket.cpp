@@ -77,8 +77,9 @@ int connect_within(int socket, const addrinfo& address, milliseconds timeout, co
 void set_options(int socket) {
   const int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  // Unacknowledged data ends the connection, not only missing heartbeats.
-  const unsigned unacknowledged_ms_max = 5'000;
+  // A last resort: missing heartbeats end a dead connection sooner. The kernel also counts the time in which the
+  // receiver's window is closed, and a proxy before a slow link keeps it closed for many seconds.
+  const unsigned unacknowledged_ms_max = 60'000;
   ::setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacknowledged_ms_max, sizeof unacknowledged_ms_max);
 }
 

@@ -17,6 +17,9 @@ namespace hive {
 namespace {
 
 constexpr std::chrono::minutes frame_part_memory{1};
+/// A frame up to this size is read whole. It arrives within BASP's 2 s even on the slowest supported link.
+constexpr std::size_t whole_frame_bytes_max = 8U << 10U;
+constexpr std::size_t frame_part_bytes_max = 64U << 10U;
 
 /// When each actor system last received a part of a frame from each of its peers.
 struct frame_arrivals {
@@ -42,14 +45,13 @@ class socket_scribe final : public caf::io::network::scribe_impl {
   }
 
   bool consume(caf::execution_unit* context, const void* data, std::size_t bytes) override {
-    if (wanted_bytes_ <= frame_part_bytes) return scribe_impl::consume(context, data, bytes);
+    if (wanted_bytes_ <= whole_frame_bytes_max) return scribe_impl::consume(context, data, bytes);
     if (detached()) return false;
     const auto* const part = static_cast<const char*>(data);
     payload_.reserve(wanted_bytes_);
     payload_.insert(payload_.end(), part, part + bytes);
     if (payload_.size() < wanted_bytes_) {
       note_frame_part(*this);
-      note_incomplete_frame(*this);
       read_next_part();
       return true;
     }
@@ -59,8 +61,10 @@ class socket_scribe final : public caf::io::network::scribe_impl {
 
  private:
   void read_next_part() {
-    const std::size_t left = wanted_bytes_ - payload_.size();
-    scribe_impl::configure_read(caf::io::receive_policy::exactly(std::min(left, frame_part_bytes)));
+    using caf::io::receive_policy;
+    const std::size_t part = std::min(wanted_bytes_ - payload_.size(), frame_part_bytes_max);
+    const bool is_whole = wanted_bytes_ <= whole_frame_bytes_max;
+    scribe_impl::configure_read(is_whole ? receive_policy::exactly(part) : receive_policy::at_most(part));
   }
 
   std::size_t wanted_bytes_ = 0;
@@ -74,11 +78,6 @@ void note_frame_part(caf::io::scribe& connection) {
   auto& broker = static_cast<caf::io::basp_broker&>(*connection.parent());
   const auto known = broker.ctx.find(connection.hdl());
   if (known != broker.ctx.end()) known->second.last_seen = broker.clock().now();
-}
-
-void note_incomplete_frame(caf::io::scribe& connection) {
-  if (connection.detached()) return;
-  auto& broker = static_cast<caf::io::basp_broker&>(*connection.parent());
   // Not from the connection's context, which names the peer only on the side that has connected.
   const caf::node_id peer = broker.instance.tbl().lookup_direct(connection.hdl());
   if (!peer) return;

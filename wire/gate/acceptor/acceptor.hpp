@@ -41,7 +41,7 @@ struct acceptor_limits {
   std::chrono::milliseconds idle{10'000};
   /// With bytes for the peer of which it takes none.
   std::chrono::milliseconds not_reading{10'000};
-  /// From a frame's first byte to its last.
+  /// From a frame's first byte to its last. Every 10 kB that arrive give back one second of the time used.
   std::chrono::milliseconds frame{30'000};
   std::uint32_t payload_bytes_max = 2U << 20U;
   /// Payloads above 64 KiB under way on all connections together.

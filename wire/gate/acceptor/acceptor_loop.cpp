@@ -446,7 +446,11 @@ ending acceptor_loop::find_overdue(connection& one, clock::time_point now) const
   }
   const relay& traffic = *one.traffic;
   auto& seen = one.seen;
-  if (std::exchange(seen.received, traffic.received_bytes()) != traffic.received_bytes()) seen.received_at = now;
+  const std::uint64_t arrived = traffic.received_bytes() - std::exchange(seen.received, traffic.received_bytes());
+  if (arrived != 0) seen.received_at = now;
+  // A large frame earns more time while it arrives at 10 kB/s or faster.
+  constexpr std::chrono::microseconds time_per_byte{100};
+  seen.frame_at = std::min(now, seen.frame_at + time_per_byte * static_cast<std::int64_t>(arrived));
   if (std::exchange(seen.sent, traffic.sent_bytes()) != traffic.sent_bytes() || !traffic.has_unsent())
     seen.sent_at = now;
   if (std::exchange(seen.frames, traffic.incoming().frames()) != traffic.incoming().frames() ||
