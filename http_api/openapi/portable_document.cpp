@@ -62,6 +62,14 @@ void mark_raw_body(json& message) {
   content = {{"application/octet-stream", {{"schema", {{"type", "string"}, {"format", "binary"}}}}}};
 }
 
+/// openapi-python-client sends no Accept header, yet parses the first form that is listed.
+void keep_default_form(json& response) {
+  if (!response.contains("content")) return;
+  auto& content = response["content"];
+  content.erase("text/event-stream");
+  if (content.contains("text/plain")) content.erase("application/json");
+}
+
 /// Java has no unsigned integers, and openapi-generator reads a format that it does not know into 32 bits.
 void widen_integer(json& schema, std::string_view field) {
   const auto format = schema.find("format");
@@ -94,7 +102,10 @@ json portable_document(json document) {
     for (auto& operation : methods) {
       merge_successes(operation, schemas);
       if (operation.contains("requestBody")) mark_raw_body(operation["requestBody"]);
-      for (auto& response : operation["responses"]) mark_raw_body(response);
+      for (auto& response : operation["responses"]) {
+        mark_raw_body(response);
+        keep_default_form(response);
+      }
     }
   }
   adapt_types(document, {});

@@ -45,7 +45,9 @@ TEST_CASE("the portable OpenAPI document has nothing that Java and Python genera
     for (const auto& operation : methods) {
       std::set<json> successes;
       for (const auto& [status, response] : operation["responses"].items()) {
-        if (status.starts_with('2') && response.contains("content")) successes.insert(response["content"]);
+        if (!status.starts_with('2') || !response.contains("content")) continue;
+        CHECK(response["content"].size() == 1);
+        successes.insert(response["content"]);
       }
       INFO(operation["operationId"]);
       CHECK(successes.size() <= 1);

@@ -7,7 +7,7 @@ from hive_client import Client, models
 from hive_client.api.event_bus import publish_events
 from hive_client.api.plan_supervisor import create_plan, list_plans
 from hive_client.api.sessions import claim_tasks, open_session, report_over_http
-from hive_client.api.task_manager import create_tasks, get_result, get_tasks
+from hive_client.api.task_manager import create_tasks, get_result, get_task_logs, get_tasks
 
 PAYLOAD = {"image": "a.png", "width": 64}
 PEAK_MEMORY_BYTES = 5 * 2**30 + 1
@@ -35,7 +35,8 @@ def work():
         completed=models.Completed(result=task.spec.payload),
         usage=models.ResourceUsage(peak_memory_bytes=PEAK_MEMORY_BYTES),
     )
-    report_over_http.sync(session, client=client, body=models.SessionReports(reports=[report]))
+    log = models.TaskReport(task_id=task.task_id, attempt=task.attempt, log=models.LogLines(data="resized\n"))
+    report_over_http.sync(session, client=client, body=models.SessionReports(reports=[log, report]))
 
 
 def read_plan_hashes():
@@ -64,6 +65,7 @@ assert task.status.state == models.TaskState.COMPLETED
 assert task.result.payload == PAYLOAD
 assert task.status.usage.peak_memory_bytes == PEAK_MEMORY_BYTES
 assert get_result.sync(task_id, client=client).payload.read() == b'{"image":"a.png","width":64}'
+assert get_task_logs.sync(task_id, client=client) == "resized\n"
 read_plan_hashes()
 publish()
 print("The Python client works.")

@@ -53,7 +53,9 @@ public final class Main {
             .attempt(task.getAttempt())
             .completed(new Completed().result(task.getSpec().getPayload()))
             .usage(new ResourceUsage().peakMemoryBytes(PEAK_MEMORY_BYTES));
-    return sessions.reportOverHttp(session, new SessionReports().addReportsItem(report), null);
+    TaskReport log =
+        new TaskReport().taskId(task.getTaskId()).attempt(task.getAttempt()).log(new LogLines().data("resized\n"));
+    return sessions.reportOverHttp(session, new SessionReports().reports(Arrays.asList(log, report)), null);
   }
 
   /** About half of the hashes of idempotent plans exceed a long. */
@@ -89,6 +91,7 @@ public final class Main {
     expect(task.getResult().getPayload(), PAYLOAD);
     expect(task.getStatus().getUsage().getPeakMemoryBytes(), PEAK_MEMORY_BYTES);
     expect(new String(Files.readAllBytes(tasks.getResult(id, null).toPath()), "UTF-8"), "{\"image\":\"a.png\"}");
+    expect(tasks.getTaskLogs(id, null, null, null, null), "resized\n");
     readPlanHashes();
     publish();
     expect(new NodeApi(client).getStatus(null, null, null).getRole(), "standalone");
