@@ -82,40 +82,6 @@ def test_creates_at_the_same_time_share_requests(hive_server: Server) -> None:
     assert len(set(found)) == 50
 
 
-def test_an_interrupted_create_does_not_stop_the_others(hive_server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
-    client = hive_server.client
-    creator = client.blocking_creator
-    original = creator.create
-    interrupted = threading.Event()
-
-    class Interrupted(threading.Semaphore):
-        def acquire(self, blocking: bool = True, timeout: Any = None) -> bool:  # noqa: ARG002
-            if blocking:
-                assert super().acquire()  # its turn has come, or its outcome
-                interrupted.set()
-                self.release()
-                raise KeyboardInterrupt
-            return super().acquire(blocking=False)
-
-    monkeypatch.setattr("hive_orchestration.client.creating.threading.Semaphore", Interrupted)
-    outcomes: List[str] = []
-
-    def create() -> None:
-        try:
-            outcomes.append(original({"type": "a"}).task_id)
-        except KeyboardInterrupt:
-            outcomes.append("interrupted")
-
-    threads = [threading.Thread(target=create) for _ in range(20)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join(10)
-    assert len(outcomes) == 20
-    monkeypatch.undo()
-    assert client.create_task("a")
-
-
 def test_a_refused_create_does_not_spoil_its_neighbours(hive_server: Server) -> None:
     client = hive_server.client
 

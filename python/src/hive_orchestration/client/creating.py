@@ -7,7 +7,8 @@ import asyncio
 import copy
 import threading
 from collections import deque
-from typing import Any, Awaitable, Callable, Deque, Iterator, List, Mapping, Optional, Sequence, Union
+from contextlib import suppress
+from typing import Any, Awaitable, Callable, Deque, Iterator, List, Mapping, Optional, Sequence, Set, Union
 
 from ..errors import HiveError, InvalidArgumentError, UnavailableError, error_of
 from ..messages.answers import TaskChange
@@ -34,7 +35,7 @@ class Creation:
             raise
         self.outcome: Union[Outcome, None] = None
         self.told: Any = None
-        """What wakes the caller: a semaphore or a future."""
+        """What wakes the caller: a lock or a future."""
 
 
 def _locate(failure: InvalidArgumentError, payload: Any) -> None:
@@ -110,61 +111,61 @@ def _value_of(creation: Creation) -> TaskChange:
 
 
 class BlockingCreator:
-    """Of the threads that create at the same time one sends for all; then the next one does."""
+    """Of the threads that create at the same time, the first in line sends for all; then the next one does.
+
+    A signal handler or gevent can raise in a caller at any point. So the line is the only shared state, each change to
+    it is one atomic list operation, and leaving it can be repeated. A create stays in line until it has an outcome: if
+    its sender is interrupted, the next one sends it again, which its idempotency key makes safe.
+    """
 
     def __init__(self, run: Callable[[Steps[None]], None]) -> None:
         self._run = run
-        self._lock = threading.Lock()
-        self._is_busy = False
-        self._line: Deque[Creation] = deque()
+        self._line: List[Creation] = []
+        self._threads: Set[int] = set()
 
     def create(self, spec: Spec) -> TaskChange:
         """Blocks until the task is on disk. Raises what the node refuses it for."""
-        creation = Creation(spec)
-        with self._lock:
-            if self._is_busy:
-                creation.told = threading.Semaphore(0)
-                self._line.append(creation)
-            else:
-                self._is_busy = True
-        if creation.told is None:
-            self._send([creation])
-        else:
-            try:
+        creation, thread = Creation(spec), threading.get_ident()
+        if thread in self._threads:  # A signal handler must not wait behind the call that it has interrupted.
+            self._run(send_batch([creation]))
+            return _value_of(creation)
+        creation.told = threading.Lock()  # A semaphore is Python code, which an exception can leave locked.
+        creation.told.acquire()
+        batch: List[Creation] = []
+        try:
+            self._threads.add(thread)
+            self._line.append(creation)
+            while creation.outcome is None and self._line[:1] != [creation]:
                 creation.told.acquire()
-            except BaseException:
-                self._give_up(creation)
-                raise
-            if creation.outcome is None:  # not told an outcome, but that it is our turn to send
-                with self._lock:
-                    batch = take_batch(self._line)
-                self._send(batch)
+            if creation.outcome is None:
+                batch = take_batch(deque(self._line[:_BATCH_MAX]))
+                self._run(send_batch(batch))
+                self._leave(creation, batch)
+            self._threads.discard(thread)
+        except BaseException:  # not `finally`, because the exception may come from within the first _leave
+            self._leave(creation, batch)
+            self._threads.discard(thread)
+            raise
         return _value_of(creation)
 
-    def _send(self, batch: Sequence[Creation]) -> None:
-        try:
-            self._run(send_batch(batch))
-        finally:  # also when this thread is interrupted: the others must not wait for ever
-            for creation in batch[1:]:
-                creation.outcome = creation.outcome or UnavailableError(
-                    "the thread that sent this create was interrupted"
-                )
-                creation.told.release()
-            with self._lock:
-                self._pass_turn_on()
+    def _leave(self, creation: Creation, batch: Sequence[Creation]) -> None:
+        """Wakes the callers in ``batch`` that have their outcome, and passes the turn on."""
+        for other in batch[1:]:
+            if other.outcome is not None:
+                self._remove(other)
+                _wake(other)
+        self._remove(creation)
+        for first in self._line[:1]:
+            _wake(first)
 
-    def _pass_turn_on(self) -> None:
-        self._is_busy = bool(self._line)
-        if self._line:
-            self._line[0].told.release()
+    def _remove(self, creation: Creation) -> None:
+        with suppress(ValueError):  # it has left already
+            self._line.remove(creation)
 
-    def _give_up(self, creation: Creation) -> None:
-        """Its thread was interrupted while it waited. If its turn had come, somebody else must have it."""
-        with self._lock:
-            if creation in self._line:
-                self._line.remove(creation)
-                if creation.told.acquire(blocking=False):
-                    self._pass_turn_on()
+
+def _wake(creation: Creation) -> None:
+    with suppress(RuntimeError):  # it was woken already
+        creation.told.release()
 
 
 class AsyncCreator:
@@ -180,21 +181,27 @@ class AsyncCreator:
         creation = Creation(spec)
         creation.told = asyncio.get_running_loop().create_future()
         self._line.append(creation)
-        if self._sender is None:
-            self._sender = asyncio.get_running_loop().create_task(self._send_line())
+        self._start_sender()
         await creation.told
         return _value_of(creation)
 
+    def _start_sender(self) -> None:
+        if self._sender is None or self._sender.done():
+            self._sender = asyncio.get_running_loop().create_task(self._send_line())
+            self._sender.add_done_callback(self._replace_sender)
+
+    def _replace_sender(self, _ended: asyncio.Task[None]) -> None:
+        """A sender that was canceled or interrupted, even before it began, leaves callers in line."""
+        if any(not creation.told.done() for creation in self._line):
+            self._start_sender()
+
     async def _send_line(self) -> None:
         """Sends what gathers until nothing more does. A task of its own, so that no caller's end ends the others."""
-        try:
-            while self._line:
-                batch = take_batch(self._line)
-                try:
-                    await self._run(send_batch(batch))
-                finally:
-                    for creation in batch:
-                        if not creation.told.done():
-                            creation.told.set_result(None)
-        finally:
-            self._sender = None
+        while self._line:
+            batch = take_batch(self._line)
+            try:
+                await self._run(send_batch(batch))
+            finally:
+                for creation in batch:
+                    if not creation.told.done():
+                        creation.told.set_result(None)
