@@ -8,7 +8,7 @@ import threading
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta, timezone, tzinfo
 from pathlib import Path
-from typing import Annotated, Any, Generic, Literal, Optional, TypeVar, Union
+from typing import Annotated, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
 from uuid import UUID
 
 import attr
@@ -316,6 +316,78 @@ def test_a_value_that_only_takes_its_annotated_type_has_not_changed(caplog):
     assert sent(Price, {"gross": 1}, strict=True) == {"gross": 1}
     assert sent(dict, {1: (2, 3)}, strict=True) == {"1": [2, 3]}
     assert caplog.messages == []
+
+
+class Page(BaseModel, Generic[T]):
+    items: list[T]
+
+
+class Span(NamedTuple):
+    first: int
+    last: int
+
+
+class Size(NamedTuple):
+    width: int
+    height: int
+
+
+class Paint(str, enum.Enum):
+    RED = "red"
+
+
+@dataclass(frozen=True)
+class Weight:
+    grams: float
+
+
+@dataclass(eq=False)
+class Row:
+    key: int
+
+    def __eq__(self, other):
+        return self.key == other.key
+
+    def __hash__(self):
+        return self.key
+
+
+class PrintableRow(Row):
+    pass
+
+
+@dataclass(eq=False)
+class WideRow(Row):
+    note: str = ""
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "is_other_class"),
+    [
+        (Page[int], Page(items=[1, 2]), False),
+        (Page, Page[int](items=[1, 2]), False),
+        (list[Page[date]], [Page(items=[date(2030, 1, 2)])], False),
+        (frozenset[Weight], frozenset([Weight(1), Weight(10)]), False),
+        (Box[tuple], Box(Span(1, 2)), True),
+        (Box[Color], Box(Paint.RED), True),
+        (Row, PrintableRow(1), True),
+    ],
+)
+def test_a_strict_task_accepts_a_value_that_arrives_equal(hint, value, is_other_class, caplog):
+    plain = sent(hint, value, strict=True)
+    assert received(hint, plain) == value
+    assert json.loads(json.dumps(echo_of(hint, strict=True).signature.encode_result(value))) == plain
+    assert bool(warned(caplog)) == is_other_class
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "path"),
+    [(Row, WideRow(1, "lost"), ".note"), (Box[Union[Span, Size]], Box(Size(1, 2)), ".content")],
+)
+def test_equality_does_not_hide_a_lost_field_or_an_unrelated_class(hint, value, path):
+    with pytest.raises(InvalidArgumentError) as refused:
+        sent(hint, value, strict=True)
+    assert refused.value.field == "payload.value" + path
 
 
 def test_a_field_that_was_never_set_may_get_its_default(caplog):

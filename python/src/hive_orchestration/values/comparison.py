@@ -8,12 +8,12 @@ import os
 from collections import deque
 from collections.abc import Iterator, Mapping, Set
 from contextlib import suppress
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, Callable, NamedTuple, Optional, TypeVar
 
 from .class_fields import ClassField, fields_of
 from .references import Referable
 from .step_refs import StepRef, StepResult
-from .value_types import has_plain_alternative, has_union_member, is_ambiguous, is_model
+from .value_types import has_plain_alternative, has_union, has_union_member, is_ambiguous, is_model
 
 _SCALARS = frozenset((str, int, float, bool, type(None)))
 _PLAIN = (str, int, float, list, tuple, dict, type(None))
@@ -113,7 +113,7 @@ class _Comparison:
             else:
                 self.compare(old, new, (place, field), limit)
         if extra := getattr(given, "__pydantic_extra__", None):
-            self.compare(extra, rebuilt.__pydantic_extra__, place, limit)
+            self.compare(extra, getattr(rebuilt, "__pydantic_extra__", None), place, limit)
         attributes = getattr(given, "__dict__", fields)
         if not attributes.keys() <= fields.keys():
             for name in attributes.keys() - fields.keys():
@@ -139,7 +139,7 @@ class _Comparison:
                 self.compare(part, new_part, (place, _Key(key)), limit)
         elif isinstance(given, Set):
             if not _SCALARS.issuperset(map(type, given)) or given != rebuilt:
-                for old, new in zip(self._in_order(given), self._in_order(rebuilt)):
+                for old, new in self._pairs(given, rebuilt):
                     self.compare(old, new, (place, "..."), lower)
         else:
             limit = lower if isinstance(given, deque) else limit
@@ -153,7 +153,7 @@ class _Comparison:
             return
         if isinstance(given, (list, tuple)) and isinstance(rebuilt, (list, tuple)):
             if hasattr(given, "_fields") and self._is_ambiguous(place):  # a named tuple
-                self._add(given, rebuilt, place, lower)
+                self._add_other_class(given, rebuilt, place, lower)
             self._compare_members(given, rebuilt, place, limit)
         elif any(isinstance(given, kind) and isinstance(rebuilt, kind) for kind in (Mapping, Set)):
             is_plain = isinstance(given, dict) or given == rebuilt or self._is_allowed_as_plain(given, rebuilt)
@@ -163,11 +163,22 @@ class _Comparison:
         elif isinstance(given, _PLAIN) or self._is_allowed_as_plain(given, rebuilt):
             if not self._is_conversion(given, rebuilt, place):
                 is_scalar_argument = _field_at(place) is None and fields_of(type(given)) is None
-                self._add(given, rebuilt, place, Severity.NOBODY if is_scalar_argument else lower)
+                self._add_other_class(given, rebuilt, place, Severity.NOBODY if is_scalar_argument else lower)
         elif not _is_equal(given, rebuilt):
             self._add(given, rebuilt, place, limit)
-        elif fields_of(type(given)) is not None:  # a subclass that its own __eq__ cannot tell from the base class
-            self._add(given, rebuilt, place, lower)
+        elif (fields := fields_of(type(given))) is not None:  # Its own __eq__ may ignore fields that are lost.
+            if _generic_origin(type(given)) is not _generic_origin(type(rebuilt)):
+                self._add_other_class(given, rebuilt, place, lower)
+            self._compare_fields(given, rebuilt, place, lower, fields)
+
+    def _add_other_class(self, given: Any, rebuilt: Any, place: Place, severity: Severity) -> None:
+        """A value that arrives equal only gets a warning, unless a union has made it an unrelated class."""
+        is_unrelated = _is_named(given) and _is_named(rebuilt) and not isinstance(given, type(rebuilt))
+        field = _field_at(place)
+        hint = self._hint if field is None or isinstance(field.hint, TypeVar) else field.hint
+        if _is_equal(given, rebuilt) and not (is_unrelated and has_union(hint)):
+            severity = Severity.NOBODY
+        self._add(given, rebuilt, place, severity)
 
     def _is_allowed_as_plain(self, given: Any, rebuilt: Any) -> bool:
         """Whether submit accepts a typed value that arrives plain, such as a UUID under ``str | UUID``."""
@@ -198,6 +209,13 @@ class _Comparison:
         field = _field_at(place)
         return is_ambiguous(self._hint if field is None else field.hint)
 
+    def _pairs(self, given: Set[Any], rebuilt: Set[Any]) -> Iterator[tuple[Any, Any]]:
+        """Each member of a set with its counterpart. Equal members can sort differently, as 1 and 1.0 do."""
+        if given == rebuilt:
+            counterparts = {member: member for member in rebuilt}
+            return ((member, counterparts[member]) for member in given)
+        return zip(self._in_order(given), self._in_order(rebuilt))
+
     def _in_order(self, members: Set[Any]) -> list[Any]:
         return sorted(members, key=lambda member: repr(self._to_plain(member)))
 
@@ -221,6 +239,16 @@ class _Comparison:
 def _rejects_other_types(kind: type) -> bool:
     """Released versions accept a field of another type in attrs classes and structs, so submit only warns there."""
     return hasattr(kind, "__dataclass_fields__") or hasattr(kind, "__private_attributes__")  # a pydantic model
+
+
+def _generic_origin(kind: type) -> Any:
+    """``Page`` for the pydantic model ``Page[int]``, which is a class of its own; otherwise ``kind``."""
+    return getattr(kind, "__pydantic_generic_metadata__", {}).get("origin") or kind
+
+
+def _is_named(value: Any) -> bool:
+    """Whether the class gives the value its meaning: an enum, a named tuple, or a class with fields."""
+    return isinstance(value, enum.Enum) or hasattr(value, "_fields") or fields_of(type(value)) is not None
 
 
 def _is_equal(given: Any, rebuilt: Any) -> bool:

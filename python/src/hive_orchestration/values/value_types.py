@@ -90,6 +90,12 @@ def is_ambiguous(hint: Any) -> bool:
     )
 
 
+def has_union(hint: Any) -> bool:
+    """Whether the annotation offers a choice of types at some depth. ``Optional`` is no choice."""
+    unions = (get_args(part) for part in _parts(hint) if is_union(part))
+    return any(sum(member is not type(None) for member in members) > 1 for members in unions)
+
+
 def has_union_member(hint: Any, kind: type) -> bool:
     """Whether a union in the annotation has ``kind`` as a member."""
     unions = (get_args(part) for part in _parts(hint, _arguments) if is_union(part))
