@@ -90,7 +90,7 @@ class PlanBuilder:
         payload, options = with_markers(payload), dict(options)
         if options.get("items") is not None:
             self._check_arrays(with_markers(options["items"]), "items")
-            if not options.get("has_templates") and function.signature.item_parameter(args, kwargs):
+            if not options.get("has_templates") and function.signature.item_parameter(args, kwargs, function.options):
                 options["items"] = _as_data(options["items"])  # they are arguments, like the payload
         self._check_arrays(payload, "payload")
         needs = [*steps_in(payload), *needs, *_names_of(options.pop("needs", ()))]

@@ -9,20 +9,27 @@ payload. A lone ``payload`` is the whole of it, whatever it is.
 from __future__ import annotations
 
 import inspect
+import logging
 import re
+from contextlib import suppress
 from functools import cached_property
-from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Tuple, get_args
+from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Sequence, Set, Tuple, get_args
 
 from ..context import Context
 from ..errors import InvalidArgumentError
+from ..messages.exchange import encode as to_json
 from ..values.codec import Codec
 from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.step_refs import ITEM, with_values
 from ..values.step_refs import RESULT_OF as RESULT_OF  # noqa: PLC0414
 from ..values.value_types import is_union
+from .item_use import ItemUse, item_use_of
+
+_log = logging.getLogger("hive_orchestration")
 
 _CONTEXT = "ctx"
 _CONTEXT_TEXT = re.compile(r"(Optional\[)?(hive\w*\.)?Context(\]| \| None)?")
+_ITEM_TEMPLATE = re.compile(r"\$\{\{[^}]*\bitem(_index)?\b")
 _WHOLE = "payload"
 _BY_NAME = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
 _EMPTY = inspect.Parameter.empty
@@ -36,7 +43,9 @@ class Signature:
 
     def __init__(self, function: Callable[..., Any], is_strict: bool = False) -> None:
         signature = signature_of(function)
+        self._function = function
         self._hints = Hints(function)
+        self._warned: Set[FrozenSet[str]] = set()
         self._is_strict = is_strict
         self._name: str = getattr(function, "__name__", "")
         parameters = list(signature.parameters.values())
@@ -71,12 +80,32 @@ class Signature:
         fields = self._fields_of(self._signature.bind(*args, **kwargs).arguments)
         if self._codecs:
             fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
-        return fields.get(_WHOLE) if self.is_whole else fields
+        if not self.is_whole:
+            return fields
+        return fields[_WHOLE] if _WHOLE in fields else self._default_payload()
 
-    def item_parameter(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> str:
-        """The parameter that gets an array's item: the only required one that the call leaves out, if there is one."""
-        missing = self._required - self._signature.bind_partial(*args, **kwargs).arguments.keys()
-        return min(missing) if len(missing) == 1 else ""
+    def item_parameter(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> str:
+        """The parameter that gets the item of an array with these ``options``; empty if none does.
+
+        It is the only required one that the call leaves out. Failing that, it is the only one left out at all, unless
+        the item may be meant for something else. Logs a warning if that is unclear.
+        """
+        left_out = self._names.difference(self._signature.bind_partial(*args, **kwargs).arguments)
+        if missing := left_out & self._required:
+            return min(missing) if len(missing) == 1 else ""
+        if not left_out or self._item_use.reads_item or _has_item_template(args, kwargs, options):
+            return ""
+        if len(left_out) == 1 and not self._item_use.has_context and self._fits(min(left_out), options["items"]):
+            return min(left_out)
+        if left_out not in self._warned:
+            self._warned.add(left_out)
+            _log.warning(
+                "no parameter of %s gets the array's item, and these keep their defaults: %s; to pass the item, remove"
+                " the default of its parameter; otherwise pass these arguments explicitly",
+                self._name,
+                ", ".join(sorted(left_out)),
+            )
+        return ""
 
     def encode(self, name: str, value: Any, *, is_step: bool = False) -> Any:
         """The JSON form of one argument."""
@@ -138,6 +167,29 @@ class Signature:
                 codecs[name] = codec
         return codecs
 
+    @cached_property
+    def _item_use(self) -> ItemUse:
+        return item_use_of(self._function, takes_context=self.has_context)
+
+    def _fits(self, name: str, items: Any) -> bool:
+        """Whether the first item fits the parameter's annotation. Items that are not known yet count as fitting."""
+        if isinstance(items, str) or not isinstance(items, Sequence) or not items:
+            return True
+        hint = self._hints.resolve(self._signature.parameters[name].annotation)
+        codec = Codec.of(hint, name, is_strict=True)
+        return codec is None or items[0] is None or codec.fits(items[0])
+
+    def _default_payload(self) -> Any:
+        """The default of a lone ``payload``. It must be sent, because a worker passes None for a missing payload."""
+        default = self._signature.parameters[_WHOLE].default
+        if default is not None and default is not _EMPTY:
+            with suppress(InvalidArgumentError):  # a sentinel has no JSON form
+                payload = self.encode(_WHOLE, default)
+                if not isinstance(payload, (bytes, bytearray)):
+                    to_json(payload)
+                return payload
+        return None
+
     def _codec_for(self, hint: Any, field: str) -> Optional[Codec]:
         return Codec.of(hint, field, is_strict=self._is_strict, function=self._name)
 
@@ -191,6 +243,12 @@ class Signature:
 
 ITEM_MARKER = {ITEM: True}
 """An argument that stands for the current item of an array."""
+
+
+def _has_item_template(args: Tuple[Any, ...], kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> bool:
+    """Whether the node puts the item into an option or an argument."""
+    texts = [value for name, value in options.items() if name != "items"]
+    return bool(_ITEM_TEMPLATE.search(repr([texts, args, kwargs] if options.get("has_templates") else texts)))
 
 
 def _binary_inputs(context: Context, inputs: Mapping[str, Any]) -> Dict[str, bytes]:

@@ -142,7 +142,7 @@ class TaskFunction(Generic[P, Returned, Result]):
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
         options, items = self.options, self.options.get("items")
-        name = "" if items is None else self.signature.item_parameter(args, kwargs)
+        name = "" if items is None else self.signature.item_parameter(args, kwargs, options)
         if name:
             kwargs = {**kwargs, name: ITEM_MARKER}
             if isinstance(items, Collection) and not isinstance(items, (str, range, Mapping)):
