@@ -1,15 +1,17 @@
 """Arguments and results are rebuilt by their annotations, and travel as plain JSON."""
 
 import asyncio
+import contextlib
 import enum
 import subprocess
 import sys
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
-from typing import Any, Generic, NamedTuple, NewType, Optional, TypedDict, TypeVar, Union
+from typing import Any, Generic, Literal, NamedTuple, NewType, Optional, TypedDict, TypeVar, Union
 from uuid import UUID
 
 import pydantic
@@ -279,3 +281,26 @@ add.signature.encode_result({})
 print(sorted({"msgspec", "pydantic"} & set(sys.modules)))
 """
     assert subprocess.check_output([sys.executable, "-c", program, *sys.path], text=True) == "[]\n"
+
+
+@pytest.mark.parametrize(
+    ("hint", "value"),
+    [
+        (dict[bool, int], {True: 1, False: 2}),
+        (dict[Optional[int], str], {None: "a", 2: "b"}),
+        (dict[Literal[1, 2], int], {1: 1}),
+        (Counter[int], Counter([1, 1])),
+        (Optional[list[dict[str, dict[bool, int]]]], [{"true": {True: 1}}]),
+        (dict[bool, int], {"maybe": 1}),
+        (dict[Union[int, str], int], {"1": 1}),
+    ],
+)
+def test_the_keys_of_a_dict_keep_their_annotated_type(hive_eager, hint, value):
+    seen = []
+
+    def echo(given):
+        seen.append(given)
+        return given
+
+    echo.__annotations__ = {"given": hint, "return": hint}
+    assert repr(task(echo).submit(value).result()) == repr(seen[0]) == repr(value)

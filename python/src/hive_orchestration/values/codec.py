@@ -12,6 +12,7 @@ from typing import Any, Optional
 from ..errors import InvalidArgumentError
 from .change_warnings import error_of, warn_once
 from .comparison import Difference, Severity, differences, parts_of
+from .dict_keys import has_scalar_keys, with_scalar_keys
 from .references import Referable
 from .step_refs import has_markers
 from .value_types import is_binary, is_reshaped, is_typed
@@ -31,6 +32,7 @@ class Codec:
         self._is_checked = is_checked
         self._is_strict = is_strict
         self._function = function
+        self._restores_keys = not is_checked and has_scalar_keys(hint)
         self.is_binary = is_binary(hint)
 
     @classmethod
@@ -40,7 +42,7 @@ class Codec:
         Warnings name the ``function`` that has the annotation.
         """
         is_checked = is_typed(hint) or (is_strict and hint is not Any)
-        if is_checked or is_reshaped(hint):
+        if is_checked or is_reshaped(hint) or has_scalar_keys(hint):
             return cls(hint, field, is_checked=is_checked, is_strict=is_strict, function=function)
         return None
 
@@ -71,13 +73,13 @@ class Codec:
     def decode(self, data: Any) -> Any:
         """Rebuilds an argument. Raises InvalidArgumentError with the field that does not fit."""
         if self._unsupported and not self._is_strict:
-            return data
+            return self._with_keys(data)
         try:
             return self._from_plain(data)
         except InvalidArgumentError:
             if self._is_checked:
                 raise
-            return data
+            return self._with_keys(data)
 
     def encode_result(self, value: Any) -> Any:
         """The JSON form of a result. Only a strict task fails for one that does not fit: the work is already done."""
@@ -101,7 +103,7 @@ class Codec:
                 raise
             if self._is_checked:
                 _log.warning("a result does not fit its annotation %s, and stays plain JSON: %s", self._hint, failure)
-            return data
+            return self._with_keys(data)
 
     def from_content(self, content: Any) -> Any:
         """Restores a whole payload or result that is bytes. The node returns those as text if they are UTF-8."""
@@ -111,6 +113,10 @@ class Codec:
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _unpickled, (self._hint, self._field, self._is_strict)
+
+    def _with_keys(self, data: Any) -> Any:
+        """For a plain JSON value that msgspec could not rebuild."""
+        return with_scalar_keys(data, self._hint) if self._restores_keys else data
 
     def _differences(self, given: Any, rebuilt: Any) -> list[Difference]:
         """Pass a value that was rebuilt from a copy of the JSON: ``__post_init__`` may change its input in place."""
