@@ -6,8 +6,10 @@ from datetime import date
 import pytest
 
 from hive_orchestration import (
+    AlreadyExistsError,
     Context,
     FailedPreconditionError,
+    InvalidArgumentError,
     NotFoundError,
     TaskFailedError,
     create_task,
@@ -143,3 +145,23 @@ def test_other_ids_and_lists_still_go_to_the_node(hive_server, hive_eager, caplo
     assert get_task(task_id).task_type == "real"
     assert [one.id for one in get_client().list_tasks()] == [task_id]
     assert "do not include eager tasks" in caplog.text
+
+
+@pytest.mark.parametrize("mode", ["hive_eager", "hive_server"])
+def test_eager_mode_admits_tasks_as_a_node_does(request, mode):
+    request.getfixturevalue(mode)
+    once = echo.with_options(idempotency_key="once")
+    assert once.submit("a").task_id == asyncio.run(once.submit_async("a")).task_id
+    with pytest.raises(AlreadyExistsError):
+        once.submit("b")
+    with pytest.raises(InvalidArgumentError, match="at least one item"):
+        echo.with_options(items=[]).submit()
+
+
+def test_an_idempotency_key_lasts_until_its_block_ends(no_node):
+    array = echo.with_options(items=["a", "b"], idempotency_key="once")
+    with eager():
+        first, again = array.submit(), array.submit()
+        assert (again.task_id, again.result()) == (first.task_id, ["a", "b"])
+    with eager():
+        assert array.submit().task_id != first.task_id
