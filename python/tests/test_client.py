@@ -18,6 +18,7 @@ from hive_orchestration import (
     InvalidArgumentError,
     TaskEvent,
     UnavailableError,
+    get_client,
 )
 from hive_orchestration.testing import Server
 
@@ -226,3 +227,9 @@ def test_a_call_that_waits_for_a_node_says_so(
         client.get_task(UNKNOWN)
     assert [record.levelname for record in caplog.records] == ["WARNING"]  # once, however often it is tried
     assert "no connection to http://127.0.0.1:1" in caplog.text
+
+
+def test_only_the_fixture_makes_its_node_the_default(hive_server: Server) -> None:
+    with Server() as other:
+        assert other.client.settings.urls == (other.url,)
+        assert (os.environ["HIVE_URL"], get_client().settings.urls) == (hive_server.url, (hive_server.url,))
