@@ -62,12 +62,16 @@ void mark_raw_body(json& message) {
   content = {{"application/octet-stream", {{"schema", {{"type", "string"}, {"format", "binary"}}}}}};
 }
 
-/// openapi-python-client sends no Accept header, yet parses the first form that is listed.
-void keep_default_form(json& response) {
+/// Both generators parse a response as JSON if it can be that, but openapi-python-client does not ask for it.
+void keep_only_json(json& response, json& operation) {
   if (!response.contains("content")) return;
   auto& content = response["content"];
-  content.erase("text/event-stream");
-  if (content.contains("text/plain")) content.erase("application/json");
+  if (content.size() == 1 || !content.contains("application/json")) return;
+  content = {{"application/json", content["application/json"]}};
+  operation.at("parameters").push_back({{"name", "Accept"},
+                                     {"in", "header"},
+                                     {"description", "Leave this at its default."},
+                                     {"schema", {{"type", "string"}, {"default", "application/json"}}}});
 }
 
 /// Java has no unsigned integers, and openapi-generator reads a format that it does not know into 32 bits.
@@ -104,7 +108,7 @@ json portable_document(json document) {
       if (operation.contains("requestBody")) mark_raw_body(operation["requestBody"]);
       for (auto& response : operation["responses"]) {
         mark_raw_body(response);
-        keep_default_form(response);
+        keep_only_json(response, operation);
       }
     }
   }

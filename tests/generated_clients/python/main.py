@@ -65,7 +65,7 @@ assert task.status.state == models.TaskState.COMPLETED
 assert task.result.payload == PAYLOAD
 assert task.status.usage.peak_memory_bytes == PEAK_MEMORY_BYTES
 assert get_result.sync(task_id, client=client).payload.read() == b'{"image":"a.png","width":64}'
-assert get_task_logs.sync(task_id, client=client) == "resized\n"
+assert get_task_logs.sync(task_id, client=client).chunks[0].data == "resized\n"
 read_plan_hashes()
 publish()
 print("The Python client works.")

@@ -91,7 +91,7 @@ public final class Main {
     expect(task.getResult().getPayload(), PAYLOAD);
     expect(task.getStatus().getUsage().getPeakMemoryBytes(), PEAK_MEMORY_BYTES);
     expect(new String(Files.readAllBytes(tasks.getResult(id, null).toPath()), "UTF-8"), "{\"image\":\"a.png\"}");
-    expect(tasks.getTaskLogs(id, null, null, null, null), "resized\n");
+    expect(tasks.getTaskLogs(id, null, null, null, null, null).getChunks().get(0).getData(), "resized\n");
     readPlanHashes();
     publish();
     expect(new NodeApi(client).getStatus(null, null, null).getRole(), "standalone");
