@@ -15,6 +15,8 @@ from typing import Any, Optional
 
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _RUN_CALLBACK = asyncio.Handle._run.__code__
+# Since Python 3.14, asyncio keeps the current task for each thread, instead of for each loop.
+_swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None) if sys.version_info >= (3, 14) else None
 
 
 def running_loop() -> Optional[asyncio.AbstractEventLoop]:
@@ -49,10 +51,15 @@ class _LoopState:
     def __init__(self) -> None:
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._generator_hooks: Any = (None, None)
+        self._task: Any = None
 
     def switch_to(self, other: _LoopState) -> None:
         self._loop, self._generator_hooks = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
+        if _swap_current_task is not None and self._loop is not None:
+            self._task = _swap_current_task(self._loop, None)
         asyncio._set_running_loop(other._loop)
+        if _swap_current_task is not None and other._loop is not None:
+            _swap_current_task(other._loop, other._task)
         sys.set_asyncgen_hooks(*other._generator_hooks)
 
 
