@@ -9,9 +9,11 @@ if sys.argv[1] != "unpatched":
     monkey.patch_all()
 
 import asyncio
+import os
+import subprocess
 import threading
 
-from hive_orchestration import Context, HiveExecutor, Worker, create_task, get_task, task
+from hive_orchestration import Context, HiveExecutor, Worker, create_task, get_client, get_task, task
 from hive_orchestration.testing import eager
 
 SECONDS = 20
@@ -78,5 +80,56 @@ def programs_own_loop():
     asyncio.run(main())
 
 
-{"workers": workers, "patched": programs_own_loop, "unpatched": programs_own_loop}[sys.argv[1]]()
-print("passed")
+ticked_in = set()
+
+
+@task
+def echo(text: str) -> list:
+    gevent.sleep(0.01)  # a greenlet of the worker's program would now run here
+    return [text, os.getpid() in ticked_in, subprocess.call(["sh", "-c", "exit 3"])]
+
+
+@task
+def wait_for_ping(ctx: Context) -> None:
+    """Needs the worker's other greenlets to run while one of them waits for this child."""
+    ping.submit().result(SECONDS)
+    ctx.log("pinged")
+    gevent.spawn(get_client().cancel_task, ctx.task_id)
+    ctx.canceled.wait(SECONDS)
+
+
+@task(max_attempts=1)
+def die():
+    os._exit(7)
+
+
+def processes(start_method):
+    def tick():
+        while True:
+            ticked_in.add(os.getpid())
+            gevent.sleep(0.001)
+
+    gevent.spawn(tick)
+    tasks = [ping, order, with_threads, echo, wait_for_ping, die]
+    with Worker(tasks=tasks, processes=2, start_method=start_method, tasks_per_process_max=3):
+        large = "x" * 900_000  # more than a socket's buffer
+        assert echo.submit(large).result(SECONDS) == [large, False, 3]
+        assert order.submit().result(SECONDS) == [False, "pong", "pong"]
+        assert with_threads.submit().result(SECONDS) == [1, 2]
+        canceled = get_task(wait_for_ping.submit().task_id, wait=SECONDS)
+        assert (canceled.state, get_client().get_task_logs(canceled.id)) == ("canceled", "pinged\n")
+        assert get_task(die.submit().task_id, wait=SECONDS).message == "the task's process exited with code 7"
+
+
+CHECKS = {
+    "workers": workers,
+    "patched": programs_own_loop,
+    "unpatched": programs_own_loop,
+    "fork": lambda: processes("fork"),
+    "fork_in_greenlet": lambda: gevent.spawn(processes, "fork").get(),
+    "spawn": lambda: processes("spawn"),
+}
+
+if __name__ == "__main__":
+    CHECKS[sys.argv[1]]()
+    print("passed")

@@ -4,11 +4,13 @@ import asyncio
 import logging
 import os
 import sys
+import threading
 
 import pytest
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, PlanBuilder, TaskError, Worker, get_client, get_task, task
+from hive_orchestration.worker import final_failures
 from hive_orchestration.worker.run import Run
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
@@ -68,6 +70,7 @@ def test_only_the_last_failure_is_an_error_also_after_a_manual_retry(hive_server
     with worker:
         handle = function.submit()
         assert end_of(handle).state == "failed"
+        eventually(lambda: "hook 2 KeyError(2)" in lines.read(), "the hook has run")
         get_client().retry_task(handle.task_id)
         assert end_of(handle).state == "failed"
     run = ["last False", "WARNING KeyError", "last True", "ERROR KeyError"]
@@ -86,14 +89,102 @@ def test_a_failure_that_is_not_retryable_is_final_and_broken_hooks_change_nothin
         sys.exit(1)
 
     @worker.on_failure
-    async def report(ctx, failure):
-        ctx.log(f"reported {failure}")
+    async def report(_ctx, failure):
+        lines.add("reported", failure)
 
     with worker:
         ended = end_of(refuse.submit())
     assert (ended.state, ended.message) == ("failed", "bad input")
-    assert get_client().get_task_logs(ended.id) == "reported bad input\n"
-    assert lines.read() == ["ERROR TaskError", "ERROR SystemExit"]
+    assert lines.read() == ["ERROR TaskError", "ERROR SystemExit", "reported bad input"]
+
+
+@pytest.mark.parametrize("mode", ["thread", "async", "process"])
+def test_a_hanging_hook_holds_up_no_failure_and_a_stop_does_not_undo_it(hive_server, mode):
+    worker = Worker(**{"processes" if mode == "process" else "slots": 1}, kill_grace=0.01)
+    seen, may_end = [], threading.Event()
+
+    def fail():
+        raise KeyError(1)
+
+    async def fail_async():
+        fail()
+
+    @worker.on_failure
+    def hang(ctx, _failure):
+        seen.append(get_task(ctx.task_id).state)
+        may_end.wait(3 * SECONDS)
+
+    function = worker.task(max_attempts=1)(fail_async if mode == "async" else fail)
+    with worker:
+        try:
+            handles = [function.submit() for _ in range(2)]
+            eventually(lambda: len(seen) == 2, "both hooks have begun")
+            worker.stop()
+        finally:
+            may_end.set()
+    assert seen == ["failed", "failed"]
+    assert {(one.state, one.reason, one.attempt) for one in map(end_of, handles)} == {("failed", "handler_error", 1)}
+
+
+def test_a_drain_waits_for_hooks_until_its_timeout(hive_server, monkeypatch, caplog):
+    monkeypatch.setattr(final_failures, "_CLOSE_SECONDS", 0.0)
+    worker = Worker(drain_timeout=3 * SECONDS)
+    may_end = threading.Event()
+    worker.on_failure(lambda *_: may_end.wait(3 * SECONDS))
+
+    @worker.task(max_attempts=1)
+    def fail():
+        raise KeyError(1)
+
+    with worker:
+        end_of(fail.submit())
+        worker.drain()
+        assert not worker.wait(0.3)
+        worker.stop()
+    may_end.set()
+    assert "before its failure hooks have ended running=1 skipped=0" in caplog.text
+
+
+class Declined(Exception):  # noqa: N818
+    """Pickle cannot call this class with its ``args``."""
+
+    def __init__(self, card, code):
+        super().__init__(f"{card} was declined")
+        self.code = code
+
+
+def test_the_hook_gets_the_exception_of_a_child_with_its_traceback(hive_server):
+    worker = Worker(processes=1)
+    seen = {}
+    worker.on_failure(lambda ctx, failure: seen.update({ctx.payload["can_pickle"]: failure}))
+
+    @worker.task(max_attempts=1)
+    def charge(can_pickle: bool):
+        raise Declined("visa", 51 if can_pickle else threading.Lock())
+
+    with worker:
+        for can_pickle in (True, False):
+            end_of(charge.submit(can_pickle))
+    assert (type(seen[True]), str(seen[True]), seen[True].code) == (Declined, "visa was declined", 51)
+    assert (type(seen[False]), str(seen[False])) == (TaskError, "Declined: visa was declined")
+    assert all("in charge" in str(failure.__cause__) for failure in seen.values())
+
+
+def test_no_hook_runs_before_the_retry_that_follows_a_kill_for_memory(hive_server, lines, tmp_path):
+    """A folder stands for a cgroup of version 1, and the task writes there what the kernel would."""
+    (tmp_path / "memory.limit_in_bytes").touch()
+    worker = new_worker(lines, processes=1, cgroup=str(tmp_path), resources={"memory": "1GiB"})
+
+    @worker.task(resources={"memory": "32MiB"}, max_attempts=2, backoff=0.001)
+    def convert():
+        for group in tmp_path.glob("hive-*"):
+            (group / "memory.oom_control").write_text("oom_kill 1\n")
+        raise TaskError("the converter failed", is_retryable=False)
+
+    with worker:
+        assert end_of(convert.submit()).attempt == 2
+    hooks = [line for line in lines.read() if line.startswith("hook")]
+    assert hooks == ["hook 2 TaskError('out of memory: killed at its limit of 32MiB')"]
 
 
 def test_the_async_hooks_of_many_failures_can_use_threads(hive_server):

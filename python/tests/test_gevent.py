@@ -1,4 +1,4 @@
-"""Under gevent, a call is awaitable only in the greenlet that runs the event loop."""
+"""Under gevent, a call is awaitable only in the greenlet that runs the event loop, and process mode works."""
 
 import os
 import subprocess
@@ -9,8 +9,8 @@ import pytest
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent is not installed for this Python")
-@pytest.mark.parametrize("check", ["workers", "patched", "unpatched"])
-def test_other_greenlets_block_while_a_loop_runs(hive_server, check):
+@pytest.mark.parametrize("check", ["workers", "patched", "unpatched", "fork", "fork_in_greenlet", "spawn"])
+def test_a_program_under_gevent(hive_server, check):
     ended = subprocess.run(
         [sys.executable, Path(__file__).with_name("gevent_program.py"), check],
         env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
@@ -20,3 +20,4 @@ def test_other_greenlets_block_while_a_loop_runs(hive_server, check):
         check=False,
     )
     assert (ended.returncode, ended.stdout) == (0, "passed\n"), ended.stderr
+    assert "MonkeyPatchWarning" not in ended.stderr

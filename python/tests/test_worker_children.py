@@ -10,12 +10,15 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from waiting_for import SECONDS
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, InvalidArgumentError, Worker, create_task, get_client, get_task, task
+from hive_orchestration.worker import child
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -169,6 +172,52 @@ def test_a_child_runs_its_own_exit_handlers_and_no_inherited_one(hive_server, tm
             for number in range(3):
                 register.submit(number).result(timeout=SECONDS)
         assert {path.name for path in tmp_path.iterdir()} == {"own-0", "own-1", "own-2", Path(folder).name}
+
+
+def test_a_replaced_child_finishes_its_threads_while_the_next_task_runs(hive_server, tmp_path, monkeypatch):
+    monkeypatch.setattr(child, "THREADS_SECONDS", SECONDS)
+    worker = Worker(processes=1, tasks_per_process_max=1)
+    pool = ThreadPoolExecutor(1)
+
+    def send(name):
+        eventually((tmp_path / "go").exists, "the next task has run")
+        (tmp_path / name).touch()
+
+    @worker.task
+    def hand_over():
+        threading.Thread(target=send, args=["thread"]).start()
+        for name in ("running", "queued"):
+            pool.submit(send, name)
+        atexit.register(lambda: (tmp_path / "seen").write_text(" ".join(sorted(os.listdir(tmp_path)))))
+
+    @worker.task
+    def release():
+        (tmp_path / "go").touch()
+
+    with worker:
+        hand_over.submit().result(timeout=SECONDS)
+        release.submit().result(timeout=SECONDS)
+    assert (tmp_path / "seen").read_text() == "go queued running thread"
+
+
+@pytest.mark.parametrize("is_for_one_task", [False, True])
+def test_a_thread_that_never_ends_is_named_and_dropped(hive_server, tmp_path, monkeypatch, is_for_one_task):
+    monkeypatch.setattr(child, "THREADS_SECONDS", 0.01)
+    monkeypatch.setattr(child, "_ONE_TASK_THREADS_SECONDS", 0.01)
+    (tmp_path / "memory.limit_in_bytes").touch()
+    worker = Worker(processes=1, cgroup=str(tmp_path), resources={"memory": "1GiB"})
+
+    @worker.task(resources={"memory": "32MiB"} if is_for_one_task else None)
+    def leave():
+        logging.root.addHandler(logging.FileHandler(tmp_path / "log"))
+        threading.Thread(target=threading.Event().wait, name="poller").start()
+        atexit.register((tmp_path / "exited").touch)
+        return 1
+
+    with worker:
+        assert leave.submit().result(timeout=SECONDS) == 1
+    assert "threads=poller" in (tmp_path / "log").read_text()
+    assert (tmp_path / "exited").exists()
 
 
 @pytest.mark.parametrize("is_durable", [False, True])

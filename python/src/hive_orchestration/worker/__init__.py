@@ -208,8 +208,9 @@ class Worker:
         """Decorator: call a function, plain or async, with the :class:`Context` and the exception when a task has
         failed for good. It is not called for a failure that is retried, or for a cancel.
 
-        A failure without an exception, such as a timeout or a killed process, comes as a :class:`TaskError`. An
-        exception in the hook is logged, and does not change the task."""
+        The hook runs in the worker's main process after the node has failed the task, so it cannot change the task.
+        A failure without an exception, such as a timeout or a killed process, comes as a :class:`TaskError`. No hook
+        runs if the node fails a task that no worker is running, for example at a total timeout during a backoff."""
         self._hooks.failure.append(hook)
         return hook
 

@@ -5,6 +5,7 @@ sends an assignment, or nothing to end the child. The child answers its start wi
 with any number of LOG and PROGRESS messages and then one END. Requests to stop a task come on a second connection, so
 that they are read while the function runs. A durable function also sends JOURNAL messages; see :mod:`.durable.relay`.
 After its downloads, a task sends LEASES, and the parent answers with the reason to stop, or with "" once it may start.
+A child that is due to be replaced sends LEAVING if its stop hooks have run, but its threads need more time.
 """
 
 from __future__ import annotations
@@ -14,10 +15,8 @@ import atexit
 import functools
 import marshal
 import os
-import sys
 import threading
 from contextlib import ExitStack, suppress
-from multiprocessing.connection import Connection
 from typing import Any, Callable, ContextManager, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..authoring.tasks import TaskFunction
@@ -31,13 +30,19 @@ from ..reports.failures import sendable, traceback_of
 from ..resources import shares_of
 from ..resources.confinement import Confinement, Meter, peak_memory_bytes
 from ..resources.descendants import MARK_VARIABLE
+from .channel import Channel
+from .exiting import THREADS_SECONDS, finish_process, flush_streams
 from .hooks import Hooks
 from .inherited import InheritedFiles
 from .options import WorkerOptions
+from .remote_failures import pack_failure
 from .run import Run
 from .thread_jobs import ThreadJobs
 
-READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES = range(7)
+READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES, LEAVING = range(8)
+
+_ONE_TASK_THREADS_SECONDS = 2.0
+_MOMENT_SECONDS = 0.1  # for the idle threads of executors to end
 
 
 class Program(NamedTuple):
@@ -50,7 +55,7 @@ class Program(NamedTuple):
 
 def run_child(load: Callable[[], ContextManager[Program]], files: Sequence[int]) -> None:
     """The life of a child. Returns when the parent ends it, or when it is due to be replaced."""
-    parent, stops = Connection(files[0]), Connection(files[1])
+    parent, stops = Channel(files[0]), Channel(files[1])
     try:
         grant = marshal.loads(parent.recv_bytes())
     except (EOFError, OSError):  # the parent has died
@@ -64,9 +69,9 @@ def run_child(load: Callable[[], ContextManager[Program]], files: Sequence[int])
             child.start()
         except BaseException as failure:
             parent.send_bytes(marshal.dumps((BROKEN, traceback_of(failure))))
+            atexit._run_exitfuncs()
         else:
             child.serve((READY, inherited.connections()), is_for_one_task=grant is not None)
-        atexit._run_exitfuncs()
     flush_streams()  # the parent kills this process as soon as its connection closes
 
 
@@ -101,16 +106,17 @@ class Child:
 
     def __init__(
         self,
-        connections: Tuple[Connection, Connection],
+        connections: Tuple[Channel, Channel],
         functions: Mapping[str, TaskFunction[Any, Any, Any]],
         hooks: Hooks,
         options: WorkerOptions,
     ) -> None:
         self._parent, self._stops = connections
+        for connection in connections:
+            connection.adapt()
         self._functions = functions
         self._hooks = hooks
         self._around = hooks.around_on(self._loop)
-        self._on_failure = hooks.failure_on(self._loop)
         self._options = options
         self._settings = options.settings()
         self._loop_thread: Optional[LoopThread] = None
@@ -133,12 +139,28 @@ class Child:
         self._hooks.run_start(self._loop)
 
     def serve(self, ready: Tuple[Any, ...], *, is_for_one_task: bool) -> None:
-        """Sends the message ``ready``, runs tasks, and then the stop hooks."""
+        """Sends the message ``ready``, runs tasks and then the stop hooks, and finishes the process."""
         threading.Thread(target=self._listen_for_stops, name="hive-stops", daemon=True).start()
         with suppress(EOFError, OSError):  # the parent has died
             self._parent.send_bytes(marshal.dumps(ready))
             self._run_tasks(is_for_one_task=is_for_one_task)
         self._hooks.run_stop(self._loop)
+        if is_for_one_task:
+            finish_process(self._seconds_to_spare(), lambda: None)
+        else:
+            finish_process(THREADS_SECONDS, self._announce_leaving)
+
+    def _seconds_to_spare(self) -> float:
+        """The report of a child's only task waits for the child's exit, and must still arrive in time."""
+        run = self._run
+        if run is None or run.stop_reason:
+            return _MOMENT_SECONDS
+        left = run.seconds_left
+        return _ONE_TASK_THREADS_SECONDS if left is None else min(_ONE_TASK_THREADS_SECONDS, left / 4)
+
+    def _announce_leaving(self) -> None:
+        with self._sending, suppress(OSError):
+            self._parent.send_bytes(marshal.dumps((LEAVING,)))
 
     def forward(self, run: Run, *message: Any) -> bool:
         """Send a message about ``run``, unless it comes from a thread that has outlived the task."""
@@ -180,14 +202,18 @@ class Child:
                 report = self._execute(run)
             count += 1
             is_last = is_for_one_task or self._is_used_up(count)
+            failure = self._failure_for_hooks(run)
             flush_streams()  # a later task may get this process killed
             with self._sending:
                 run.has_ended = True
-                end = (END, report.pack(), is_last, run.is_failure_final, run.has_called_hooks)
+                end = (END, report.pack(), is_last, run.is_failure_final, failure)
                 self._parent.send_bytes(marshal.dumps(end))
             run.failure = None  # its traceback holds the function's variables
             if run.link is not None:
                 run.link.close()
+
+    def _failure_for_hooks(self, run: Run) -> Optional[bytes]:
+        return pack_failure(run.failure) if run.failure is not None and self._hooks.failure else None
 
     def _execute(self, run: Run) -> Report:
         if run.function.is_async:
@@ -202,7 +228,7 @@ class Child:
 
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
         function = self._functions[assignment["spec"]["type"]]
-        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around, None, self._on_failure)
+        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
         run.settings = self._settings
         run.child, run.link = self, None
         current.set(run)
@@ -247,12 +273,3 @@ class Child:
             self._loop_thread = LoopThread("hive-async")
             self._loop_thread.loop.set_default_executor(self._thread_jobs)
         return self._loop_thread.loop
-
-
-def flush_streams() -> None:
-    """Write buffered output: a fork would repeat it, and ``os._exit`` would lose it."""
-    for stream in (sys.stdout, sys.stderr):
-        try:  # noqa: SIM105 - runs after every task, and suppress() is slower
-            stream.flush()
-        except (AttributeError, OSError, ValueError):
-            pass

@@ -87,9 +87,8 @@ class Engine:
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
         self._slots = self._open_slots(HeldShares(spec.get("resources", {})), recipe)
         self._around = self._hooks.around_on(self._slots.loop)
-        self._on_failure = self._hooks.failure_on(self._slots.loop)
-        self._final_failures = FinalFailures(self._on_failure)
-        self._cleanup.callback(self._final_failures.close)
+        self._final_failures = FinalFailures(self._hooks.failure_on(self._slots.loop), options.slot_count)
+        self._cleanup.callback(self._final_failures.close, lambda: time.monotonic() < (self._stops_at or 0.0))
         self._services = Services(
             self.ask,
             self.ask_soon,
@@ -278,7 +277,7 @@ class Engine:
         tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._around
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
-            run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services, self._on_failure)
+            run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services)
             run.settings = self._settings
             if run.name in self._held or run.name in self._released:
                 continue  # it came with the answer to a report while the claim was on its way

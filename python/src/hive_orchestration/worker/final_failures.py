@@ -1,36 +1,42 @@
-"""Failures that turn out to be final only when the node answers an attempt's last report.
+"""What a worker does when the node answers an attempt's last report by failing the task.
 
-The worker cannot foresee these: timeouts, the retry conditions of plan steps, and the last attempt under a node of
-release 1.1.0. It also cannot call the hooks of a child process that has died, or those of an attempt whose result the
-node rejects.
+The failure hooks run only then. The task's outcome is stored by that time, so no hook can change it, and no hook runs
+for a task that is retried after all.
 """
 
 from __future__ import annotations
 
+import functools
 import logging
-import queue
 import threading
+import time
+from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 
+from ..base.running_loop import separate_loop
 from ..context import TaskError
 from .hooks import OnFailure
+from .remote_failures import unpack_failure
 from .run import SHUT_DOWN, Run
 
 _log = logging.getLogger("hive_orchestration.worker")
 
 _WAITING_MAX = 1000
+_THREADS_MIN = 8
 _CLOSE_SECONDS = 10.0
+_POLL_SECONDS = 0.01
 
 
 class FinalFailures:
-    """Logs these failures, and calls their hooks on a thread of its own, so that reports are not held up."""
+    """Logs these failures, and calls their hooks on threads of its own, so that no report or slot is held up."""
 
-    def __init__(self, on_failure: OnFailure | None) -> None:
+    def __init__(self, on_failure: OnFailure | None, slots: int) -> None:
         self._on_failure = on_failure
-        self._waiting: queue.SimpleQueue[tuple[Run, BaseException] | None] = queue.SimpleQueue()
-        self._thread: threading.Thread | None = None
-        self._lock = threading.Lock()  # guards the start of _thread
-        self._is_closed = False
+        self._threads_max = max(slots, _THREADS_MIN)
+        self._lock = threading.Lock()  # guards the next two
+        self._waiting: deque[tuple[Run, Callable[[], BaseException]]] = deque()
+        self._thread_count = 0
 
     def add(self, run: Run) -> None:
         """The node has failed the task of ``run``."""
@@ -41,30 +47,45 @@ class FinalFailures:
         if not run.is_failure_final:
             with suppress(Exception):  # an exception class can override anything, and must not end the worker
                 _log.error("a task failed and is not retried %s: %s", run.describe(), message, exc_info=failure)
-        if self._on_failure is None or run.has_called_hooks:
-            return
-        if self._waiting.qsize() >= _WAITING_MAX:
-            _log.error("the failure hooks are skipped, because %d calls wait already %s", _WAITING_MAX, run.describe())
+        if self._on_failure is None:
             return
         run.leave_worker()  # the node takes no more of its log
-        self._waiting.put((run, failure))
-        with self._lock:
-            if self._thread is None:
-                thread = threading.Thread(target=self._work, args=[self._on_failure], name="hive-failures", daemon=True)
-                thread.start()
-                self._thread = thread
+        if run.remote_failure is None:
+            self._put(self._on_failure, run, lambda: failure)
+        else:
+            packed, traceback = run.remote_failure
+            self._put(self._on_failure, run, functools.partial(unpack_failure, packed, message, traceback))
 
-    def close(self) -> None:
-        """Waits a while for the hooks that have yet to run, and then skips the rest."""
-        if self._thread is None:
-            return
-        self._waiting.put(None)
-        self._thread.join(_CLOSE_SECONDS)
-        self._is_closed = True  # the event loop and the stop hooks' resources are about to go
-        if self._thread.is_alive():
-            _log.warning("the worker stops before its failure hooks have ended")
+    def close(self, is_draining: Callable[[], bool]) -> None:
+        """Waits for the hooks while the drain lasts, but at least 10 seconds, and then skips the rest."""
+        ends_at = time.monotonic() + _CLOSE_SECONDS
+        while self._thread_count and (time.monotonic() < ends_at or is_draining()):
+            time.sleep(_POLL_SECONDS)
+        with self._lock:
+            running, skipped = self._thread_count, len(self._waiting)
+            self._waiting.clear()  # the event loop and the stop hooks' resources are about to go
+        if running:
+            _log.warning("the worker stops before its failure hooks have ended running=%d skipped=%d", running, skipped)
+
+    def _put(self, on_failure: OnFailure, run: Run, get_failure: Callable[[], BaseException]) -> None:
+        with self._lock:
+            is_full = len(self._waiting) >= _WAITING_MAX
+            if not is_full:
+                self._waiting.append((run, get_failure))
+            if self._thread_count < self._threads_max:
+                with suppress(RuntimeError):  # no more threads can start; a running or later one takes the call
+                    threading.Thread(target=self._work, args=[on_failure], name="hive-failures", daemon=True).start()
+                    self._thread_count += 1
+        if is_full:
+            _log.error("the failure hooks are skipped, because %d calls wait already %s", _WAITING_MAX, run.describe())
 
     def _work(self, on_failure: OnFailure) -> None:
-        while (waiting := self._waiting.get()) and not self._is_closed:
-            with waiting[0] as run:
-                on_failure(run, waiting[1])
+        separate_loop()
+        while True:
+            with self._lock:
+                if not self._waiting:
+                    self._thread_count -= 1
+                    return
+                run, get_failure = self._waiting.popleft()
+            with run:
+                on_failure(run, get_failure())

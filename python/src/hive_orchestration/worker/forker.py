@@ -10,10 +10,12 @@ therefore inherit nothing of the program, and import it themselves.
 
 from __future__ import annotations
 
+import _socket
 import functools
 import multiprocessing.spawn
 import multiprocessing.util
 import os
+import pickle
 import signal
 import socket
 import struct
@@ -22,12 +24,13 @@ import sys
 import threading
 import time
 import traceback
-from contextlib import suppress
-from multiprocessing.connection import Connection
-from typing import Callable, NoReturn, Optional, Sequence, Set
+from contextlib import closing, suppress
+from typing import Any, Callable, NoReturn, Optional, Sequence, Set
 
 from ..base.forks import renew_in_children
-from .child import flush_streams
+from .channel import Channel, framed
+from .exiting import flush_streams
+from .greenlets import forget_greenlets, patching_code, unpatched
 from .inherited import forget_exit_handlers
 from .signals import ending_by_signals
 
@@ -35,7 +38,8 @@ _NUMBER = struct.Struct("q")
 _FORK = 0  # any other request is the id of a child to end
 _FILES_MAX = 2
 _REAP_SECONDS = 1.0  # a process in an uninterruptible system call outlives SIGKILL
-_BOOT = f"import sys; sys.path[:] = sys.argv[2:]; from {__name__} import serve_spawned; serve_spawned(int(sys.argv[1]))"
+_SET_PATH = "import sys; sys.path[:] = sys.argv[2:]; "
+_SERVE = f"from {__name__} import serve_spawned; serve_spawned(int(sys.argv[1]))"
 
 ChildMain = Callable[[Sequence[int]], None]
 CleanUp = Optional[Callable[[], None]]
@@ -48,8 +52,7 @@ class Forker:
         """``child_main`` runs in each child, with the file descriptors that were given to :meth:`fork`. ``clean_up``
         runs in the forker after the last child, even if the worker was killed. ``is_spawned`` pickles both."""
         self._socket, theirs = socket.socketpair()
-        for end in (self._socket, theirs):
-            end.setblocking(True)  # whatever socket.setdefaulttimeout() says
+        self._socket.setblocking(True)  # whatever socket.setdefaulttimeout() says
         self._lock = threading.Lock()
         self.has_died = False
         renew_in_children(self)
@@ -58,13 +61,13 @@ class Forker:
         with theirs:
             if is_spawned:
                 self._wait = _spawn(theirs).wait
-            elif pid := os.fork():
-                self._wait = functools.partial(os.waitpid, pid, 0)
+            elif pid := unpatched("os", "fork")():
+                self._wait = functools.partial(unpatched("os", "waitpid"), pid, 0)
             else:
-                _run_detached(lambda: _serve_forked(theirs, child_main, clean_up))
+                _run_detached(lambda: _serve_forked(theirs.detach(), child_main, clean_up))
         if is_spawned:
-            with Connection(os.dup(self._socket.fileno())) as connection, suppress(ConnectionError):
-                connection.send((child_main, clean_up))  # if the forker has died, the first fork says so
+            with suppress(ConnectionError):  # if the forker has died, the first fork says so
+                self._socket.sendall(framed(pickle.dumps((child_main, clean_up))))
 
     def renew(self) -> None:
         """In a forked process: the forker must see its connection close when the worker dies."""
@@ -109,21 +112,23 @@ def kill_group(pid: int) -> None:
 def serve_spawned(file: int) -> NoReturn:
     """The main program of a spawned forker. ``file`` is its end of the connection to the worker."""
     os.set_inheritable(file, False)
-    with Connection(os.dup(file)) as connection:
-        child_main, clean_up = connection.recv()
-    _run_detached(lambda: _serve(socket.socket(fileno=file), child_main, clean_up))
+    with closing(Channel(os.dup(file))) as channel:
+        child_main, clean_up = pickle.loads(channel.recv_bytes())
+    _run_detached(lambda: _serve(file, child_main, clean_up))
 
 
 def _spawn(theirs: socket.socket) -> subprocess.Popen[bytes]:
     flags = multiprocessing.util._args_from_interpreter_flags()  # type: ignore[attr-defined]
     paths = [os.path.abspath(one) for one in sys.path]
-    command = [multiprocessing.spawn.get_executable(), *flags, "-c", _BOOT, str(theirs.fileno()), *paths]
+    boot = _SET_PATH + patching_code() + _SERVE
+    command = [multiprocessing.spawn.get_executable(), *flags, "-c", boot, str(theirs.fileno()), *paths]
     return subprocess.Popen(command, pass_fds=[theirs.fileno()], start_new_session=True)
 
 
-def _serve_forked(worker: socket.socket, child_main: ChildMain, clean_up: CleanUp) -> None:
+def _serve_forked(file: int, child_main: ChildMain, clean_up: CleanUp) -> None:
+    forget_greenlets()
     forget_exit_handlers()  # here, so that each child keeps those that its after-fork callbacks register
-    _serve(worker, child_main, clean_up)
+    _serve(file, child_main, clean_up)
 
 
 def _run_detached(main: Callable[[], None]) -> NoReturn:
@@ -144,8 +149,11 @@ def _run_detached(main: Callable[[], None]) -> NoReturn:
         os._exit(code)
 
 
-def _serve(worker: socket.socket, child_main: ChildMain, clean_up: CleanUp) -> None:
-    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+def _serve(file: int, child_main: ChildMain, clean_up: CleanUp) -> None:
+    """Uses none of gevent's functions, which would reap a child before the worker has ended it."""
+    worker: Any = _socket.socket(fileno=file)
+    worker.setblocking(True)
+    unpatched("signal", "signal")(signal.SIGCHLD, signal.SIG_DFL)
     children: Set[int] = set()
     with suppress(OSError):
         while True:
@@ -174,23 +182,28 @@ def _fork(worker: socket.socket, files: Sequence[int], child_main: ChildMain) ->
     for file in files:
         os.set_inheritable(file, False)
     try:
-        pid = os.fork()
+        pid: int = unpatched("os", "fork")()
     except OSError as failure:
         pid = -(failure.errno or 1)
     if pid == 0:
         worker.close()
-        _run_detached(lambda: child_main(files))
+        _run_detached(lambda: _run_child(child_main, files))
     for file in files:
         os.close(file)
     return pid
+
+
+def _run_child(child_main: ChildMain, files: Sequence[int]) -> None:
+    forget_greenlets()  # for an event loop of its own
+    child_main(files)
 
 
 def _reap(pid: int) -> int:
     kill_group(pid)
     deadline = time.monotonic() + _REAP_SECONDS
     while time.monotonic() < deadline:
-        reaped, status = os.waitpid(pid, os.WNOHANG)
+        reaped, status = unpatched("os", "waitpid")(pid, os.WNOHANG)
         if reaped:
             return os.waitstatus_to_exitcode(status)
-        time.sleep(0.001)
+        unpatched("time", "sleep")(0.001)
     return -signal.SIGKILL

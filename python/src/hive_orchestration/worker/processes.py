@@ -12,7 +12,6 @@ import threading
 import time
 from collections import deque
 from contextlib import nullcontext, suppress
-from multiprocessing.connection import Connection
 from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from ..authoring.tasks import TaskFunction
@@ -25,7 +24,8 @@ from ..resources import shares_of
 from ..resources.cgroups import MemoryGroup, MemoryGroups
 from ..resources.descendants import Descendants
 from ..resources.lingering import Lingering
-from .child import BROKEN, END, JOURNAL, LEASES, LOG, PROGRESS, Program, run_child
+from .channel import Channel
+from .child import BROKEN, END, JOURNAL, LEASES, LEAVING, LOG, PROGRESS, Program, run_child
 from .forker import Forker, kill_group
 from .hooks import Hooks
 from .inherited import ConnectionWarnings
@@ -57,8 +57,12 @@ class _Process:
         self.tasks, their_tasks = _connected_pair()
         self._stops, their_stops = _connected_pair()
         renew_in_children(self)
-        with their_tasks, their_stops:
-            self._pid = forker.fork([their_tasks.fileno(), their_stops.fileno()])
+        try:
+            with their_tasks, their_stops:
+                self._pid = forker.fork([their_tasks.fileno(), their_stops.fileno()])
+        except BaseException:
+            self.renew()
+            raise
         self._lock = threading.Lock()  # guards _is_ended
         self._notifying = threading.Lock()  # guards _stops
         self._is_ended = False
@@ -108,6 +112,12 @@ class _Process:
         with suppress(OSError):
             self.tasks.send_bytes(b"")
 
+    def is_leaving(self, deadline: float) -> bool:
+        """Waits for a child that takes no more tasks. True if it says that only its threads keep it from exiting."""
+        with suppress(OSError, EOFError):
+            return self.tasks.poll(deadline - time.monotonic()) and marshal.loads(self.tasks.recv_bytes())[0] == LEAVING
+        return False
+
     def kill(self) -> None:
         with self._lock:
             self.is_spent = True
@@ -120,7 +130,7 @@ class _Process:
         """Give the child this long to exit, then kill it. Returns its exit code if that is known. ``await_group`` gets
         the id of the killed process group, while that id cannot be reused."""
         with suppress(OSError):
-            self.tasks.poll(max(seconds, 0.0))
+            self.tasks.poll(seconds)
         if await_group is not None:
             self.kill()
             await_group(self._pid)
@@ -164,6 +174,7 @@ class Processes:
         self._busy: Dict[Run, _Process] = {}
         self._killed: Set[Run] = set()
         self._lingering = Lingering()
+        self._leaving: Set[threading.Thread] = set()  # each waits for a replaced child to exit
         try:
             self._idle.extend(_Process(self._forker) for _ in range(options.processes))
             for process in self._idle:
@@ -295,7 +306,10 @@ class Processes:
             process.ask_to_exit()
         deadline = time.monotonic() + _STOP_HOOKS_SECONDS
         for process in idle:
+            process.is_leaving(deadline)
             process.end(deadline - time.monotonic())
+        for thread in list(self._leaving):
+            thread.join()
         self._forker.close()
 
     def _send(self, run: Run, message: _TaskMessage) -> Optional[_Process]:
@@ -329,9 +343,24 @@ class Processes:
         except IndexError:
             return None
         if process.is_spent:
-            process.end(_STOP_HOOKS_SECONDS)
+            self._retire(process)
             return None
         return process
+
+    def _retire(self, process: _Process) -> None:
+        """Waits for a replaced child's stop hooks. Its threads may go on, as they must not use up a task's timeout."""
+        deadline = time.monotonic() + _STOP_HOOKS_SECONDS
+        if not process.is_leaving(deadline):
+            process.end(0.0)
+            return
+
+        def end() -> None:
+            process.end(deadline - time.monotonic())
+            self._leaving.discard(thread)
+
+        thread = threading.Thread(target=end, name="hive-leaving", daemon=True)
+        self._leaving.add(thread)
+        thread.start()
 
     def _follow(self, run: Run, process: _Process, group: Optional[MemoryGroup] = None) -> Report:
         relay: Optional[Relay] = None
@@ -377,13 +406,15 @@ class Processes:
 
 
 def _take_end(run: Run, process: _Process, details: Sequence[Any]) -> Report:
-    packed, is_last, is_failure_final, has_called_hooks = details
+    packed, is_last, is_failure_final, failure = details
     report = Report.unpack(packed)
     if is_last:
         process.is_spent = True
     if report.kind == "failed":
         run.failure_message = report.body["message"]
-        run.is_failure_final, run.has_called_hooks = is_failure_final, has_called_hooks
+        run.is_failure_final = is_failure_final
+        if failure is not None:
+            run.remote_failure = (failure, report.body.get("error", {}).get("traceback", ""))
     return report
 
 
@@ -399,11 +430,9 @@ def _warn_of_threads() -> None:
         )
 
 
-def _connected_pair() -> Tuple[Connection, Connection]:
+def _connected_pair() -> Tuple[Channel, socket.socket]:
     ours, theirs = socket.socketpair()
-    for end in (ours, theirs):
-        end.setblocking(True)  # whatever socket.setdefaulttimeout() says
-    return Connection(ours.detach()), Connection(theirs.detach())
+    return Channel(ours.detach()), theirs
 
 
 def _describe_exit(code: Optional[int]) -> str:

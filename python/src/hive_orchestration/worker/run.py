@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import contextvars
 import logging
 import os
 import threading
 import time
 from collections.abc import Coroutine
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, suppress
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from ..context import Context, TaskError, TaskStoppedError
 from ..durable.link import Link, NodeLink, Services
@@ -22,7 +20,7 @@ from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
-from .hooks import Around, OnFailure, OnLoop, SwallowWatch
+from .hooks import Around, OnLoop, SwallowWatch
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -56,7 +54,6 @@ class Run(Context):
         "_link",
         "_log_bytes",
         "_log_lock",
-        "_on_failure",
         "_read_inputs",
         "_services",
         "_tell",
@@ -65,7 +62,6 @@ class Run(Context):
         "failure",
         "failure_message",
         "function",
-        "has_called_hooks",
         "has_ended",
         "has_grant",
         "is_failure_final",
@@ -73,6 +69,7 @@ class Run(Context):
         "is_overdue",
         "name",
         "note_cancel",
+        "remote_failure",
         "settings",
         "stop_asked_at",
         "stop_reason",
@@ -90,7 +87,6 @@ class Run(Context):
         read_inputs: ReadInputs,
         around: Sequence[Around] = (),
         services: Optional[Services] = None,
-        on_failure: Optional[OnFailure] = None,
     ) -> None:
         self._assign(assignment)
         self.function = function
@@ -111,14 +107,13 @@ class Run(Context):
         self._tell: Optional[Tell] = tell
         self._read_inputs = read_inputs
         self._around = around
-        self._on_failure = on_failure
         self.failure: Optional[BaseException] = None
         """The exception with which the attempt has failed, if it was raised in this process."""
         self.failure_message = ""
         self.is_failure_final = False
         """Whether the worker knew that the failure would not be retried, and has logged it as an error."""
-        self.has_called_hooks = False
-        """Whether the failure hooks have been called."""
+        self.remote_failure: Optional[Tuple[bytes, str]] = None
+        """For the failure hooks: the pickled exception of a child process, and its traceback."""
         self._files: Optional[AttemptFiles] = None
         self.settings: Optional[Settings] = None
         """How the worker reaches its node, for files."""
@@ -153,8 +148,6 @@ class Run(Context):
             report = self._with_files(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
             os._exit(0 if report.kind == "completed" else 1)
-        if self.is_failure_final and report.kind == "failed":
-            self._call_failure_hooks()
         return report
 
     async def execute_async(self) -> Report:
@@ -182,19 +175,7 @@ class Run(Context):
             self.task = None
         if self._has_files(report):
             report = await asyncio.to_thread(self._with_files, report)
-        if self.is_failure_final and report.kind == "failed" and self._on_failure is not None:
-            # Not the loop's executor: async hooks need its threads, for example to look up a host.
-            thread = ThreadPoolExecutor(1, "hive-failure")
-            variables = contextvars.copy_context()
-            called = thread.submit(lambda: variables.run(self._call_failure_hooks))
-            thread.shutdown(wait=False)
-            await asyncio.wrap_future(called)
         return report
-
-    def _call_failure_hooks(self) -> None:
-        if self._on_failure is not None:
-            self.has_called_hooks = True
-            self._on_failure(self, TaskError(self.failure_message) if self.failure is None else self.failure)
 
     def _warn_of_swallowed(self, failure: BaseException) -> None:
         """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
@@ -433,7 +414,7 @@ class Run(Context):
         self, body: Mapping[str, Any], failure: Optional[BaseException] = None, *, is_expected: bool = False
     ) -> Report:
         message = body["message"]
-        self.failure, self.failure_message = failure, message
+        self.failure, self.remote_failure, self.failure_message = failure, None, message
         # Only the node knows what follows a request to stop, or the death of a process that may have used its journal.
         is_last = failure is not None and 1 in (self._attempts_left_by_node(), self._attempts_allowed())
         self.is_failure_final = not self.stop_reason and (is_last or not body.get("is_retryable"))

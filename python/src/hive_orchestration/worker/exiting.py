@@ -1,0 +1,66 @@
+"""How a child process ends after its stop hooks: as an interpreter does, but within a time limit."""
+
+from __future__ import annotations
+
+import atexit
+import logging
+import os
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+THREADS_SECONDS = 5.0
+_SLOW_SECONDS = 0.5
+
+
+def finish_process(threads_seconds: float, on_slow: Callable[[], None]) -> None:
+    """Waits for non-daemon threads and the jobs of executors, and then runs the exit handlers.
+
+    Calls ``on_slow`` if the threads need more than a moment. If they outlast ``threads_seconds``, another thread runs
+    the exit handlers and ends the process, so this function does not return.
+    """
+    joined = threading.Event()
+    exiting = threading.Lock()  # never released: only one thread runs the exit handlers
+
+    def watch() -> None:
+        if joined.wait(min(_SLOW_SECONDS, threads_seconds)):
+            return
+        on_slow()
+        if joined.wait(max(threads_seconds - _SLOW_SECONDS, 0.0)):
+            return
+        exiting.acquire()
+        try:
+            _warn_of_unfinished()
+            atexit._run_exitfuncs()
+            flush_streams()
+        finally:
+            os._exit(0)
+
+    if threading.active_count() > 1:
+        threading.Thread(target=watch, name="hive-exit", daemon=True).start()
+        with suppress(RuntimeError):  # an inherited executor tries to join the thread that forked
+            threading._shutdown()  # type: ignore[attr-defined]  # as multiprocessing does
+    joined.set()
+    exiting.acquire()
+    atexit._run_exitfuncs()
+
+
+def flush_streams() -> None:
+    """Write buffered output: a fork would repeat it, and ``os._exit`` would lose it."""
+    for stream in (sys.stdout, sys.stderr):
+        try:  # noqa: SIM105 - runs after every task, and suppress() is slower
+            stream.flush()
+        except (AttributeError, OSError, ValueError):
+            pass
+
+
+def _warn_of_unfinished() -> None:
+    others = [one for one in threading.enumerate() if one is not threading.main_thread()]
+    _log.warning(
+        "a worker process exits before its threads have ended; wait for them in the task, end them in an on_stop hook,"
+        " or make them daemon threads threads=%s",
+        ",".join(one.name for one in others if not one.name.startswith("hive")),
+    )
