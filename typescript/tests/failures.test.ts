@@ -86,9 +86,28 @@ test("an error in onFailure is logged, and changes nothing", async () => {
   const { errors, options } = observed();
   const [final, broken] = [new TaskError("no", { isRetryable: false }), new Error("the tracker is down")];
   const refuse = task("refuse", () => Promise.reject(final));
-  await work([refuse], { ...options, onFailure: () => Promise.reject(broken) });
+  const worker = await work([refuse], { ...options, onFailure: () => Promise.reject(broken) });
   expect((await (await refuse.submit()).ended()).status).toMatchObject({ state: "failed", attempt: 1 });
+  await worker.drain();
   expect(errors).toEqual([final, broken]);
+});
+
+test("a hanging onFailure holds up neither the failure nor the slot, and a drain waits for it", async () => {
+  const { options } = observed();
+  const [gate, states] = [new EventTarget(), [] as unknown[]];
+  const opened = once(gate, "open");
+  const doomed = task("doomed", { maxAttempts: 1 }, () => Promise.reject(new RangeError("no")));
+  const onFailure = async (ctx: Context) => {
+    await opened;
+    states.push((await options.client.getTask(ctx.taskId))?.status.state);
+  };
+  const worker = await work([doomed], { ...options, onFailure, slots: 1 });
+  for (const handle of [await doomed.submit(), await doomed.submit()])
+    expect((await handle.ended()).status).toMatchObject({ state: "failed", reason: "handler_error", attempt: 1 });
+  const drained = worker.drain();
+  gate.dispatchEvent(new Event("open"));
+  await drained;
+  expect(states).toEqual(["failed", "failed"]);
 });
 
 test("an around hook that swallows an error completes the task, with a warning", async () => {

@@ -196,7 +196,7 @@ export class Attempt implements Link {
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
     if (this.#journal) report = this.#journal.close(report);
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
-    if (isFinal) await this.noteFinalFailure(report);
+    if (isFinal) this.#logFinalFailure(report);
     if (this.#folder) await this.#folder.remove().catch((error) => this.services.connection.logger.warn(error.message));
     return report;
   }
@@ -206,13 +206,19 @@ export class Attempt implements Link {
     if (!this.#hasFailedForGood) this.services.failures.warn(this.context, failed?.message ?? "");
   }
 
-  /** Logs that this report ends the task as failed, and runs the hook, once. Does not throw. */
-  async noteFinalFailure({ failed }: Body): Promise<void> {
-    if (this.#hasFailedForGood) return;
+  /** The node has failed the task. The hook runs only now, so that it cannot change the outcome. Does not throw. */
+  noteFinalFailure(report: Body): void {
+    if (!this.#hasFailedForGood) this.#logFinalFailure(report);
+    void this.services.failures.callHook(this.context, this.#errorOf(report));
+  }
+
+  #logFinalFailure(report: Body): void {
     this.#hasFailedForGood = true;
-    const message = failed?.message ?? "the task timed out";
-    const { error } = this.#thrown ?? { error: new TaskError(message) };
-    await this.services.failures.final(this.context, message, error);
+    this.services.failures.final(this.context, messageOf(report), this.#errorOf(report));
+  }
+
+  #errorOf(report: Body): unknown {
+    return this.#thrown ? this.#thrown.error : new TaskError(messageOf(report));
   }
 
   /** The report of a function that has ended because it was asked to. */
@@ -415,4 +421,9 @@ export class Attempt implements Link {
       return await this.#withOutputs(this.#failed(error), folder);
     }
   }
+}
+
+/** Why a task has failed after this last report. */
+function messageOf({ failed, returned }: Body): string {
+  return failed?.message ?? (returned ? "the node failed the task after this attempt" : "the task timed out");
 }

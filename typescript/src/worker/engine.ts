@@ -27,7 +27,7 @@ const TICK_MS = 50;
 const START_MS = 5; // of a task that ends sooner, only the end is reported
 const OVERTIME_MS = 1000; // the node ends a task whose time is over; so does the worker, if it cannot hear the node
 const STOP_MS = 5000; // for handlers to stop after the drain timeout
-const HOOKS_MS = 10_000; // for onFailure hooks to end after the last task
+const HOOKS_MS = 10_000; // for onFailure hooks to end after the last task, even if the drain ends sooner
 const IDLE_WITHOUT_SESSION_MS = 30_000;
 const LOST: Body = { returned: { why: "the worker had lost this attempt", is_workers_cause: true } };
 
@@ -133,9 +133,17 @@ export class Engine implements Services {
       this.connection.logger.warn(`the worker has stopped with ${this.#held.size} unfinished tasks`);
     await this.#registration.close();
     await Promise.all(loops);
-    const endsAt = performance.now() + HOOKS_MS;
-    while (this.failures.pending > 0 && performance.now() < endsAt) await sleep(TICK_MS);
+    await this.#awaitHooks();
     if (this.#failure) throw this.#failure.error;
+  }
+
+  async #awaitHooks(): Promise<void> {
+    const began = performance.now();
+    this.endWithin(this.#options.drainTimeoutMs); // a worker that retires may have no deadline yet
+    while (this.failures.pending > 0 && performance.now() < Math.max(began + HOOKS_MS, this.#stopsAt ?? 0))
+      await sleep(TICK_MS);
+    if (this.failures.pending > 0)
+      this.connection.logger.warn("the worker stops before its onFailure hooks have ended");
   }
 
   #isOver(): boolean {
@@ -311,8 +319,7 @@ export class Engine implements Services {
         this.#end(attempt, { failed: { message: advice.message, is_retryable: advice.is_retryable } }, true);
         return;
       }
-      // Only the node knows of some last failures, such as timeouts.
-      if (state === "failed" && !advice && !body.returned) void attempt.noteFinalFailure(body);
+      if (state === "failed" && !advice) attempt.noteFinalFailure(body);
       this.#release(attempt);
     });
   }

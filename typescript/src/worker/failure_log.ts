@@ -1,7 +1,10 @@
 import type { Context } from "../authoring/context.js";
 import type { Logger } from "../http/settings.js";
 
-/** Runs once when a task has failed for good. It must make no journal calls. An error that it throws is logged. */
+/**
+ * Runs once when the node has failed a task after an attempt of this worker. It must make no journal calls. An error
+ * that it throws is logged.
+ */
 export type OnFailure = (ctx: Context, error: unknown) => unknown;
 
 /** A task, as log lines name it. */
@@ -25,8 +28,12 @@ export class FailureLog {
   }
 
   /** The task has failed for good. Does not throw. */
-  async final(ctx: Context, message: string, error: unknown): Promise<void> {
+  final(ctx: Context, message: string, error: unknown): void {
     this.#error(`a task failed ${describe(ctx)}: ${message}`, error);
+  }
+
+  /** Does not throw. */
+  async callHook(ctx: Context, error: unknown): Promise<void> {
     this.pending++;
     try {
       await this.hook?.(ctx, error);
