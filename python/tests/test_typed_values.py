@@ -304,3 +304,29 @@ def test_the_keys_of_a_dict_keep_their_annotated_type(hive_eager, hint, value):
 
     echo.__annotations__ = {"given": hint, "return": hint}
     assert repr(task(echo).submit(value).result()) == repr(seen[0]) == repr(value)
+
+
+def test_a_strict_task_fails_if_it_returns_none_against_its_annotation(hive_server):
+    def returning_none(name, hint, **options):
+        def function():
+            if name == "swallowed":
+                raise ArithmeticError
+
+        function.__annotations__ = {"return": hint}
+        return task(name, **options)(function)
+
+    strict = {"number": int, "swallowed": int, "optional": Optional[int], "none": None, "unsupported": Literal[1.5]}
+    functions = [returning_none(name, hint, strict=True) for name, hint in strict.items()]
+    worker = Worker(tasks=[*functions, returning_none("loose", int)])
+
+    @worker.around_task
+    def swallow(_ctx):
+        with contextlib.suppress(ArithmeticError):
+            yield
+
+    with worker:
+        ended = {name: get_task(create_task(name), wait=SECONDS) for name in (*strict, "loose")}
+    failed = ended.pop("number")
+    assert (failed.state, failed.attempt) == ("failed", 1)
+    assert "the result does not fit its annotation" in failed.message
+    assert {one.state for one in ended.values()} == {"completed"}

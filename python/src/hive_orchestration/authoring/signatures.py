@@ -145,6 +145,11 @@ class Signature:
             return value
         return codec.encode_result(value)
 
+    def check_no_result(self) -> None:
+        """Raises InvalidArgumentError if the task is strict, and its function must not return None."""
+        if self._is_strict and self.result_codec is not None:
+            self.result_codec.check_none()
+
     def decode_result(self, plain: Any) -> Any:
         """The value that the function returned."""
         return plain if self.result_codec is None else self.result_codec.decode_result(plain)

@@ -92,6 +92,11 @@ class Codec:
             self._report(self._differences(value, self._from_plain(self._to_plain(data))), self._field, None)
         return data
 
+    def check_none(self) -> None:
+        """Raises InvalidArgumentError if the annotation is supported and rules out None."""
+        if not self._unsupported:
+            self._from_plain(None)
+
     def decode_result(self, data: Any) -> Any:
         """Rebuilds a result. Unless the task is strict, one that does not fit stays plain JSON, with a warning."""
         if data is None and not self._is_strict and not self.is_binary:

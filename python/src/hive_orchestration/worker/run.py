@@ -32,6 +32,7 @@ _log = logging.getLogger("hive_orchestration.worker")
 DEFAULT_ATTEMPTS = 3  # the node's default
 LEASE_POLL_SECONDS = 0.02
 _STOPS = (TaskStoppedError, asyncio.CancelledError)
+_SWALLOWED: Any = object()
 
 # Why a task is asked to stop.
 CANCELED = "canceled"  # by the node, for any reason
@@ -131,7 +132,7 @@ class Run(Context):
             if self._needs_downloads():
                 self._download()
             if self._around:
-                value = None  # a hook may swallow the exception
+                value = _SWALLOWED  # a hook may swallow the exception
                 with ExitStack() as hooks:
                     self._enter(hooks)
                     value = self._begin()
@@ -157,7 +158,7 @@ class Run(Context):
             if self._needs_downloads():
                 await asyncio.to_thread(self._download)
             if self._around:
-                value = None
+                value = _SWALLOWED
                 async with AsyncExitStack() as hooks:
                     await self._enter_async(hooks)
                     value = await self._begin()
@@ -368,12 +369,16 @@ class Run(Context):
         return {**self._assignment, "run_limit_ms": max((self._ends_at - time.monotonic()) * 1000, 1)}
 
     def _completed(self, value: Any) -> Report:
-        if value is None:
-            return self.stopped() if self._is_canceled and self._has_seen_stop() else Report("completed", {})
+        if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():
+            return self.stopped()
         if isinstance(value, Coroutine):
             value.close()
             return self.refused("the function returned a coroutine: declare it as async def, or await what it calls")
         try:
+            if value is None:
+                self.function.signature.check_no_result()
+            if value is None or value is _SWALLOWED:
+                return Report("completed", {})
             value = self.function.signature.encode_result(value)
         except InvalidArgumentError as failure:  # whatever retry_on says
             return self.refused(f"the result does not fit its annotation: {failure}")
