@@ -138,6 +138,15 @@ class Signature:
         arguments = self._decoded(self._checked(payload))
         return arguments if self._context is None else {**arguments, self._context.name: context}
 
+    def steps_for_bytes(self, payload: Any) -> Set[str]:
+        """The steps whose results a payload passes to parameters that must be bytes."""
+        if self.is_whole:  # A missing payload already counts as empty bytes.
+            whole = self._codecs.get(_WHOLE)
+            return set() if whole is None or whole.is_binary else whole.steps_for_bytes(payload)
+        fields = payload if isinstance(payload, dict) else {}
+        codecs = ((self._codec_of(name), value) for name, value in fields.items())
+        return {step for codec, value in codecs if codec for step in codec.steps_for_bytes(value)}
+
     def encode_result(self, value: Any) -> Any:
         """The JSON form of what the function returned; bytes stay bytes. Raises InvalidArgumentError."""
         codec = self.result_codec

@@ -43,7 +43,7 @@ class Handle(Generic[T]):
         if self.ended is None:
             self.ended = self.client.blocking.run(end_of(self.task_id, timeout))
         if _lacks_items(self.ended):
-            self.client.blocking.run(_add_items(self.ended))
+            self.client.blocking.run(_add_items(self.ended, self._codec))
         return self._value(self.ended)
 
     async def result_async(self, timeout: Optional[float] = None) -> T:
@@ -54,7 +54,7 @@ class Handle(Generic[T]):
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
         if _lacks_items(self.ended):
-            await self.client.here().run(_add_items(self.ended))
+            await self.client.here().run(_add_items(self.ended, self._codec))
         return self._value(self.ended)
 
     def __await__(self) -> Generator[Any, None, T]:
@@ -131,10 +131,10 @@ def _lacks_items(task: Task) -> bool:
     return task.result is None if task.state == "completed" else task.state == "failed" and "failed_item" not in task
 
 
-def _add_items(array: Task) -> Steps[None]:
+def _add_items(array: Task, codec: Optional[Codec]) -> Steps[None]:
     """The node gives an array no result and no error: both come from its items."""
     if array.state == "completed":
-        array["result"] = yield from item_results(array)
+        array["result"] = yield from item_results(array, None if codec is None else codec.from_content(None))
         return
     item = array["failed_item"] = yield from first_failed_item(array)
     if item is not None:

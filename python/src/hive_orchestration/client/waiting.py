@@ -104,8 +104,9 @@ def any_end_of(task_ids: Collection[str], timeout: Optional[float] = None) -> St
         line.rotate(-_TASKS_MAX)
 
 
-def item_results(array: Task) -> Steps[List[Any]]:
-    """The results of the items of an array that has ended, in order; None for an item that did not complete."""
+def item_results(array: Task, empty: Any = None) -> Steps[List[Any]]:
+    """The results of the items of an array that has ended, in order. An item that did not complete has None, and one
+    that completed without a result has ``empty``."""
     results: List[Any] = [None] * array.item_counts.get("total", 0)
     token = ""
     while True:
@@ -114,7 +115,7 @@ def item_results(array: Task) -> Steps[List[Any]]:
         places = {item["id"]: item.get("item_index", 0) for item in page["tasks"]}
         while places:  # an answer ends early when it has become large
             for item in (yield from any_end_of(places)):
-                results[places.pop(item.id)] = item.result
+                results[places.pop(item.id)] = empty if item.result is None else item.result
         token = page.get("next_page_token", "")
         if not token:
             return results

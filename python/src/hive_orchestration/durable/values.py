@@ -98,7 +98,11 @@ def call_outcome(codec: Codec | None, entry: Entry) -> Any:
     fields = entry.fields
     child = Id(fields.get("child_task_id", ""))
     if entry.outcome == COMPLETED:
-        return Record(task_id=child, **fields["items"]) if "items" in fields else rebuilt(entry, codec)
+        if "items" in fields:
+            return Record(task_id=child, **fields["items"])
+        if codec is not None and codec.is_binary and "value" not in fields:  # The node does not store empty bytes.
+            return codec.decode_result(None)
+        return rebuilt(entry, codec)
     state, reason = fields.get("child_state", "failed"), fields.get("child_reason", "")
     status = {"state": state, "reason": reason, "reason_text": fields.get("message", ""), "error": fields.get("error")}
     task = Task.of({"id": child, "spec": {"type": entry.key.name}, "status": status, "items": fields.get("items", {})})

@@ -14,7 +14,7 @@ from .change_warnings import error_of, warn_once
 from .comparison import Difference, Severity, differences, parts_of
 from .dict_keys import has_scalar_keys, with_scalar_keys
 from .references import Referable
-from .step_refs import has_markers
+from .step_refs import has_markers, steps_for_bytes
 from .value_types import is_binary, is_reshaped, is_typed
 
 _log = logging.getLogger("hive_orchestration")
@@ -115,6 +115,10 @@ class Codec:
         if content is None and self._hint in (bytes, bytearray):  # The node does not store empty content.
             return b""
         return content.encode() if self.is_binary and isinstance(content, str) else content
+
+    def steps_for_bytes(self, data: Any) -> set[str]:
+        """The steps in an argument whose results must be bytes."""
+        return set(steps_for_bytes(data, self._hint))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _unpickled, (self._hint, self._field, self._is_strict)

@@ -12,8 +12,8 @@ from __future__ import annotations
 import json
 import re
 import warnings
-from collections.abc import Callable, Iterator, Mapping
-from typing import Any, NoReturn, Union
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, NoReturn, Union, get_args, get_origin
 
 from ..errors import InvalidArgumentError
 
@@ -164,6 +164,18 @@ def steps_in(payload: Any) -> Iterator[str]:
 def arrays_in(payload: Any) -> Iterator[str]:
     """The names of the arrays whose values a payload uses."""
     return (marker[kind] for kind, marker in _markers(payload) if kind == VALUES_OF)
+
+
+def steps_for_bytes(payload: Any, hint: Any) -> Iterator[str]:
+    """The names of the steps whose whole results stand where the annotation asks for bytes."""
+    if isinstance(payload, dict) and _kind_of(payload):
+        if hint in (bytes, bytearray) and payload.keys() == {RESULT_OF}:
+            yield payload[RESULT_OF]
+    elif isinstance(payload, (dict, list)) and (members := [one for one in get_args(hint) if one is not ...]):
+        is_dict = isinstance(payload, dict)
+        if get_origin(hint) in ((dict, Mapping) if is_dict else (list, tuple, Sequence)):
+            for place, part in enumerate(payload.values() if isinstance(payload, dict) else payload):
+                yield from steps_for_bytes(part, members[-1 if is_dict else min(place, len(members) - 1)])
 
 
 def has_markers(payload: Any) -> bool:

@@ -20,6 +20,7 @@ from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
+from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, OnLoop, SwallowWatch
 
 if TYPE_CHECKING:
@@ -201,10 +202,14 @@ class Run(Context):
         return bool(spec.get("input_files") or spec.get("outputs"))
 
     def _needs_downloads(self) -> bool:
+        if self._assignment.get("inputs") and missing_bytes(self._assignment, self.function.signature):
+            return True
         return self._declares_files() or self._lacks_inputs() or self._lacks_entries()
 
     def _download(self) -> None:
         self.complete_assignment()
+        if self.settings is not None:
+            self._assignment = with_empty_bytes(self._assignment, self.function.signature, self.settings)
         if self._declares_files() and (files := self.attempt_files()):
             files.stage_inputs()
         self.await_leases()
