@@ -70,6 +70,7 @@ struct run_settings {
   file_client files;
   executor::memory_groups* memory_groups;  // null: memory requests are not enforced
   executor::lingering_processes* lingering;
+  client* node;
 };
 
 /// Results of the steps that this one needs.
@@ -234,7 +235,7 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   if (task.spec().input_files().empty() && task.spec().outputs().empty())
     return run_payload(task, place, settings, &*payload);
   apps::task_files files{task, settings.files, place.folder(), payload->cwd};
-  if (auto failure = files.stage_inputs()) return *std::move(failure);
+  if (auto failure = files.stage_inputs(*settings.node)) return *std::move(failure);
   payload->cwd = files.folder().string();
   return files.store_outputs(run_payload(task, place, settings, &*payload));
 }
@@ -374,9 +375,12 @@ int run(const worker_arguments& arguments) {
   executor::lingering_processes lingering;
   worker process_worker{std::move(*options)};
   const std::string& folder = (*place)->folder();
-  const run_settings how{milliseconds{*kill_grace_ms}, arguments.secrets_folder,
+  const run_settings how{milliseconds{*kill_grace_ms},
+                         arguments.secrets_folder,
                          file_client{**connection}.with_cache(folder + "/pieces", piece_cache_bytes(folder)),
-                         groups->get(), &lingering};
+                         groups->get(),
+                         &lingering,
+                         &**connection};
   process_worker.on("process", [&](task_context& task) { return execute(task, **place, how); });
   const std::jthread announcer{[&](const std::stop_token& stop) { announce_connection(**connection, who, stop); }};
   if (const auto ended = process_worker.run(); !ended) return fail(ended.failure());

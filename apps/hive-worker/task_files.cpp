@@ -70,20 +70,20 @@ transfer_options task_files::options_for(const std::string& activity) {
   return options;
 }
 
-std::optional<task_outcome> task_files::stage_inputs() {
+std::optional<task_outcome> task_files::stage_inputs(client& node) {
   std::error_code failure;
   if (is_own_folder_) std::filesystem::create_directory(folder_, failure);
   if (failure) return task_returned{"cannot create " + folder_.string() + ": " + failure.message(), true};
   if (!std::filesystem::is_directory(folder_, failure))
     return task_failure{"cwd: there is no folder " + folder_.string(), false, {}, {}};
   if (!is_own_folder_ && !task_.spec().input_files().empty()) {
-    if (auto conflict = in_cwd_.emplace(task_, folder_).claim_paths()) return *std::move(conflict);
+    if (auto conflict = in_cwd_.emplace(task_, node, folder_).claim_paths()) return *std::move(conflict);
   }
   for (const v1::FileInput& input : task_.spec().input_files()) {
     if (!input.has_file()) continue;
     const auto got = files_.get(input.file().tree(), folder_ / input.path(), options_for("fetching " + input.path()));
     if (got) {
-      if (in_cwd_) in_cwd_->add(input.path());
+      if (in_cwd_) in_cwd_->add(input);
       continue;
     }
     if (task_.is_canceled()) return task_canceled{};

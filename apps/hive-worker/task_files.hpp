@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "apps/hive-worker/staged_inputs.hpp"
+#include "client/client.hpp"
 #include "client/files.hpp"
 #include "client/worker.hpp"
 
@@ -24,7 +25,7 @@ class task_files {
 
   [[nodiscard]] const std::filesystem::path& folder() const { return folder_; }
   /// Puts the inputs in place. Returns how the attempt ends if that fails.
-  std::optional<task_outcome> stage_inputs();
+  std::optional<task_outcome> stage_inputs(client& node);
   /// Adds the stored outputs to what the process has left. A missing or unfit output turns a success into a failure.
   task_outcome store_outputs(task_outcome outcome);
 

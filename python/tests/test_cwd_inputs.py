@@ -1,5 +1,6 @@
 """The input files of a step with `cwd`, among the user's own files and those of an earlier attempt."""
 
+import os
 import signal
 
 import pytest
@@ -69,4 +70,70 @@ def test_a_worker_that_was_cut_off_leaves_the_inputs_of_the_next_attempt(rig):
     (rig.folder / "go").touch()
     assert rig.wait(plan)["use"]["state"] == "completed"
     assert rig.ctl("task", "outputs", f"{plan}/use") == "data\n"
+    assert contents(rig) == {"notes": "mine\n"}
+
+
+def start_step_that_waits(rig):
+    plan = submit(rig, "touch ../begun; until [ -e ../go ]; do sleep 0.05; done; cat in")
+    eventually((rig.folder / "begun").exists, "the first task runs")
+    return plan
+
+
+def end_without_worker(rig, plan):
+    """Ends the plan behind the back of the worker `only`, and starts another worker."""
+    rig.ctl("plan", "cancel", plan)
+    assert ask(rig.nodes[0], "DELETE", "/workers/only").status == 200
+    assert rig.wait(plan)["use"]["state"] == "canceled"
+    rig.start_worker("--grace", "1h")
+
+
+def failure_of_next_run(rig):
+    step = rig.wait(submit(rig, "cat in"))["use"]
+    assert step["state"] == "failed"
+    return ask(rig.nodes[0], "GET", f"/tasks/{step['task_id']}").json()["status"]["reason_text"]
+
+
+@pytest.mark.parametrize("is_purged", [False, True])
+def test_a_later_task_clears_the_inputs_of_a_crashed_one(rig, is_purged):
+    crashed = start_step_that_waits(rig)
+    rig.stop_workers()
+    end_without_worker(rig, crashed)
+    if is_purged:
+        assert ask(rig.nodes[0], "DELETE", f"/tasks/{crashed}").status == 200
+    plan = submit(rig, "cat in same")
+    assert rig.wait(plan)["use"]["state"] == "completed"
+    assert rig.ctl("task", "outputs", f"{plan}/use") == "data\ndata\n"
+    assert contents(rig) == {"notes": "mine\n"}
+
+
+@pytest.mark.parametrize("text", ["data\n", "edited\n"])
+def test_a_later_task_leaves_what_the_user_has_put_in_place_of_a_leftover(rig, text):
+    crashed = start_step_that_waits(rig)
+    rig.stop_workers()
+    end_without_worker(rig, crashed)
+    (rig.folder / "cwd" / "in").write_text(text)
+    os.utime(rig.folder / "cwd" / "in", (1, 1))
+    assert "has changed since and may be yours" in failure_of_next_run(rig)
+    assert contents(rig)["in"] == text
+
+
+def test_a_later_task_leaves_the_inputs_of_a_worker_that_is_only_cut_off(rig):
+    plan = start_step_that_waits(rig)
+    rig.workers[0].send_signal(signal.SIGSTOP)
+    end_without_worker(rig, plan)
+    assert f"an input of {rig.steps(plan)['use']['task_id']}, which is still running" in failure_of_next_run(rig)
+    assert contents(rig)["in"] == "data\n"
+
+
+@pytest.mark.parametrize(("created", "words"), [(None, "is still running"), ("7", "belongs to another cluster")])
+def test_a_free_lock_does_not_give_away_the_inputs_of_another_machine(rig, created, words):
+    plan = start_step_that_waits(rig)
+    # A copy of the list has no lock, like a list on a file system that keeps locks within each machine.
+    (listed,) = (rig.folder / "cwd").glob(".hive-inputs-*")
+    header, entries = listed.read_text().split("\n", 1)
+    listed.unlink()
+    listed.write_text(f"1 {created or header.split()[1]} elsewhere\n{entries}")
+    assert words in failure_of_next_run(rig)
+    (rig.folder / "go").touch()
+    assert rig.wait(plan)["use"]["state"] == "completed"
     assert contents(rig) == {"notes": "mine\n"}
