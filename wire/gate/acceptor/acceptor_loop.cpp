@@ -1,6 +1,5 @@
 #include "wire/gate/acceptor/acceptor_loop.hpp"
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -365,7 +364,8 @@ bool acceptor_loop::join(connection& one) {
   one.claimed = process;
   one.traffic->attach(options_.host->join([this, id = one.id] { on_basp_ready(id); }));
   one.where = stage::joined;
-  one.seen.received_at = one.seen.sent_at = one.seen.frame_at = now_;
+  one.seen.received_at = one.seen.sent_at = now_;
+  one.seen.frame.restart(now_);
   config::logger("gate")->debug("connected peer={} who=\"{}\"", one.address, one.who.text());
   if (options_.observer != nullptr) options_.observer->on_joined(one.who);
   return true;
@@ -448,18 +448,19 @@ ending acceptor_loop::find_overdue(connection& one, clock::time_point now) const
   auto& seen = one.seen;
   const std::uint64_t arrived = traffic.received_bytes() - std::exchange(seen.received, traffic.received_bytes());
   if (arrived != 0) seen.received_at = now;
-  // A large frame earns more time while it arrives at 10 kB/s or faster.
-  constexpr std::chrono::microseconds time_per_byte{100};
-  seen.frame_at = std::min(now, seen.frame_at + time_per_byte * static_cast<std::int64_t>(arrived));
+  seen.frame.credit(arrived, now);
   if (std::exchange(seen.sent, traffic.sent_bytes()) != traffic.sent_bytes() || !traffic.has_unsent())
     seen.sent_at = now;
   if (std::exchange(seen.frames, traffic.incoming().frames()) != traffic.incoming().frames() ||
       !traffic.incoming().is_within_frame())
-    seen.frame_at = now;
-  if (traffic.is_held_up()) seen.received_at = seen.frame_at = now;  // not the peer's fault
+    seen.frame.restart(now);
+  if (traffic.is_held_up()) {  // not the peer's fault
+    seen.received_at = now;
+    seen.frame.restart(now);
+  }
   if (now - seen.received_at >= limits.idle) return {refusal::idle, "sent nothing, not even a heartbeat"};
   if (now - seen.sent_at >= limits.not_reading) return {refusal::not_reading, "does not read the data sent to it"};
-  if (now - seen.frame_at >= limits.frame) return {refusal::slow_frame, "a frame was not completed in time"};
+  if (seen.frame.used(now) >= limits.frame) return {refusal::slow_frame, "a frame was not completed in time"};
   if (std::time(nullptr) > one.who.valid_until_unix_s) return {refusal::expired_certificate, "expired while connected"};
   return {};
 }

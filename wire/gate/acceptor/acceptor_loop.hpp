@@ -10,6 +10,7 @@
 #include <string>
 
 #include "wire/gate/acceptor/acceptor.hpp"
+#include "wire/gate/acceptor/frame_timer.hpp"
 #include "wire/gate/acceptor/log_limit.hpp"
 #include "wire/gate/relay/relay.hpp"
 #include "wire/gate/streams/file_watch.hpp"
@@ -66,7 +67,8 @@ class acceptor_loop {
     // What the last sweep saw, and since when it has been so.
     struct {
       std::uint64_t received = 0, sent = 0, frames = 0;
-      clock::time_point received_at, sent_at, frame_at;
+      clock::time_point received_at, sent_at;
+      frame_timer frame;
     } seen;
   };
 
