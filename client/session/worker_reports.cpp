@@ -8,6 +8,7 @@
 
 #include "base/utf8.hpp"
 #include "client/durable/replayer.hpp"
+#include "client/session/slow_reports.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
 #include "wire/messages/report_advice.hpp"
@@ -252,6 +253,7 @@ std::vector<queued_report_ptr> worker_session::take_reports(lock_type& lock, std
     }
     const std::size_t size = report->body.ByteSizeLong();
     if (!taken.empty() && bytes + size + 8 > report_message_bytes_max) break;
+    if (!taken.empty() && (report->slow_tries > 0 || taken.front()->slow_tries > 0)) break;
     bytes += size + 8;
     if (report->body.has_record()) ++records;
     report_bytes_ -= size;
@@ -322,6 +324,10 @@ void worker_session::on_reports_answered(std::uint64_t session, steady_time sent
       v1::ReportTasksResponse refused;
       *refused.add_items()->mutable_status() = to_status(reply.failure());
       reply = std::move(refused);
+    } else if (!reply && reply.failure().code == errc::unavailable && note_slow_message(lock, sent, sent_at)) {
+      v1::ReportTasksResponse refused;
+      *refused.add_items() = too_slow_refusal(sent.front()->body);
+      reply = std::move(refused);
     }
     const bool is_whole = reply && static_cast<std::size_t>(reply->items_size()) == sent.size();
     for (std::size_t i = 0; i < sent.size(); ++i) {
@@ -350,6 +356,20 @@ void worker_session::on_reports_answered(std::uint64_t session, steady_time sent
     send_reports();
   }
   check_done();
+}
+
+bool worker_session::note_slow_message(lock_type&, const std::vector<queued_report_ptr>& sent, steady_time sent_at) {
+  if (heard_at_ > sent_at) return false;  // a later heartbeat has arrived, so this message has, too
+  std::size_t bytes = 0;
+  for (const auto& report : sent) bytes += report->body.ByteSizeLong();
+  const auto elapsed = steady_clock::now() - sent_at;
+  if (!is_too_slow_for_link(bytes, elapsed, ++sent.front()->losses)) return false;
+  config::logger("worker")->warn(
+      "the link to the node is too slow for a report task={} bytes={} seconds={}: it needs at least 10 kB/s",
+      to_string(task_id{sent.front()->body.task_id()}), bytes,
+      std::chrono::duration_cast<std::chrono::seconds>(elapsed).count());
+  for (const auto& report : sent) ++report->slow_tries;
+  return sent.size() == 1 && sent.front()->slow_tries >= slow_tries_max;
 }
 
 void worker_session::settle_report(lock_type& lock, const queued_report_ptr& report, v1::TaskResultItem& item,

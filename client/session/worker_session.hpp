@@ -27,6 +27,8 @@ struct queued_report {
   std::shared_ptr<running_task> task;
   std::function<void(const v1::TaskResultItem&)> answered{};  // for a record; called under the session's mutex
   bool is_replacement = false;  // a failure in place of a refused end; it is not replaced again
+  int losses = 0;               // connections that were lost while it led a message
+  int slow_tries = 0;           // messages with it that were too slow for the link; after the first, it travels alone
 };
 using queued_report_ptr = std::shared_ptr<queued_report>;
 
@@ -183,6 +185,8 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void send_reports();
   void on_reports_answered(std::uint64_t session, steady_time sent_at, std::vector<queued_report_ptr> sent,
                            result<v1::ReportTasksResponse> reply);
+  /// Counts a lost message against its reports if the link was too slow for it. Returns whether to give up its report.
+  bool note_slow_message(lock_type& lock, const std::vector<queued_report_ptr>& sent, steady_time sent_at);
   void settle_report(lock_type& lock, const queued_report_ptr& report, v1::TaskResultItem& item,
                      std::deque<queued_report_ptr>& again);
   static v1::TaskReport make_report(const running_task& task);
