@@ -261,7 +261,8 @@ export class Files {
   }
 
   /** For a task, waits while the store is full or cannot be reached, until the task is stopped. */
-  async #send(request: Request, { heedsStopAtOnce = true } = {}): Promise<Buffer> {
+  async #send(asked: Request, { heedsStopAtOnce = true } = {}): Promise<Buffer> {
+    const request = { ...asked, allowsSlowLink: true };
     const task = this.#task;
     if (!task) return this.#connection.bytes(request);
     const reportsAt = performance.now() + QUIET_WAIT_MS;

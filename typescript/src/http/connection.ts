@@ -6,6 +6,7 @@ import { errorOf, HiveError, hasCode, invalid, type Refusal } from "../base/erro
 import { isRecord, parse, stringify } from "../base/json.js";
 import type { Incoming, Send } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
+import { SlowLink } from "./slow_link.js";
 
 const TRY_MS = 10_000;
 const TRY_MS_MAX = 640_000;
@@ -36,6 +37,8 @@ export interface Request extends RequestOptions {
   headers?: Record<string, string>;
   /** Repeats the request until its signal aborts, while the cluster is unavailable or full. Gets each failure. */
   onWait?: (error: HiveError) => void;
+  /** Lets a try outlast its timeout while it makes progress. */
+  allowsSlowLink?: boolean;
 }
 
 /** The request has not left this process. */
@@ -135,11 +138,22 @@ class Watchdog {
     return this.#abort.signal;
   }
 
-  arm(ms: number): void {
-    const silence = () => new HiveError("unavailable", `${this.url} did not answer within ${Math.round(ms)} ms`);
+  /** When the time is over, `link` may extend it. `totalMs` is `ms` plus the earlier periods. */
+  arm(ms: number, link?: SlowLink, totalMs = ms): void {
+    const silence = () => new HiveError("unavailable", `${this.url} did not answer within ${Math.round(totalMs)} ms`);
+    const expire = async () => {
+      let isCleared = false;
+      this.#clear = () => {
+        isCleared = true;
+      };
+      const moreMs = link ? await link.extensionMs() : 0;
+      if (isCleared) return;
+      if (moreMs > 0) this.arm(moreMs, link, totalMs + moreMs);
+      else this.#abort.abort(silence());
+    };
     // After a blocked event loop, timers fire before a response that has long arrived is read.
     this.#clear = startTimer(ms, () => {
-      const grace = setTimeout(() => this.#abort.abort(silence()), 10);
+      const grace = setTimeout(expire, 10);
       this.#clear = () => clearTimeout(grace);
     });
   }
@@ -207,7 +221,8 @@ export class Connection {
       const sentAt = performance.now();
       const leftMs = endsAt - sentAt;
       try {
-        return await this.#exchange(url, request, body, isRepeatable ? Math.min(leftMs, tryMs + waitMs) : leftMs);
+        const timeoutMs = isRepeatable ? Math.min(leftMs, tryMs + waitMs) : leftMs;
+        return await this.#exchange(url, request, body, timeoutMs, endsAt);
       } catch (error) {
         request.signal?.throwIfAborted();
         if (hasCode(error, "unavailable", "not_leader")) this.leave(url);
@@ -260,12 +275,32 @@ export class Connection {
     return body === undefined || body instanceof Uint8Array ? body : stringify(body, "body");
   }
 
-  async #exchange(url: string, request: Request, body: string | Uint8Array | undefined, timeoutMs: number) {
-    const watchdog = new Watchdog(url, request.signal);
+  /** Whether the node answers a small request, even if with a refusal. */
+  async #isAlive(url: string, signal: AbortSignal | undefined, timeoutMs: number): Promise<boolean> {
     try {
-      watchdog.arm(timeoutMs);
+      await this.#exchange(url, { method: "GET", path: "/whoami", signal }, undefined, timeoutMs);
+      return true;
+    } catch (error) {
+      return hasCode(error, "not_found", "permission_denied", "resource_exhausted");
+    }
+  }
+
+  /** No slow link extends the request beyond `endsAt`. */
+  async #exchange(
+    url: string,
+    request: Request,
+    body: string | Uint8Array | undefined,
+    timeoutMs: number,
+    endsAt = Number.POSITIVE_INFINITY,
+  ): Promise<Buffer> {
+    const watchdog = new Watchdog(url, request.signal);
+    const link = request.allowsSlowLink
+      ? new SlowLink(body, timeoutMs, endsAt, (ms) => this.#isAlive(url, request.signal, ms))
+      : undefined;
+    try {
+      watchdog.arm(timeoutMs, link);
       const response = await this.#open(url, request, body, watchdog.signal, "application/json");
-      return await response.bytes();
+      return await response.bytes(link?.noteData);
     } catch (error) {
       throw watchdog.explain(error);
     } finally {

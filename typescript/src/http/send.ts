@@ -16,8 +16,8 @@ export interface Outgoing {
 export interface Incoming {
   status: number;
   retryAfter: string | null | undefined;
-  /** The whole body. */
-  bytes(): Promise<Buffer>;
+  /** The whole body. `onData` is called whenever a part of it has arrived. */
+  bytes(onData?: () => void): Promise<Buffer>;
   /** The body as it arrives. */
   chunks(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
@@ -30,16 +30,27 @@ export const sendWithFetch: Send = async (url, request) => {
   return {
     status: response.status,
     retryAfter: response.headers.get("retry-after"),
-    bytes: async () => Buffer.from(await response.arrayBuffer()),
+    bytes: async (onData) => {
+      if (!onData) return Buffer.from(await response.arrayBuffer());
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of response.body ?? []) {
+        chunks.push(chunk);
+        onData();
+      }
+      return Buffer.concat(chunks);
+    },
     chunks: () => response.body ?? [],
   };
 };
 
 function incoming(response: http.IncomingMessage): Incoming {
-  const bytes = () =>
+  const bytes = (onData?: () => void) =>
     new Promise<Buffer>((resolve, reject) => {
       const chunks: Buffer[] = [];
-      response.on("data", (chunk) => chunks.push(chunk));
+      response.on("data", (chunk) => {
+        chunks.push(chunk);
+        onData?.();
+      });
       response.on("end", () => resolve(Buffer.concat(chunks)));
       response.on("error", reject);
     });

@@ -10,6 +10,11 @@ const BATCH_CHARACTERS_MAX = 1 << 20;
 const RECORD_CHARACTERS_MIN = BATCH_CHARACTERS_MAX / 200;
 const LARGE_CHARACTERS = 128 << 10;
 const RESEND_MS = 50;
+/** If a request up to this size takes too long, its size is not the cause. */
+const SMALL_BYTES_MAX = 64 << 10;
+
+/** A request has failed after about the node's time limit, while the node answered other requests. */
+export class TooSlowError extends HiveError {}
 
 export interface Report {
   /** The name of its attempt. */
@@ -29,6 +34,10 @@ function weigh({ kind, text }: Report): number {
   return Math.max(text.length, kind === "record" ? RECORD_CHARACTERS_MIN : 0);
 }
 
+function bytesOf(batch: Report[]): number {
+  return batch.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0);
+}
+
 /**
  * Reports on their way to the node, in order for each attempt. While one batch travels, the next gathers. Large reports
  * travel in requests of their own, so that a slow upload does not hold up other attempts.
@@ -39,6 +48,8 @@ export class Outbox {
   readonly #largeLine = new Queue<Report>();
   /** Each attempt's last unanswered report in `#largeLine`. */
   readonly #lastDiverted = new Map<string, Report>();
+  /** Reports that have been too slow once. The second time, they are given up. */
+  readonly #slow = new WeakSet<Report>();
   readonly #filled = new Bell();
   readonly #diverted = new Bell();
   #isClosed = false;
@@ -112,12 +123,24 @@ export class Outbox {
       if (!(error instanceof HiveError)) throw error;
       const code = hasCode(error, "invalid_argument") ? "invalid_argument" : "unavailable";
       const status = { code, message: error.message, field: error.field.replace(/^reports\[0\]\./, "") } as const;
-      if (code === "unavailable") return batch.map(() => ({ status, advice: { action: "send_again" } }));
-      if (batch.length === 1) return [{ status }];
+      const isTooSlow = code === "unavailable" && error instanceof TooSlowError && bytesOf(batch) > SMALL_BYTES_MAX;
+      if (code === "unavailable" && !isTooSlow) return batch.map(() => ({ status, advice: { action: "send_again" } }));
+      if (batch.length === 1) return [isTooSlow ? this.#afterSlowTry(batch[0] as Report) : { status }];
       // One report, such as a result that is too large, has spoiled the whole request. Halving finds it.
       await this.#deliver(batch.slice(0, batch.length >> 1), isLarge);
       await this.#deliver(batch.slice(batch.length >> 1), isLarge);
       return undefined;
     }
+  }
+
+  #afterSlowTry(report: Report): Answer {
+    const message = `the worker's link is too slow to send ${bytesOf([report])} bytes within the node's time limit`;
+    const status = { code: "invalid_argument", message } as const;
+    if (!this.#slow.has(report)) {
+      this.#slow.add(report);
+      return { status, advice: { action: "send_again" } };
+    }
+    // Another worker may have a faster link.
+    return { status, advice: { ...withAdvice({ status }, report).advice, is_retryable: true } };
   }
 }

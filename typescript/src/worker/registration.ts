@@ -3,10 +3,14 @@ import { errorOf, HiveError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import { Bell } from "../reports/bell.js";
+import { TooSlowError } from "../reports/outbox.js";
 import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
 const ANSWER_MS = 5000;
 const ANSWER_MS_MAX = 320_000;
+const TOO_SLOW_MS = 55_000; // a node stops reading a request after 60 s
+/** With less idle time, a task has blocked the event loop, and that may have held up the request. */
+const TOO_SLOW_IDLE_MS = 5000;
 
 interface PostOptions {
   query?: Query;
@@ -33,17 +37,35 @@ export class Session {
     readonly number: number,
     readonly url: string,
     readonly path: string,
+    /** When the last heartbeat that the node has answered was sent, by `clockNs`. */
+    readonly heartbeatNs: () => bigint = () => 0n,
   ) {}
 
-  /** A failure doubles the next timeout, or a request that is large for its link would be repeated for ever. */
+  /**
+   * A failure doubles the next timeout, or a request that is large for its link would be repeated for ever. Throws
+   * {@link TooSlowError} if the request has used up the node's time limit.
+   */
   async post<Body>(path: string, body: unknown, { query, waitMs = 0, isLarge }: PostOptions = {}): Promise<Body> {
-    const request = { method: "POST", path: this.path + path, body, query, signal: this.#abort.signal };
+    const { signal } = this.#abort;
+    const request = { method: "POST", path: this.path + path, body, query, signal, allowsSlowLink: true };
     const kind = isLarge ? "large" : path;
     const answerMs = this.#answerMs.get(kind) ?? ANSWER_MS;
     this.#answerMs.set(kind, Math.min(2 * answerMs, ANSWER_MS_MAX));
-    const answer = await this.connection.once<Body>(this.url, request, waitMs + answerMs);
-    this.#answerMs.delete(kind);
-    return answer;
+    const sentNs = clockNs();
+    const idleMs = performance.nodeTiming.idleTime;
+    try {
+      const answer = await this.connection.once<Body>(this.url, request, waitMs + answerMs);
+      this.#answerMs.delete(kind);
+      return answer;
+    } catch (error) {
+      // If the node has answered heartbeats all the while, then it is the link that is too slow.
+      const lastedMs = Number(this.heartbeatNs() - sentNs) / 1e6;
+      const wasIdle = performance.nodeTiming.idleTime - idleMs >= TOO_SLOW_IDLE_MS;
+      if (lastedMs < TOO_SLOW_MS || !wasIdle || !(error instanceof HiveError)) throw error;
+      const text = `a request has failed after ${Math.round(lastedMs / 1000)} s, although the node answers heartbeats`;
+      this.connection.logger.warn(`${text}; the worker's link may be too slow for it: ${error.message}`);
+      throw new TooSlowError(error.code, error.message, { field: error.field, cause: error });
+    }
   }
 
   /** Fails the open requests and all later ones. The node keeps the worker's tasks for the grace period. */
@@ -141,7 +163,8 @@ export class Registration {
     if (this.#isClosed) return;
     if (message.kind === "opened") {
       this.#graceNs = BigInt(message.graceMs) * 1_000_000n;
-      this.#replace(new Session(this.#connection, message.number, message.url, message.path));
+      const heartbeatNs = () => this.#shared.heardNs;
+      this.#replace(new Session(this.#connection, message.number, message.url, message.path, heartbeatNs));
       this.#listener.onOpened(message.kept);
     } else if (message.kind === "left") this.#replace(undefined);
     else if (message.kind === "cancel") this.#listener.onCancel(message.attempts);
