@@ -30,7 +30,6 @@ from hive_orchestration import (
     task,
     wait_all,
 )
-from hive_orchestration.worker import engine as worker_engine
 
 # Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
