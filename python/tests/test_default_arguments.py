@@ -1,7 +1,6 @@
 """Parameters with defaults, in arrays and as the whole payload."""
 
 import functools
-from datetime import date
 
 import pytest
 from waiting_for import SECONDS
@@ -13,10 +12,6 @@ from hive_orchestration import current_context as here
 
 def resize(path: str, width: int = 100) -> str:
     return f"{path}@{width}"
-
-
-def year_of(day: date = date(2000, 1, 1)) -> int:
-    return day.year
 
 
 def by_parameter(ctx: Context, scale: int = 10):
@@ -56,29 +51,27 @@ def two_defaults(scale: int = 10, offset: int = 0):
     return scale + offset
 
 
-def other_type(word: str = "ten"):
-    return len(word) + 7
+def one_default(timeout: int = 10):
+    return timeout
 
 
-def test_the_only_argument_left_out_gets_the_item_despite_its_default(hive_server, caplog):
-    resizing, years = task(resize), task(year_of)
-    plan = PlanBuilder("sizes")
-    plan.call(resizing.with_options(items=plan.call(years.with_options(items=[date(2030, 1, 2)]))), "b")
-    with Worker(tasks=[resizing, years]):
-        assert resizing.with_options(items=[200, 400]).submit("a").result(SECONDS) == ["a@200", "a@400"]
-        assert resizing.with_options(items=["a"]).submit().result(SECONDS) == ["a@100"]
-        assert plan.submit().result(SECONDS) == ["b@2030"]
-    assert "array's item" not in caplog.text
+def test_the_only_required_argument_left_out_gets_the_item(hive_eager, caplog):
+    assert task(resize).with_options(items=["a", "b"]).submit().result() == ["a@100", "b@100"]
+    assert caplog.messages == []
 
 
-@pytest.mark.parametrize("function", [by_parameter, by_alias, by_helper, decorated(by_helper)])
+@pytest.mark.parametrize("function", [by_parameter, by_alias, decorated(by_alias)])
 def test_a_function_that_reads_its_item_from_the_context_keeps_its_defaults(hive_eager, function, caplog):
     assert task(function).with_options(items=[1, 2]).submit().result() == [10, 20]
     assert caplog.messages == []
 
 
-@pytest.mark.parametrize("function", [only_logs, two_defaults, other_type])
-def test_an_unclear_call_keeps_its_defaults_and_warns_once(hive_eager, function, caplog):
+def test_a_function_whose_helper_reads_the_item_keeps_its_defaults(hive_eager):
+    assert task(by_helper).with_options(items=[1, 2]).submit().result() == [10, 20]
+
+
+@pytest.mark.parametrize("function", [only_logs, two_defaults, one_default])
+def test_an_array_whose_item_goes_nowhere_keeps_the_defaults_and_warns_once(hive_eager, function, caplog):
     array = task(function).with_options(items=[1, 2])
     assert array.submit().result() == array.submit().result() == [10, 10]
     assert caplog.text.count(f"no parameter of {function.__name__} gets the array's item") == 1

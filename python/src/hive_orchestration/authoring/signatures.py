@@ -13,7 +13,8 @@ import logging
 import re
 from contextlib import suppress
 from functools import cached_property
-from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Sequence, Set, Tuple, get_args
+from types import CodeType
+from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Set, Tuple, get_args
 
 from ..context import Context
 from ..errors import InvalidArgumentError
@@ -23,7 +24,6 @@ from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.step_refs import ITEM, with_values
 from ..values.step_refs import RESULT_OF as RESULT_OF  # noqa: PLC0414
 from ..values.value_types import is_union
-from .item_use import ItemUse, item_use_of
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -87,16 +87,14 @@ class Signature:
     def item_parameter(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> str:
         """The parameter that gets the item of an array with these ``options``; empty if none does.
 
-        It is the only required one that the call leaves out. Failing that, it is the only one left out at all, unless
-        the item may be meant for something else. Logs a warning if that is unclear.
+        It is the only required one that the call leaves out. A default is never replaced, because the item may be meant
+        for something else. Logs a warning if nothing seems to use the item.
         """
         left_out = self._names.difference(self._signature.bind_partial(*args, **kwargs).arguments)
         if missing := left_out & self._required:
             return min(missing) if len(missing) == 1 else ""
-        if not left_out or self._item_use.reads_item or _has_item_template(args, kwargs, options):
+        if not left_out or self._reads_item or _has_item_template(args, kwargs, options):
             return ""
-        if len(left_out) == 1 and not self._item_use.has_context and self._fits(min(left_out), options["items"]):
-            return min(left_out)
         if left_out not in self._warned:
             self._warned.add(left_out)
             _log.warning(
@@ -182,16 +180,10 @@ class Signature:
         return codecs
 
     @cached_property
-    def _item_use(self) -> ItemUse:
-        return item_use_of(self._function, takes_context=self.has_context)
-
-    def _fits(self, name: str, items: Any) -> bool:
-        """Whether the first item fits the parameter's annotation. Items that are not known yet count as fitting."""
-        if isinstance(items, str) or not isinstance(items, Sequence) or not items:
-            return True
-        hint = self._hints.resolve(self._signature.parameters[name].annotation)
-        codec = Codec.of(hint, name, is_strict=True)
-        return codec is None or items[0] is None or codec.fits(items[0])
+    def _reads_item(self) -> bool:
+        """Whether the function's own code names the context's item."""
+        code = getattr(inspect.unwrap(self._function), "__code__", None)
+        return code is not None and _names_item(code)
 
     def _default_payload(self) -> Any:
         """The default of a lone ``payload``. It must be sent, because a worker passes None for a missing payload."""
@@ -257,6 +249,11 @@ class Signature:
 
 ITEM_MARKER = {ITEM: True}
 """An argument that stands for the current item of an array."""
+
+
+def _names_item(code: CodeType) -> bool:
+    inner = (one for one in code.co_consts if isinstance(one, CodeType))
+    return "item" in code.co_names or "item_index" in code.co_names or any(map(_names_item, inner))
 
 
 def _has_item_template(args: Tuple[Any, ...], kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> bool:

@@ -62,14 +62,6 @@ class Codec:
             self._report(found, self._field, Severity.STRICT_TASK if self._is_strict else Severity.SUBMIT)
         return data
 
-    def fits(self, value: Any) -> bool:
-        """Whether the JSON form of a value is valid under the annotation."""
-        try:
-            self._from_plain(self._to_plain(value))
-        except InvalidArgumentError:
-            return False
-        return True
-
     def decode(self, data: Any) -> Any:
         """Rebuilds an argument. Raises InvalidArgumentError with the field that does not fit."""
         if self._unsupported and not self._is_strict:
