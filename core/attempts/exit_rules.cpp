@@ -14,7 +14,7 @@ std::int64_t exit_code_of(const context& on, const v1::TaskStatus& status, const
   v1::TaskResult left;
   left.set_payload(outcome);
   expr::budget cost;
-  const auto code = read_output(left, type_of(on, status), "exit_code", cost);
+  const auto code = read_output(on.tables, left, type_of(on, status), "exit_code", cost);
   return code && code->is_int() ? code->as_int() : -1;
 }
 

@@ -39,6 +39,7 @@ result<value> select_field(const value& from, const std::string& field, budget& 
   if (found == from.as_map().end()) {
     return refuse("there is no field " + shown(field) + suggest_field(field, from.as_map(), cost));
   }
+  if (found->second.is_unreadable()) return refuse(found->second.why_unreadable());
   return found->second;
 }
 

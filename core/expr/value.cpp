@@ -54,6 +54,12 @@ value value::spelled(const value& number, std::string text, bool is_too_large) {
   return made;
 }
 
+value value::unreadable(std::string why) {
+  value made;
+  made.what_ = std::make_shared<const counted<reason>>(counted<reason>{{std::move(why)}, bytes_of_one});
+  return made;
+}
+
 std::string_view value::spelling() const {
   const auto* const with_text = std::get_if<held<written>>(&what_);
   return with_text != nullptr ? std::string_view{(*with_text)->what.text} : std::string_view{};
@@ -80,7 +86,7 @@ std::uint64_t value::bytes() const {
 std::string_view value::type_name() const {
   static constexpr std::array<std::string_view, 8> names{"null",     "a boolean", "an integer", "a double",
                                                          "a string", "a list",    "a map",      "JSON"};
-  return names[is_int() ? 2 : is_double() ? 3 : what_.index()];
+  return names[is_null() ? 0 : is_int() ? 2 : is_double() ? 3 : what_.index()];
 }
 
 std::string to_text(const value& what) {

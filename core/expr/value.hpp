@@ -35,8 +35,11 @@ class value {
   static value spelled(const value& number, std::string text, bool is_too_large = false);
   /// Valid JSON that is only passed on. It has none of the types below.
   static value verbatim(std::string json) { return spelled({}, std::move(json)); }
+  /// A map's member that has no value for a reason. It is written as null, but selecting it fails with `why`.
+  static value unreadable(std::string why);
 
-  [[nodiscard]] bool is_null() const { return std::holds_alternative<std::monostate>(what_); }
+  [[nodiscard]] bool is_null() const { return std::holds_alternative<std::monostate>(what_) || is_unreadable(); }
+  [[nodiscard]] bool is_unreadable() const { return std::holds_alternative<held<reason>>(what_); }
   [[nodiscard]] bool is_bool() const { return std::holds_alternative<bool>(what_); }
   [[nodiscard]] bool is_int() const { return number<std::int64_t>() != nullptr; }
   [[nodiscard]] bool is_double() const { return number<double>() != nullptr; }
@@ -51,6 +54,7 @@ class value {
   [[nodiscard]] const std::string& as_string() const { return (*std::get_if<held<std::string>>(&what_))->what; }
   [[nodiscard]] const list& as_list() const { return (*std::get_if<held<list>>(&what_))->what; }
   [[nodiscard]] const map& as_map() const { return (*std::get_if<held<map>>(&what_))->what; }
+  [[nodiscard]] const std::string& why_unreadable() const { return (*std::get_if<held<reason>>(&what_))->what.text; }
 
   /// The text of spelled() or verbatim(); otherwise empty.
   [[nodiscard]] std::string_view spelling() const;
@@ -83,13 +87,18 @@ class value {
     bool is_too_large = false;
   };
 
+  struct reason {
+    std::string text;
+  };
+
   template <class T>
   [[nodiscard]] const T* number() const {
     const auto* const with_text = std::get_if<held<written>>(&what_);
     return with_text != nullptr ? std::get_if<T>(&(*with_text)->what.number) : std::get_if<T>(&what_);
   }
 
-  std::variant<std::monostate, bool, std::int64_t, double, held<std::string>, held<list>, held<map>, held<written>>
+  std::variant<std::monostate, bool, std::int64_t, double, held<std::string>, held<list>, held<map>, held<written>,
+               held<reason>>
       what_;
 };
 

@@ -25,7 +25,10 @@ result<expr::value> output_of(plan_scope& scope, const std::string& name, bool i
   if (!found) return found.failure();
   if (!is_array) return std::move(found->what);
   expr::list outputs;
-  for (const expr::value& record : found->what.as_list()) outputs.push_back(record.member("output"));
+  for (const expr::value& record : found->what.as_list()) {
+    outputs.push_back(record.member("output"));
+    if (outputs.back().is_unreadable()) return error{errc::invalid_argument, outputs.back().why_unreadable(), {}};
+  }
   return expr::value{std::move(outputs)};
 }
 

@@ -18,7 +18,7 @@ item_records::item_records(const table_reader& tables, std::uint64_t array)
   if (signature) type_ = std::move(*signature->mutable_type());
 }
 
-result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost) {
+result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost, std::uint64_t decoded_bytes_max) {
   const std::uint64_t id = array_ + index;
   const auto status = index < row_.next() ? views::read_status(tables_, id) : std::nullopt;
   if (!status || !views::is_final_state(status->state())) return expr::value{};
@@ -33,7 +33,18 @@ result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost
                         : std::nullopt;
   if (left) {
     const auto own = row_.are_items_queued() ? views::read_signature(tables_, status->signature_id()) : std::nullopt;
-    step_output output = read_all_output(*left, own ? own->type() : type_, cost);
+    step_output output = read_all_output(tables_, *left, own ? own->type() : type_, cost);
+    if (output.is_decoded && output.output.bytes() + output.json.bytes() > decoded_bytes_max &&
+        output.failure.empty()) {
+      output.output = output.json = {};
+      output.failure = "does not fit in an expression; read it from the step's input file";
+    }
+    if (!output.failure.empty() && status->state() == v1::TASK_STATE_COMPLETED) {
+      const std::string why = "the output of item " + std::to_string(index) + " " + output.failure;
+      record["output_error"] = why;
+      output.output = expr::value::unreadable(why);
+      if (!output.is_binary) output.json = output.output;
+    }
     record["exit_code"] = std::move(output.exit_code);
     record["json"] = std::move(output.json);
     record["output"] = std::move(output.output);

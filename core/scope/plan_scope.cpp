@@ -1,5 +1,6 @@
 #include "core/scope/plan_scope.hpp"
 
+#include <algorithm>
 #include <map>
 
 #include "base/wording.hpp"
@@ -11,6 +12,7 @@
 #include "core/scope/item_records.hpp"
 #include "core/scope/step_files_value.hpp"
 #include "core/scope/step_output.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -78,7 +80,7 @@ result<expr::scope::found> plan_scope::find_own(std::span<const std::string> pat
   const std::size_t used = is_last ? 2 : 1;
   const auto left = own_->has_result() ? read_result(own_id_) : std::nullopt;
   if (!left) return found{expr::value{}, used};
-  auto value = read_output(*left, type_of(*own_), field, cost);
+  auto value = read_output(tables_, *left, type_of(*own_), field, cost);
   if (!value) return error{value.failure().code, field + " " + value.failure().message, {}};
   return found{*std::move(value), used};
 }
@@ -113,11 +115,17 @@ result<expr::scope::found> plan_scope::find_step(std::span<const std::string> pa
       return error{field.failure().code, "steps." + path[1] + "." + path[2] + " " + field.failure().message, {}};
     return found{*std::move(field), 3};
   }
-  // As a whole it is a record of those fields that have a value.
+  // As a whole it is a record of those fields that have a value. Output that is merely not JSON gives a null `json`.
   expr::map record;
   for (const std::string_view name : fields_of_step(status.is_array())) {
     auto field = field_of_step(status, id, name, cost);
-    record[std::string{name}] = field ? *std::move(field) : expr::value{};
+    expr::value& member = record[std::string{name}];
+    if (field) {
+      member = *std::move(field);
+    } else if (status.state() == v1::TASK_STATE_COMPLETED && (name != "json" || record["output"].is_unreadable()) &&
+               has_feature(tables_, feature::exact_outputs)) {
+      member = expr::value::unreadable("steps." + path[1] + "." + std::string{name} + " " + field.failure().message);
+    }
   }
   return found{expr::value{std::move(record)}, 2};
 }
@@ -133,7 +141,7 @@ result<expr::value> plan_scope::field_of_step(const v1::TaskStatus& status, task
   if (status.is_array()) return field_of_array(status, name, cost);
   if (!views::is_final_state(status.state()) || !status.has_result()) return expr::value{};
   const auto left = read_result(id);
-  return left ? read_output(*left, type_of(status), name, cost) : expr::value{};
+  return left ? read_output(tables_, *left, type_of(status), name, cost) : expr::value{};
 }
 
 result<expr::value> plan_scope::field_of_array(const v1::TaskStatus& status, std::string_view name,
@@ -158,7 +166,10 @@ result<expr::value> plan_scope::field_of_array(const v1::TaskStatus& status, std
     return expr::value{std::move(list)};
   }
   for (std::uint32_t index = 0; index < records.count(); ++index) {
-    auto one = name == "items" ? result<expr::value>{records.item(index)} : records.record(index, cost);
+    // Decoded outputs leave half of the room free, so that they never fail an expression that does not read them.
+    constexpr std::uint64_t half = expr::budget::live_bytes_max / 2;
+    auto one = name == "items" ? result<expr::value>{records.item(index)}
+                               : records.record(index, cost, half - std::min(half, bytes));
     if (!one) return one.failure();
     if (!add(*std::move(one))) return too_much();
   }

@@ -19,6 +19,7 @@ enum class feature : std::uint32_t {
   checked_files = 21,         // declared inputs and outputs must name stored files
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
   event_number_skips = 21,    // a restore skips the event numbers that may have been used
+  exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null
   failure_recovery = 21,      // a task whose rule throws ends with an internal error
   family_throttling = 21,     // nested work is counted, and waits while too much of it is pending
   frugal_eviction = 21,       // an upload that cannot fit evicts nothing from the cache
