@@ -27,6 +27,7 @@
 #include "base/resources.hpp"
 #include "base/trace_context.hpp"
 #include "client/client.hpp"
+#include "client/markers/marker_values.hpp"
 #include "client/worker.hpp"
 #include "config/client_settings.hpp"
 #include "config/logging.hpp"
@@ -73,8 +74,23 @@ struct run_settings {
   client* node;
 };
 
+/// The process may need only the order or the items' states, so a missing output does not fail it.
+void warn_of_missing_outputs(task_context& task, const std::string& step, std::string_view lines) {
+  std::string first;
+  std::size_t missing = 0;
+  for (std::size_t index = 0; !lines.empty(); ++index) {
+    const std::string_view line = lines.substr(0, lines.find('\n'));
+    lines.remove_prefix(std::min(line.size() + 1, lines.size()));
+    std::string why = output_error_of_item(line, index);
+    if (!why.empty() && missing++ == 0) first = std::move(why);
+  }
+  if (missing == 0) return;
+  task.log(v1::TaskLogChunk::STREAM_STDERR, "[hive: the input '" + step + "' has a null output for " +
+                                                std::to_string(missing) + " of its completed items: " + first + "]\n");
+}
+
 /// Results of the steps that this one needs.
-result<std::vector<executor::step_input>> collect_inputs(const task_context& task, bool has_item_files) {
+result<std::vector<executor::step_input>> collect_inputs(task_context& task, bool has_item_files) {
   std::vector<executor::step_input> inputs;
   const auto read = task.read_inputs([&](const v1::StepInput& input) {
     const v1::TaskResult& left = input.result();
@@ -86,6 +102,9 @@ result<std::vector<executor::step_input>> collect_inputs(const task_context& tas
   });
   if (!read)
     return error{errc::unavailable, "the results of earlier steps cannot be read: " + read.failure().message, {}};
+  for (const executor::step_input& input : inputs) {
+    if (input.is_array) warn_of_missing_outputs(task, input.step_name, input.bytes);
+  }
   return inputs;
 }
 

@@ -98,10 +98,7 @@ result<void> marker_resolver::take_input(const v1::StepInput& input, bool is_com
   }
   step_markers markers = std::move(found->second);
   open_.erase(found);
-  if (input.is_array()) {
-    auto taken = take_parts(as_json_list(std::exchange(item_records_, {})), markers.of_result);
-    return taken ? take_parts(as_json_list(std::exchange(item_values_, {})), markers.of_values) : taken;
-  }
+  if (input.is_array()) return take_items(markers);
   // An array that was skipped has no items, and so gives null like any skipped step.
   markers.of_result.insert(markers.of_result.end(), markers.of_values.begin(), markers.of_values.end());
   const marker& first = markers_.front();
@@ -123,8 +120,25 @@ result<void> marker_resolver::take_item_lines(std::string_view lines, const step
     if (item_records_.size() + record.size() + item_values_.size() + value.size() > bytes_max_) return too_large();
     item_records_ += record;
     item_values_ += value;
+    if (std::string why = output_error_of_item(line, item_count_); !why.empty())
+      output_errors_.emplace(item_count_, std::move(why));
+    ++item_count_;
   }
   return {};
+}
+
+/// Call after an array's last line.
+result<void> marker_resolver::take_items(const step_markers& markers) {
+  const std::size_t count = std::exchange(item_count_, 0);
+  const auto errors = std::exchange(output_errors_, {});
+  for (const marker* one : markers.of_values) {
+    const auto found = one->path.empty() ? errors.begin() : errors.find(selected_item(*one, count));
+    if (found == errors.end()) continue;
+    return error{errc::invalid_argument, "the step '" + one->step + "' cannot pass its results: " + found->second,
+                 "payload"};
+  }
+  auto taken = take_parts(as_json_list(std::exchange(item_records_, {})), markers.of_result);
+  return taken ? take_parts(as_json_list(std::exchange(item_values_, {})), markers.of_values) : taken;
 }
 
 result<void> marker_resolver::take_parts(std::string_view value, const std::vector<const marker*>& markers) {

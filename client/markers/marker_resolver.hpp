@@ -45,6 +45,7 @@ class marker_resolver {
 
   result<void> take_input(const v1::StepInput& input, bool is_complete);
   result<void> take_item_lines(std::string_view lines, const step_markers& markers);
+  result<void> take_items(const step_markers& markers);
   result<void> take_parts(std::string_view value, const std::vector<const marker*>& markers);
   result<void> take_value(const marker& target, std::string_view value);
   [[nodiscard]] bool lacks_need(std::uint32_t index) const;
@@ -63,6 +64,8 @@ class marker_resolver {
   std::uint32_t item_ = 0;                                 // the next item of that need
   std::string item_records_;                               // of the array that is being read, each behind a comma
   std::string item_values_;                                // likewise
+  std::size_t item_count_ = 0;                             // of its lines so far
+  std::map<std::size_t, std::string> output_errors_;       // of its items, by index
 };
 
 }  // namespace hive

@@ -119,6 +119,28 @@ std::string json_of_item(std::string_view line) {
   return std::string{value.value_or(output)};
 }
 
+std::string output_error_of_item(std::string_view line, std::size_t index) {
+  std::string why;
+  if (line.find(R"("output":null)") == std::string_view::npos) return why;
+  bool is_completed = false;
+  bool is_process = false;
+  bool has_output = false;
+  visit_json_parts(line, [&](const std::string& key, std::string_view value) {
+    if (key == "state") is_completed = value == R"("completed")";
+    if (key == "exit_code") is_process = value != "null";
+    if (key == "output") has_output = value != "null";
+    if (key == "output_error" && value.starts_with('"')) why = json_string_value(value);
+  });
+  // Below rules level 21, the line gives no reason.
+  if (!why.empty() || !is_completed || !is_process || has_output) return why;
+  return "the output of item " + std::to_string(index) + " was truncated or stored as base64; pass the data as a file";
+}
+
+std::size_t selected_item(const marker& values, std::size_t count) {
+  const auto name = part_name(values.path.front(), /*is_list=*/true, static_cast<std::int64_t>(count));
+  return name ? parse_number<std::size_t>(*name).value_or(count) : count;
+}
+
 void visit_json_parts(std::string_view container,
                       const std::function<void(const std::string& key, std::string_view value)>& visit) {
   json_scanner scanner{container};

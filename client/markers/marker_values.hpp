@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <span>
@@ -22,6 +23,12 @@ std::string json_of_result(const v1::TaskResult& left);
 
 /// What an item has returned, given its line of StepInput. Null unless the item has completed.
 std::string json_of_item(std::string_view line);
+
+/// Why the output of item `index` cannot be read although it has completed, given its line of StepInput. Else empty.
+std::string output_error_of_item(std::string_view line, std::size_t index);
+
+/// The index that a marker's path, which must not be empty, selects among `count` items. At least `count` if none.
+std::size_t selected_item(const marker& values, std::size_t count);
 
 /// Calls `visit` with each member of a valid JSON object, or each element of a list. An element has an empty key.
 void visit_json_parts(std::string_view container,

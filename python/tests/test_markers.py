@@ -2,14 +2,16 @@
 
 import itertools
 import json
+import warnings
 
 import pytest
 from programs import running
 from raw_http import ask
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import PlanBuilder, TaskError, TaskFailedError, Worker, task
+from hive_orchestration import InvalidArgumentError, PlanBuilder, TaskError, TaskFailedError, Worker, task
 from hive_orchestration.testing import Server
+from hive_orchestration.values.step_refs import with_values
 
 LOOKALIKES = [{"hive_result_of": "parsed"}, {"hive_item": True}, "${{ 1 + 1 }}"]
 RELEASED_PYTHON = {"role": "", "capabilities": [], "labels": {}, "slots": 1, "queues": [], "name": "", "task_types": []}
@@ -203,3 +205,70 @@ def test_a_cached_item_that_takes_its_whole_list_runs_again_when_the_list_change
         listed = plan.call(same, values)
         plan.call(pair.with_options(items=listed, cache=True), whole=listed)
         assert plan.submit(client=node.client).result(SECONDS) == [[one, values] for one in values]
+
+
+CSV_COMMAND = """yes '"12","Ada","Paris"' | head -n 21000"""
+CSV = "\n".join(['"12","Ada","Paris"'] * 21000)
+UNREADABLE = {
+    "seq 200000": "was truncated because it is longer than output_bytes_max",
+    r"printf '\351'": "is not UTF-8",
+}
+
+
+def printing(plan, *commands):
+    return plan.step("printed", "process", {"argv": ["sh", "-c", 'eval "$HIVE_ITEM"']}, items=list(commands))
+
+
+def test_an_output_that_is_stored_as_base64_reaches_every_worker(node):
+    worker, plan, for_http = HttpWorker(node), PlanBuilder(), PlanBuilder()
+    printed = printing(plan, CSV_COMMAND, *UNREADABLE)
+    python = plan.call(same, printed[0])
+    for_http.call(worker.take, printing(for_http, CSV_COMMAND))
+    reader = plan.step(
+        "reader", "process", {"argv": ["sh", "-c", 'wc -c < "$HIVE_INPUTS_DIR/printed.jsonl"']}, needs=printed
+    )
+    with running(node, "hive-worker", "--slots", 2):
+        created = plan.submit(client=node.client)
+        assert created.result(SECONDS, step=python) == CSV
+        assert int(created.result(SECONDS, step=reader)["stdout"]) > len(CSV)
+        assert worker.spec_in(for_http)["payload"] == [CSV]
+    steps = ask(node, "GET", f"/plans/{created.plan_id}?with_steps=true").json()["steps"]
+    (task_id,) = [one["task_id"] for one in steps if one["name"] == "reader"]
+    log = ask(node, "GET", f"/tasks/{task_id}/logs").content.decode()
+    assert "null output for 2 of its completed items: the output of item 1 was truncated" in log
+
+
+@pytest.mark.parametrize(("command", "cause"), UNREADABLE.items(), ids=["truncated", "binary"])
+def test_an_output_that_cannot_be_read_fails_the_function_that_takes_it(node, command, cause):
+    plan = PlanBuilder()
+    plan.call(same, printing(plan, "echo 1", command))
+    with (
+        running(node, "hive-worker", "--slots", 2),
+        pytest.raises(TaskFailedError, match=f"item 1 {cause}; .* as a file"),
+    ):
+        plan.submit(client=node.client).result(SECONDS)
+
+
+def test_a_lost_output_is_noticed_without_a_reason_from_the_node():
+    inputs = {"a": [{"state": "completed", "exit_code": code, "output": None} for code in (None, 0)]}
+    assert with_values({"hive_values_of": "a", "path": [0]}, inputs) is None
+    with pytest.raises(InvalidArgumentError, match="item 1 was truncated or stored as base64"):
+        with_values({"hive_values_of": "a", "path": [-1]}, inputs)
+
+
+def test_an_integer_selects_the_member_that_json_has_named_after_it():
+    assert with_values({"hive_result_of": "a", "path": [0]}, {"a": {"0": 5}}) == 5
+
+
+def test_plan_step_warns_that_it_passes_the_name_of_a_step():
+    plan = PlanBuilder()
+    first = plan.call(same, 1)
+    with pytest.warns(UserWarning, match="passes the name of the step 'same'") as caught:
+        plan.step("named", "process", {"argv": ["echo", first]})
+    assert [one.filename for one in caught] == [__file__]
+    assert plan.document()["steps"][1]["needs"] == []
+    with pytest.raises(InvalidArgumentError, match=r"cannot pass same\[0\]"):
+        plan.step("part", "process", {"argv": ["echo", first[0]]})
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        plan.step("meant", "t", [first.name, {"hive_result_of": first}], needs=first)

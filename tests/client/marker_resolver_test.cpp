@@ -90,6 +90,24 @@ null
   CHECK(resolved_with(R"({"hive_result_of":"a","path":[1,"state"]})", item_lines("a", lines)) == R"("failed")");
 }
 
+TEST_CASE("an item whose output cannot be read fails only the markers that select it") {
+  const v1::StepInput lines = item_lines("a", R"({"exit_code":0,"json":1,"output":"1","state":"completed"}
+{"exit_code":0,"json":null,"output":null,"output_error":"the reason","state":"completed"}
+{"exit_code":0,"json":null,"output":null,"state":"completed"}
+{"exit_code":1,"json":null,"output":null,"state":"failed"}
+)");
+  const auto selected = [&](const std::string& path) {
+    return resolved_with(R"({"hive_values_of":"a","path":)" + path + "}", lines);
+  };
+  CHECK(selected("[]") == "the step 'a' cannot pass its results: the reason");
+  CHECK(selected("[-3]") == "the step 'a' cannot pass its results: the reason");
+  CHECK_THAT(selected("[2]"), Catch::Contains("item 2 was truncated or stored as base64"));
+  CHECK(selected("[0]") == "1");
+  CHECK(selected("[3]") == "null");
+  CHECK(selected("[-5]") == "the result of the step 'a' has no [-5]");
+  CHECK(resolved_with(R"({"hive_result_of":"a","path":[1,"state"]})", lines) == R"("completed")");
+}
+
 TEST_CASE("a resolved payload has limits on its size and depth") {
   const std::string twice = R"([{"hive_result_of":"a"},{"hive_result_of":"a"}])";
   const v1::StepInput hundred = step_result("a", std::string(100, '1'));

@@ -175,6 +175,36 @@ test("a result that looks like a marker, and an item's large integer, reach the 
   expect(await run.result({ step: mixed })).toEqual([lookalike, lookalike]);
 });
 
+test("an item whose output cannot be read fails only the step that takes it", async () => {
+  const same = task("same", (value: unknown) => value);
+  const byte = task("byte", (value: number) => Uint8Array.of(value));
+  await work([same, byte]);
+  const plan = new PlanBuilder("bytes", { failure_policy: "continue" });
+  const bytes = plan.map(byte, [0x61, 0xff]);
+  const first = plan.call(same, bytes.get(0));
+  const all = plan.call(same, bytes);
+  const run = await client.submitPlan(plan);
+  expect(await (await run.step(first.name)).result()).toBe("a");
+  await expect((await run.step(all.name)).result()).rejects.toThrow("the output of item 1 is not UTF-8");
+});
+
+test("a step without a result passes undefined, and one that returns null passes null", async () => {
+  const kind = task("kind", (values: unknown[]) => values.map(String));
+  const nothing = task("nothing", () => {});
+  const none = task("none", () => null);
+  await work([kind, nothing, none]);
+  const plan = new PlanBuilder("void");
+  const step = plan.call(kind, [plan.call(nothing, undefined), plan.call(none, undefined)]);
+  expect(await (await client.submitPlan(plan)).result({ step })).toEqual(["undefined", "null"]);
+});
+
+test("a step in the API's form needs the steps in its payload", () => {
+  const plan = new PlanBuilder("added");
+  const first = plan.call("first", 1);
+  plan.add({ name: "second", task: { type: "second", payload: { value: first } } });
+  expect(plan.document().steps?.[1]?.needs).toEqual(["first"]);
+});
+
 test("a session that is opened with a raw request gets the values of markers", async () => {
   const named = task("named", () => "Ada");
   await work([named]);

@@ -36,7 +36,10 @@ export function withValues(payload: unknown, inputs: Record<string, unknown>, it
   if (kind === ITEM) return item.length > 0 ? item[0] : payload;
   const step = String(payload[kind]);
   let value = Object.hasOwn(inputs, step) ? inputs[step] : undefined;
-  if (kind === VALUES_OF && Array.isArray(value)) value = value.map(valueOfItem);
+  if (kind === VALUES_OF && Array.isArray(value)) {
+    checkOutputs(step, value, path?.[0]);
+    value = value.map(valueOfItem);
+  }
   for (const given of path ?? []) {
     const key = Array.isArray(value) && typeof given === "number" && given < 0 ? value.length + given : given;
     if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) {
@@ -50,7 +53,26 @@ export function withValues(payload: unknown, inputs: Record<string, unknown>, it
 /** Outputs that can be JSON although an item's `json` is null, for integers beyond 64 bits or deep nesting. */
 const BEYOND_EXPRESSIONS = /^(?:[[{]|-?\d+$)/;
 
-type ItemRecord = { state?: string; output?: string | null; json?: unknown; exit_code?: number | null };
+interface ItemRecord {
+  state?: string;
+  output?: string | null;
+  output_error?: string;
+  json?: unknown;
+  exit_code?: number | null;
+}
+
+/** Throws if an item has completed, but its output cannot be read. With `key`, only the item that it selects counts. */
+function checkOutputs(step: string, records: readonly (ItemRecord | null)[], key: string | number | undefined): void {
+  for (const [index, record] of records.entries()) {
+    if (record?.state !== "completed" || typeof record.output === "string") continue;
+    if (key !== undefined && Number(key) !== index && key !== index - records.length) continue;
+    if (!record.output_error && typeof record.exit_code !== "number") continue;
+    // Below rules level 21, the record gives no reason.
+    const why =
+      record.output_error ?? `the output of item ${index} was truncated or stored as base64; pass the data as a file`;
+    throw invalid("payload", `the step ${step} cannot pass its results: ${why}`);
+  }
+}
 
 function valueOfItem(record: ItemRecord | null): unknown {
   if (record?.state !== "completed") return null;

@@ -121,10 +121,12 @@ export class PlanBuilder {
     return new StepRef(name, config.output, true);
   }
 
-  /** Adds any step in the API's form, such as a wait, an approval or a sub-plan. */
+  /** Adds any step in the API's form, such as a wait, an approval or a sub-plan. Steps in its payload are needed. */
   add<Result = unknown>(step: Api.PlanStepSpec & { name: string }): StepRef<Result> {
     if (this.#steps.has(step.name)) throw invalid("name", `the plan already has a step named ${step.name}`);
-    this.#steps.set(step.name, { task: {}, ...step });
+    const used = stepsIn(step.task?.payload);
+    const needs = used.length > 0 ? { needs: [...new Set([...(step.needs ?? []), ...used])] } : {};
+    this.#steps.set(step.name, { task: {}, ...step, ...needs });
     return new StepRef(step.name, undefined, step.task?.fan_out !== undefined);
   }
 

@@ -16,6 +16,7 @@ from ..values.step_refs import (
     StepRef,
     StepResult,
     arrays_in,
+    check_plain_payload,
     expression_of,
     steps_in,
     with_markers,
@@ -69,9 +70,12 @@ class PlanBuilder:
         **options: Any,
     ) -> StepRef:
         """Adds a step. ``needs``: what must complete before it. ``options``: as for ``create_task``; ``items`` can also
-        be a step, or a part of its result, which is then needed."""
+        be a step, or a part of its result, which is then needed.
+
+        The payload is sent as it is: a step in it gives its name, with a warning. :meth:`call` passes results."""
         if name in self._names:
             raise InvalidArgumentError(f"duplicate step name {name!r}", field="name")
+        check_plain_payload(payload)
         needed = _names_of(needs)
         if options.get("items") is not None:
             options["items"] = _with_expressions(options["items"], needed)

@@ -156,6 +156,30 @@ def with_markers(value: Any) -> Any:
     return value
 
 
+def check_plain_payload(payload: Any) -> None:
+    """For a payload that is sent as it is. Warns about a step in it, which stays its name as in release 1.0.0, and
+    raises InvalidArgumentError for a part of a result."""
+    pending, seen = [payload], set()
+    while pending:
+        value = pending.pop()
+        if isinstance(value, StepResult):
+            raise InvalidArgumentError(
+                f"plan.step cannot pass {value!r}", field="payload", next_step="add the step with plan.call"
+            )
+        if isinstance(value, StepRef):
+            message = (
+                f"plan.step passes the name of the step {value.name!r}, not its result: to pass the result, use"
+                " plan.call; for the name, write step.name"
+            )
+            warnings.warn(message, StepAsTextWarning, stacklevel=3)
+        elif isinstance(value, (dict, list, tuple)) and id(value) not in seen:
+            seen.add(id(value))
+            if not isinstance(value, dict):
+                pending += value
+            elif not _kind_of(value):  # A marker that was written by hand needs the name.
+                pending += value.values()
+
+
 def steps_in(payload: Any) -> Iterator[str]:
     """The names of the steps whose results a payload uses."""
     return (marker[kind] for kind, marker in _markers(payload) if kind != ITEM)
@@ -195,16 +219,30 @@ def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] =
     if not kind:
         return {name: with_values(one, inputs, item) for name, one in payload.items()}
     value = inputs.get(payload[kind])
-    if kind == VALUES_OF and value is not None:
-        value = [_value_of_item(record) for record in value]
     path = payload.get("path", ())
+    if kind == VALUES_OF and value is not None:
+        _check_outputs(payload[kind], value, path)
+        value = [_value_of_item(record) for record in value]
     try:
         for key in path:
-            value = value[key]  # type: ignore[index]
+            # JSON has turned the integer keys of a dictionary into text.
+            value = value[str(key) if isinstance(value, dict) and key not in value else key]  # type: ignore[index]
     except (LookupError, TypeError):
         message = f"the result of the step {payload[kind]!r} has no {_path_text(path)}"
         raise InvalidArgumentError(message, field="payload") from None
     return value
+
+
+def _check_outputs(step: str, records: Any, path: Any) -> None:
+    """Raises InvalidArgumentError if ``path`` selects an item that has completed, but whose output cannot be read."""
+    for index, record in enumerate(records):
+        if record is None or record.get("state") != "completed" or record.get("output") is not None:
+            continue
+        why = record.get("output_error")
+        if not why and record.get("exit_code") is not None:  # Below rules level 21, the record gives no reason.
+            why = f"the output of item {index} was truncated or stored as base64; pass the data as a file"
+        if why and (not path or path[0] in (index, index - len(records))):
+            raise InvalidArgumentError(f"the step {step!r} cannot pass its results: {why}", field="payload")
 
 
 def _value_of_item(record: Any) -> Any:
