@@ -46,6 +46,8 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
   const bool had_level_20 = on.has_level_20();
   const auto gains = [&on, before = on.level()](feature one) { return on.has(one) && !has_feature(before, one); };
   on.state.meta.rules_level = command.level();
+  // Rules that read the level from the tables must not wait for a flush: members flush at different moments.
+  if (on.has(feature::exact_outputs)) on.tables.put(table::meta, "rules_level", key{}.u64(command.level()));
   if (gains(feature::event_number_skips)) apply_pending_event_skip(on);
   if (gains(feature::row_file_holds)) start_hold_sweep(on);
   if (!had_level_20 && on.has_level_20()) raise_admission(on);

@@ -117,3 +117,14 @@ TEST_CASE("the level of the rules goes up only, stands in the tables, and is not
   CHECK(opened.failure().code == errc::failed_precondition);
   CHECK(opened.failure().message.find("a later one") != std::string::npos);
 }
+
+TEST_CASE("the tables have a new rules level before the machine is flushed") {
+  machine rules;
+  memory_tables tables;
+  REQUIRE(rules.load(tables));
+  v1::Command command;
+  command.mutable_raise_rules()->set_level(rules_level_max);
+  effects out;
+  REQUIRE(is_ok(rules.apply(command, tables, out).status()));
+  CHECK(stored_level(tables) == rules_level_max);
+}
