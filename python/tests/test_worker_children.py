@@ -87,6 +87,29 @@ def test_spawned_children_import_a_script_themselves(hive_server, tmp_path, setu
     check_spawned(tmp_path, json.loads((tmp_path / "results").read_text()), [*hooks, "around"])
 
 
+FAILING = """
+from hive_orchestration import TaskFailedError, Worker, task
+
+class Declined(Exception): ...
+
+@task(max_attempts=1)
+def pay():
+    raise Declined
+
+if __name__ == "__main__":
+    with Worker(tasks=[pay], processes=1, start_method="spawn"):
+        try:
+            pay.submit().result(timeout=60)
+        except TaskFailedError as failure:
+            print(failure.error_type)
+"""
+
+
+def test_an_exception_of_the_script_keeps_its_type_in_a_spawned_child(hive_server, tmp_path):
+    ended = run_script(tmp_path, FAILING)
+    assert ended.stdout == "__main__.Declined\n", ended.stderr
+
+
 def test_the_command_line_spawns_children_with_connections_of_their_own(hive_server, tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as database:
         connect = f"database = socket.create_connection({database.getsockname()})\n"

@@ -35,7 +35,8 @@ _FINAL_FAILURES = (
 def failure_report(failure: BaseException, traceback_text: str, is_retryable: Optional[bool]) -> Dict[str, Any]:
     """The body of a ``failed`` report. ``is_retryable``: what the task function's options say, if anything."""
     kind = type(failure)
-    module = released_path(kind.__module__)
+    # A spawned child imports the main script under another name.
+    module = "__main__" if kind.__module__ == "__mp_main__" else released_path(kind.__module__)
     name = kind.__qualname__ if module == "builtins" else f"{module}.{kind.__qualname__}"
     body: Dict[str, Any] = {"error": {"type": sendable(name), "traceback": _shortened(traceback_text)}}
     if isinstance(failure, TaskError):
