@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/json_scanner.hpp"
+#include "base/utf8.hpp"
 #include "client/markers/marker_values.hpp"
 
 namespace hive {
@@ -49,6 +50,39 @@ result<void> check_secrets(std::string_view stored, std::string_view resolved) {
                  "payload"};
   }
   return {};
+}
+
+/// A truncated stdout may pass only together with a value that says so.
+result<void> check_stdout(const v1::TaskResult& left, const std::vector<const marker*>& markers) {
+  if (left.content_type() != "application/vnd.hive.process-result+json") return {};
+  bool takes_stdout = false;
+  for (const marker* one : markers) {
+    if (one->path.empty()) return {};
+    const std::string key = one->path.front().starts_with('"') ? json_string_value(one->path.front()) : std::string{};
+    if (key == "stdout_truncated" || key == "truncated") return {};
+    takes_stdout = takes_stdout || key == "stdout" || key == "stdout_base64";
+  }
+  if (!takes_stdout) return {};
+  bool is_truncated = false;
+  visit_json_parts(left.payload(), [&](const std::string& key, std::string_view value) {
+    if (key == "stdout_truncated") is_truncated = value == "true";
+  });
+  if (!is_truncated) return {};
+  return error{errc::invalid_argument,
+               "the output of the step '" + markers.front()->step +
+                   "' was truncated because it is longer than output_bytes_max; raise that limit, or pass the data "
+                   "as a file",
+               "payload"};
+}
+
+/// A process would get the text {"base64": ...} in place of the bytes.
+result<void> check_text_for_process(const v1::TaskResult& left, const std::vector<const marker*>& markers) {
+  const bool takes_all = std::ranges::any_of(markers, [](const marker* one) { return one->path.empty(); });
+  if (!takes_all || is_utf8(left.payload())) return {};
+  return error{errc::invalid_argument,
+               "the result of the step '" + markers.front()->step +
+                   R"(' is not UTF-8, and a process takes only text; pass the data as a file, or select ["base64"])",
+               "payload"};
 }
 
 }  // namespace
@@ -101,6 +135,10 @@ result<void> marker_resolver::take_input(const v1::StepInput& input, bool is_com
   if (input.is_array()) return take_items(markers);
   // An array that was skipped has no items, and so gives null like any skipped step.
   markers.of_result.insert(markers.of_result.end(), markers.of_values.begin(), markers.of_values.end());
+  if (auto checked = check_stdout(input.result(), markers.of_result); !checked) return checked;
+  if (assignment_.spec().type() == "process") {
+    if (auto checked = check_text_for_process(input.result(), markers.of_result); !checked) return checked;
+  }
   const marker& first = markers_.front();
   const bool is_whole_payload =
       first.path.empty() && assignment_.marker_offsets(0) == skip_json_space(assignment_.spec().payload(), 0);

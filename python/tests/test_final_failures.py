@@ -239,6 +239,26 @@ def test_new_work_in_the_last_attempt_earns_more_attempts(hive_server, lines):
     assert lines.read() == expected
 
 
+@pytest.mark.parametrize("mode", ["thread", "async", "process"])
+@pytest.mark.parametrize(("attempts", "expected"), [(1, ["1 True"]), (2, ["2 False", "3 True"])])
+def test_work_that_is_not_recorded_yet_also_earns_more_attempts(hive_server, lines, mode, attempts, expected):
+    worker = Worker(processes=int(mode == "process"))
+
+    def flow(ctx: Context):
+        if ctx.attempt >= attempts:
+            ctx.start("unserved", detach=True)
+            lines.add(ctx.attempt, ctx.is_last_attempt)
+        raise KeyError(ctx.attempt)
+
+    async def flow_async(ctx: Context):
+        flow(ctx)
+
+    function = worker.task(max_attempts=attempts, backoff=0.001)(flow_async if mode == "async" else flow)
+    with worker:
+        assert end_of(function.submit()).state == "failed"
+    assert [line for line in lines.read() if "KeyError" not in line] == expected
+
+
 def test_a_timeout_and_a_dead_process_call_the_hook_but_a_cancel_does_not(hive_server, lines):
     worker = new_worker(lines, processes=1)
 

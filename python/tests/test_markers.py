@@ -44,14 +44,19 @@ def pair(value, whole):
 
 
 @task("process")
-def process(argv, env=None): ...
+def process(argv, env=None, stdin=None): ...
+
+
+@task
+def not_text():
+    return b"\xff\x00"
 
 
 @pytest.fixture(scope="module")
 def node():
     with (
         Server(["--set", "workers.grace_ms=120000"]) as started,
-        Worker(tasks=[same, parsed, letters, pair], slots=4, url=started.url),
+        Worker(tasks=[same, parsed, letters, pair, not_text], slots=4, url=started.url),
     ):
         yield started
 
@@ -247,6 +252,43 @@ def test_an_output_that_cannot_be_read_fails_the_function_that_takes_it(node, co
         pytest.raises(TaskFailedError, match=f"item 1 {cause}; .* as a file"),
     ):
         plan.submit(client=node.client).result(SECONDS)
+
+
+@pytest.mark.parametrize(
+    "take",
+    [lambda plan, value: plan.call(same, value), lambda plan, value: plan.call(process, ["cat"], stdin=value)],
+    ids=["python", "node"],
+)
+@pytest.mark.parametrize(("argv", "member"), [(["seq", "9"], "stdout"), (["printf", r"\351" * 99], "stdout_base64")])
+def test_a_truncated_stdout_passes_only_with_a_value_that_says_so(node, take, argv, member):
+    def run(select):
+        plan = PlanBuilder()
+        take(plan, select(plan.step("cut", "process", {"argv": argv, "output_bytes_max": 8})))
+        return json.dumps(plan.submit(client=node.client).result(SECONDS))
+
+    with running(node, "hive-worker", "--slots", 2):
+        with pytest.raises(TaskFailedError, match="step 'cut' was truncated because it is longer than output_bytes"):
+            run(lambda step: {"text": step[member], "code": step["exit_code"]})
+        assert "stdout_bytes" in run(lambda step: [step, step[member]])
+        assert "true" in run(lambda step: [step[member], step["stdout_truncated"]])
+        assert "[0]" in run(lambda step: [step["exit_code"]])
+
+
+def test_the_result_of_a_function_is_not_taken_for_a_truncated_stdout(node):
+    worker, plan = HttpWorker(node), PlanBuilder()
+    own = plan.call(same, {"stdout": "x", "stdout_truncated": True})
+    plan.call(worker.take, [own["stdout"], plan.call(same, own["stdout"])])
+    assert worker.spec_in(plan)["payload"] == ["x", "x"]
+
+
+def test_a_process_takes_bytes_only_as_base64(node):
+    plan, encoded = PlanBuilder(), PlanBuilder()
+    plan.call(process, ["cat"], stdin=plan.call(not_text))
+    encoded.call(process, ["sh", "-c", "base64 -d | od -An -tx1"], stdin=encoded.call(not_text)["base64"])
+    with running(node, "hive-worker", "--slots", 1):
+        with pytest.raises(TaskFailedError, match="step 'not_text' is not UTF-8, and a process takes only text"):
+            plan.submit(client=node.client).result(SECONDS)
+        assert encoded.submit(client=node.client).result(SECONDS)["stdout"].split() == ["ff", "00"]
 
 
 def test_a_lost_output_is_noticed_without_a_reason_from_the_node():

@@ -62,6 +62,20 @@ test("a step that succeeds in the last attempt gives the task its retries back",
   expect([isLast, hooked]).toEqual([[false, false, true], [[3, error]]]);
 });
 
+test("work that is not recorded yet also gives the task its retries back", async () => {
+  const isLast: boolean[] = [];
+  const starting = task("starting", { maxAttempts: 2, backoff: 1 }, async (_, ctx) => {
+    if (ctx.attempt > 1) ctx.start(task("unserved"), undefined, { detach: true });
+    isLast.push(ctx.isLastAttempt);
+    await new Promise(setImmediate); // the record is on its way
+    isLast.push(ctx.isLastAttempt);
+    throw new RangeError("no");
+  });
+  await work([starting], observed().options);
+  await (await starting.submit()).ended();
+  expect(isLast).toEqual([false, false, false, false, true, true]);
+});
+
 test("a timeout and a rejected result reach onFailure, and a cancel does not", async () => {
   const { hooked, options } = observed();
   const hang = task("hang", { maxAttempts: 1 }, async (_, ctx) => {

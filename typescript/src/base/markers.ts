@@ -7,6 +7,7 @@ import { decode } from "./values.js";
 export const RESULT_OF = "hive_result_of";
 export const VALUES_OF = "hive_values_of";
 const ITEM = "hive_item";
+const PROCESS_RESULT = "application/vnd.hive.process-result+json";
 
 /** Stands for the current item of an array. */
 export const ITEM_MARKER = { [ITEM]: true };
@@ -27,9 +28,7 @@ export function inputsOf(inputs: readonly Api.StepInput[]): Record<string, unkno
 export function withValues(payload: unknown, inputs: Record<string, unknown>, item: [unknown] | []): unknown {
   if (Array.isArray(payload)) return payload.map((part) => withValues(part, inputs, item));
   if (!isRecord(payload) || payload instanceof Uint8Array) return payload;
-  const path = Array.isArray(payload.path) ? (payload.path as (string | number)[]) : undefined;
-  const isMarkerSize = Object.keys(payload).length === (path ? 2 : 1);
-  const kind = isMarkerSize && [RESULT_OF, VALUES_OF, ITEM].find((key) => Object.hasOwn(payload, key));
+  const { kind, path } = readMarker(payload);
   if (!kind) {
     return Object.fromEntries(Object.entries(payload).map(([key, part]) => [key, withValues(part, inputs, item)]));
   }
@@ -48,6 +47,35 @@ export function withValues(payload: unknown, inputs: Record<string, unknown>, it
     value = (value as Record<string, unknown>)[key];
   }
   return value;
+}
+
+/** `kind` is the key that makes an object a marker. Users' own objects have none. */
+function readMarker(object: Record<string, unknown>) {
+  const path = Array.isArray(object.path) ? (object.path as (string | number)[]) : undefined;
+  const isMarkerSize = Object.keys(object).length === (path ? 2 : 1);
+  return { kind: isMarkerSize && [RESULT_OF, VALUES_OF, ITEM].find((key) => Object.hasOwn(object, key)), path };
+}
+
+/** The first key of the path of each marker that names `step`; undefined for a marker of the whole result. */
+function partsTaken(payload: unknown, step: string): unknown[] {
+  if (Array.isArray(payload)) return payload.flatMap((part) => partsTaken(part, step));
+  if (!isRecord(payload) || payload instanceof Uint8Array) return [];
+  const { kind, path } = readMarker(payload);
+  if (!kind) return partsTaken(Object.values(payload), step);
+  return payload[kind] === step ? [path?.[0]] : [];
+}
+
+/** Throws if a payload takes a process's truncated stdout, but no value that says so. */
+export function checkStdout(payload: unknown, inputs: readonly Api.StepInput[], results: Record<string, unknown>): void {
+  for (const { step_name: step, result } of inputs) {
+    const value = results[step];
+    if (result?.content_type !== PROCESS_RESULT || !isRecord(value) || value.stdout_truncated !== true) continue;
+    const taken = partsTaken(payload, step);
+    if ([undefined, "stdout_truncated", "truncated"].some((part) => taken.includes(part))) continue;
+    if (!taken.includes("stdout") && !taken.includes("stdout_base64")) continue;
+    const why = "was truncated because it is longer than output_bytes_max; raise that limit, or pass the data as a file";
+    throw invalid("payload", `the output of the step ${step} ${why}`);
+  }
 }
 
 /** Outputs that can be JSON although an item's `json` is null, for integers beyond 64 bits or deep nesting. */

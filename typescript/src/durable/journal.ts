@@ -56,6 +56,7 @@ export class Journal {
   #isScheduled = false;
   #isWithholding = false;
   #hasBegunWork = false;
+  #hasTakenWork = false;
   #hasWaits = false;
   #hasMetCancel: boolean;
   /** The first canceled result that was handed over, and what else the function was waiting for then. */
@@ -79,6 +80,16 @@ export class Journal {
   get isReplaying(): boolean {
     if (this.#isFinishing) return false;
     return (this.unasked.size > 0 && !this.#hasBegunWork) || this.seenNumber < this.#firstNewNumber;
+  }
+
+  /** Whether work is under way whose record resets the task's count of failures. */
+  get willResetFailures(): boolean {
+    if (this.ledger.isCancelPending || this.ledger.canceledNumber > 0) return false;
+    return (this.#busy > 0 && this.#hasTakenWork) || [...this.#queue.values()].some((work) => !this.#isObsolete(work));
+  }
+
+  #isObsolete(work: Work): boolean {
+    return this.ledger.closed.has(work.key.id) || Boolean(work.wait?.number);
   }
 
   /** Fails the task if the body of one of its steps makes a journal call. A replay would skip that call. */
@@ -212,12 +223,12 @@ export class Journal {
 
   #startWork(): void {
     if (this.ending || this.#queue.size === 0) return;
-    const { closed, due, isCancelPending } = this.ledger;
+    const { due, isCancelPending } = this.ledger;
     const isDraining = !this.#isFinishing && !isCancelPending && this.link.services.isDraining();
     const now = performance.now();
     const taken = [];
     for (const [id, work] of this.#queue) {
-      if (closed.has(id) || work.wait?.number) this.#queue.delete(id);
+      if (this.#isObsolete(work)) this.#queue.delete(id);
       else if ((due.get(id) ?? 0) > now && !isCancelPending) continue;
       else if (isDraining && work.key.kind === "step") this.#isWithholding = true;
       else taken.push(work);
@@ -225,6 +236,7 @@ export class Journal {
     if (!this.#hasBegunWork && taken.some((work) => work.isNew)) this.#beginWork();
     if (this.ending) return;
     this.#busy += taken.length;
+    this.#hasTakenWork ||= taken.length > 0;
     for (const work of taken) this.#queue.delete(work.key.id);
     for (const work of taken) work.start();
   }

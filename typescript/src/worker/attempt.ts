@@ -8,7 +8,7 @@ import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import { stringify } from "../base/json.js";
-import { inputsOf, withValues } from "../base/markers.js";
+import { checkStdout, inputsOf, withValues } from "../base/markers.js";
 import type { Handler } from "../authoring/task.js";
 import type { TaskRef } from "../base/target.js";
 import { decode, encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
@@ -141,7 +141,7 @@ export class Attempt implements Link {
 
   /** Whether the task has no retry left. */
   get isLast(): boolean {
-    if (this.#attemptsLeft) return this.#attemptsLeft === 1;
+    if (this.#attemptsLeft && !this.#journal?.willResetFailures) return this.#attemptsLeft === 1;
     const most = this.spec.retry?.max_attempts || 1;
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }
@@ -346,8 +346,10 @@ export class Attempt implements Link {
     let input = decode(spec.payload, spec.content_type);
     try {
       const isItem = assignment.item_count > 0;
-      if ((isItem || assignment.inputs.length > 0) && !assignment.is_payload_resolved)
+      if ((isItem || assignment.inputs.length > 0) && !assignment.is_payload_resolved) {
+        checkStdout(input, assignment.inputs, this.inputs);
         input = withValues(input, this.inputs, isItem ? [assignment.item] : []);
+      }
       if (task.config.input) input = await validate(task.config.input, input, "payload");
     } catch (error) {
       throw hasCode(error, "invalid_argument") ? new TaskError(error.message, { isRetryable: false }) : error;

@@ -106,6 +106,7 @@ class Journal:
         self._is_polling = False
         self._is_withholding = False
         self._has_met_cancel = self.ledger.canceled_number > 0
+        self._has_taken_work = False
 
     # ---- for the function's calls
 
@@ -118,6 +119,17 @@ class Journal:
     def has_entries_ahead(self) -> bool:
         """Whether the function is expected to ask for more recorded entries. Needs no lock."""
         return bool(self.unasked) and not self.has_begun_work and not self.is_finishing
+
+    def will_reset_failures(self) -> bool:
+        """Whether work is under way whose record resets the task's count of failures. Takes the lock."""
+        with self.lock:
+            ledger = self.ledger
+            if self.link.is_local or ledger.is_cancel_pending or ledger.canceled_number:
+                return False
+            return (self.busy > 0 and self._has_taken_work) or not all(map(self._is_obsolete, self._queue.values()))
+
+    def _is_obsolete(self, work: Work) -> bool:
+        return work.key in self.ledger.closed or (work.wait is not None and work.wait.number > 0)
 
     def next_key(self, kind: str, name: str) -> Key:
         """Counts a call. Raises if the attempt is over, or if the call is not allowed here."""
@@ -191,7 +203,7 @@ class Journal:
         is_draining = not (self.is_finishing or is_canceled) and self.link.is_draining()
         taken = []
         for key, work in list(self._queue.items()):
-            if key in ledger.closed or (work.wait is not None and work.wait.number):
+            if self._is_obsolete(work):
                 del self._queue[key]
             elif work.agenda not in (None, agenda) or (ledger.due.get(key, 0.0) > now and not is_canceled):
                 continue
@@ -208,6 +220,7 @@ class Journal:
         if self.ending is not None:
             return []
         self.busy += len(taken)
+        self._has_taken_work |= bool(taken)
         return taken
 
     def idle(self) -> float | None:

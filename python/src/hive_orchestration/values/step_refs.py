@@ -22,6 +22,7 @@ VALUES_OF = "hive_values_of"
 ITEM = "hive_item"
 
 _KINDS = (RESULT_OF, VALUES_OF, ITEM)
+_PROCESS_RESULT = "application/vnd.hive.process-result+json"
 _BEYOND_EXPRESSIONS = re.compile(r"[\[{]|-?\d+\Z")
 """Outputs that can be JSON although an item's ``json`` is null, for integers beyond 64 bits or deep nesting."""
 
@@ -231,6 +232,25 @@ def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] =
         message = f"the result of the step {payload[kind]!r} has no {_path_text(path)}"
         raise InvalidArgumentError(message, field="payload") from None
     return value
+
+
+def check_stdout(payload: Any, inputs: Sequence[Mapping[str, Any]], results: Mapping[str, Any]) -> None:
+    """Raises InvalidArgumentError if a payload takes a process's truncated stdout, but no value that says so.
+    ``inputs`` are those of the assignment, and ``results`` their values by name."""
+    for one in inputs:
+        if one.get("result", {}).get("content_type") != _PROCESS_RESULT:
+            continue
+        step = one["step_name"]
+        if not isinstance(result := results.get(step), dict) or result.get("stdout_truncated") is not True:
+            continue
+        taken = [marker.get("path", [])[:1] for kind, marker in _markers(payload) if marker[kind] == step]
+        is_told = any(part in taken for part in ([], ["stdout_truncated"], ["truncated"]))
+        if not is_told and (["stdout"] in taken or ["stdout_base64"] in taken):
+            raise InvalidArgumentError(
+                f"the output of the step {step!r} was truncated because it is longer than output_bytes_max; raise that"
+                " limit, or pass the data as a file",
+                field="payload",
+            )
 
 
 def _check_outputs(step: str, records: Any, path: Any) -> None:

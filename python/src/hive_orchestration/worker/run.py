@@ -268,6 +268,8 @@ class Run(Context):
         return int(told or self._assignment.get("attempts_left", 0))
 
     def _attempts_left(self) -> int:
+        if self._durable is not None and self._durable.journal.will_reset_failures():
+            return self._attempts_allowed()
         if left := self._attempts_left_by_node():
             return left
         # An estimate. A durable function's attempt number also counts its suspensions.
