@@ -68,10 +68,11 @@ void keep_only_json(json& response, json& operation) {
   auto& content = response["content"];
   if (content.size() == 1 || !content.contains("application/json")) return;
   content = {{"application/json", content["application/json"]}};
-  operation.at("parameters").push_back({{"name", "Accept"},
-                                     {"in", "header"},
-                                     {"description", "Leave this at its default."},
-                                     {"schema", {{"type", "string"}, {"default", "application/json"}}}});
+  operation.at("parameters")
+      .push_back({{"name", "Accept"},
+                  {"in", "header"},
+                  {"description", "Leave this at its default."},
+                  {"schema", {{"type", "string"}, {"default", "application/json"}}}});
 }
 
 /// Java has no unsigned integers, and openapi-generator reads a format that it does not know into 32 bits.
