@@ -26,12 +26,17 @@ enum class feature : std::uint32_t {
   holder_first = 21,          // a reservation does not block work that a holder of its limit waits for
   item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
   item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error
+  journal_digests = 21,       // entries keep digests, positions and flags, and can be opened, withdrawn and shielded
+  kept_limits = 21,           // a workflow keeps its units of concurrency limits while it waits
   large_listings = 21,        // a tree's listing may exceed level_20_listing_bytes_max
+  lasting_signal_keys = 21,   // a signal's idempotency key outlives restarts, and is tied to the signal's name
   marked_item_source = 21,    // an item's cache key covers the step that listed it, if a marker names that step
   own_sub_plan_pauses = 21,   // a client's pause of a sub-plan is independent of the plan above it
   paced_hold_checks = 21,     // the queue timeout of a held task is rechecked at most once a second
+  parking = 21,               // a function that has met a bug is retried without limit
   quote_by_value = 21,        // quote() judges each value, instead of refusing an unsafe place
   recoverable_pieces = 21,    // a lost piece keeps its object's name, because the object may come back
+  rejected_signals = 21,      // a signal that does not fit its schema is skipped
   released_cache_keys = 21,   // an item that loses its place lets others compute its cache key
   remembered_calls = 21,      // a repeated call gets its first answer
   restart_drops_files = 21,   // a restarted function drops the files that its new payload does not name
@@ -40,8 +45,11 @@ enum class feature : std::uint32_t {
   row_file_holds = 21,        // a row holds the files that it names, without the help of a rule
   signature_budgets = 21,     // signatures are charged to their owners, instead of sharing one limit
   start_gate = 21,            // an offer checks nested work for ancestor stops and throttling
+  step_key_seeds = 21,        // step keys begin with a random seed, and runs go only to workers that know it
   timer_lanes = 21,           // the owners of overdue timers take turns
   type_modules = 21,          // a task keeps the module of the function that its caller meant
+  unfinished_work = 21,       // a completed function's message names its unfinished steps and children
+  worker_versions = 21,       // a run is pinned to the version of the worker that began it
 };
 
 constexpr std::uint32_t first_level_of(feature one) { return static_cast<std::uint32_t>(one); }

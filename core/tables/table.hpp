@@ -80,9 +80,12 @@ enum class table : std::uint8_t {
   timer_backlog,        // lane | row of `timer` -> its value; due timers that take turns (core/records/timer_rows.hpp)
   family_load,          // outermost task -> FamilyLoad
   family_throttled,     // outermost task | line | since | task -> ""; work that waits until less is pending
+  signal_key,           // the idempotency keys of signals, which outlive their journal's generation
+  worker_version,       // the versions of the workers' code, with their drains and pinned runs
+  kept_units,           // the units of concurrency limits that workflows keep while they wait
 };
 
-constexpr std::size_t table_count = 65;
+constexpr std::size_t table_count = 68;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{"meta",
@@ -149,7 +152,10 @@ constexpr std::array<std::string_view, table_count> table_names{"meta",
                                                                 "call",
                                                                 "timer_backlog",
                                                                 "family_load",
-                                                                "family_throttled"};
+                                                                "family_throttled",
+                                                                "signal_key",
+                                                                "worker_version",
+                                                                "kept_units"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.
