@@ -83,9 +83,10 @@ enum class table : std::uint8_t {
   signal_key,           // the idempotency keys of signals, which outlive their journal's generation
   worker_version,       // the versions of the workers' code, with their drains and pinned runs
   kept_units,           // the units of concurrency limits that workflows keep while they wait
+  parked,               // task -> ""; the durable functions that a bug has parked
 };
 
-constexpr std::size_t table_count = 68;
+constexpr std::size_t table_count = 69;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{"meta",
@@ -155,7 +156,8 @@ constexpr std::array<std::string_view, table_count> table_names{"meta",
                                                                 "family_throttled",
                                                                 "signal_key",
                                                                 "worker_version",
-                                                                "kept_units"};
+                                                                "kept_units",
+                                                                "parked"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.
