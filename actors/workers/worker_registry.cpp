@@ -13,6 +13,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/registration.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/version_queries.hpp"
 #include "core/records/abandoned_rows.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
@@ -354,6 +355,36 @@ caf::result<v1::GetWorkerResponse> worker_registry_state::serve(v1::GetWorkerReq
   v1::GetWorkerResponse response;
   response.mutable_worker()->Swap(&*worker);
   return response;
+}
+
+caf::result<v1::ListWorkerVersionsResponse> worker_registry_state::serve(v1::ListWorkerVersionsRequest& /*request*/) {
+  return core::list_worker_versions(*context->store->read());
+}
+
+caf::result<v1::DrainVersionResponse> worker_registry_state::serve(v1::DrainVersionRequest& request) {
+  auto work = change_asked_by({self, *context, request});
+  auto& command = *work->commands.front().mutable_drain_version();
+  command.set_version(request.version());
+  command.set_undrain(request.undrain());
+  if (auto admitted = admit(*context, *work, request.ByteSizeLong(), true); !admitted) {
+    return refuse(*context, name, admitted.failure());
+  }
+  auto promise = self->make_response_promise<v1::DrainVersionResponse>();
+  when_answered(
+      self, self->request(writer, caf::infinite, std::move(work)),
+      [this, promise](ledger_reply_ptr& reply) mutable {
+        const v1::Outcome& outcome = reply->outcomes.front();
+        if (!is_ok(outcome.status())) {
+          promise.deliver(make_error(to_error(outcome.status())));
+          return;
+        }
+        v1::DrainVersionResponse response;
+        *response.mutable_version() = outcome.worker_version();
+        core::count_version_workers(*context->store->read(), *response.mutable_version());
+        promise.deliver(std::move(response));
+      },
+      [promise](caf::error& failure) mutable { promise.deliver(std::move(failure)); });
+  return promise;
 }
 
 void worker_registry_state::on_leadership(leadership_changed changed) {

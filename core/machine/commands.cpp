@@ -187,6 +187,8 @@ constexpr std::array kinds{
                  by_content<&c::register_worker>},
     command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, always, false,
                  about<&c::drain_worker, &v1::DrainWorker::worker_id>(table::worker)},
+    command_kind{body::kDrainVersion, apply_part<&c::drain_version, apply_drain_version>,
+                 since<feature::worker_versions>},
     command_kind{body::kEndWorker, apply_part<&c::end_worker, apply_end_worker>, always, false,
                  about<&c::end_worker, &v1::EndWorker::worker_id>(table::worker)},
     command_kind{body::kReclaimLeases, apply_part<&c::reclaim_leases, apply_reclaim_leases>, always},

@@ -14,6 +14,7 @@
 #include "core/state/effects.hpp"
 #include "core/state/moved_tasks.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/state/task_seed.hpp"
 #include "core/state/task_state.hpp"
 #include "core/tables/assertion.hpp"
 #include "core/tables/counter_table.hpp"
@@ -76,6 +77,8 @@ struct machine_state {
       counters;  // see count_task, count_plan, count_worker, and of a signature "r" | u32: ready rows, "s" | u32: tasks
   signature_table signatures;
   std::map<std::uint64_t, worker_entry> workers;
+  /// How many of `workers` declare no journal level of 21, by task type. The empty type: those that take any.
+  std::map<std::string, std::uint32_t, std::less<>> older_workers;
   /// The reserved workers, by the signature of the task.
   std::map<std::uint32_t, std::set<std::uint64_t>> reserved_workers;
   std::vector<worker_id> changed_workers;     // in this command: their records or leases
@@ -105,6 +108,8 @@ struct context {
   const v1::FamilyPlace* family = nullptr;      // while a call or a sub-plan creates tasks: where they belong
   /// Set while a durable function's call creates its child.
   const v1::CallingWorker* called_by = nullptr;
+  task_seed seed = {};                     // of the task or plan that is being created; see core/runs/seeds.hpp
+  const v1::TaskReport* report = nullptr;  // the worker's report that the command carries
 
   /// Of the rules that apply (core/state/rules_level.hpp).
   [[nodiscard]] std::uint64_t level() const { return state.meta.rules_level; }

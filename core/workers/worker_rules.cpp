@@ -7,6 +7,8 @@
 #include "core/admission/worker_reservations.hpp"
 #include "core/attempts/timeouts.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/records/version_rows.hpp"
+#include "core/runs/version_counts.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/tables/scans.hpp"
 #include "core/tasks/stopping.hpp"
@@ -290,6 +292,27 @@ v1::Outcome apply_drain_worker(context& on, const v1::DrainWorker& command) {
     emit_worker(on, command.undrain() ? "worker.undrained" : "worker.draining", *record, 0);
   }
   *outcome.mutable_worker() = std::move(*record);
+  return outcome;
+}
+
+v1::Outcome apply_drain_version(context& on, const v1::DrainVersion& command) {
+  const std::string& version = command.version();
+  if (version.empty()) return refuse(invalid_field("version", "must not be empty"));
+  if (const auto failure = check_version_name(version, "version")) return refuse(*failure);
+  const bool is_draining = !command.undrain();
+  v1::Outcome outcome;
+  if (read_version(on.tables, version).is_draining() == is_draining) {
+    outcome.set_is_replay(true);
+  } else {
+    if (const auto failure = set_version_draining(on, version, is_draining)) return refuse(*failure);
+    for (const auto& [id, worker] : on.state.workers) {
+      if (worker.record.spec().version() != version) continue;
+      v1::Worker record = worker.record;
+      record.set_is_version_draining(is_draining);
+      store_worker(on, record);
+    }
+  }
+  *outcome.mutable_worker_version() = read_version(on.tables, version);
   return outcome;
 }
 

@@ -12,6 +12,7 @@ v1::Outcome apply_report_at_level_19(context& on, worker_id worker, v1::TaskRepo
 
 v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command);
 v1::Outcome apply_drain_worker(context& on, const v1::DrainWorker& command);
+v1::Outcome apply_drain_version(context& on, const v1::DrainVersion& command);
 v1::Outcome apply_end_worker(context& on, const v1::EndWorker& command);
 v1::Outcome apply_reclaim_leases(context& on, const v1::ReclaimLeases& command);
 

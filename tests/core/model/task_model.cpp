@@ -423,6 +423,7 @@ expectation task_model::apply(const v1::Command& command) {
     case body::kDeleteDefinition:
     case body::kChangeFiles:   // python/tests/test_files.py
     case body::kRememberCall:  // remembered_calls_test
+    case body::kDrainVersion:  // worker_versions_test
     case body::kRaiseRules:    // rules_level_test
     case body::kSetLimits:     // the model's are fixed: core_limit_rules_test
     case body::BODY_NOT_SET:
