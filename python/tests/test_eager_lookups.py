@@ -6,10 +6,8 @@ from datetime import date
 import pytest
 
 from hive_orchestration import (
-    AlreadyExistsError,
     Context,
     FailedPreconditionError,
-    InvalidArgumentError,
     NotFoundError,
     TaskFailedError,
     create_task,
@@ -147,21 +145,29 @@ def test_other_ids_and_lists_still_go_to_the_node(hive_server, hive_eager, caplo
     assert "do not include eager tasks" in caplog.text
 
 
-@pytest.mark.parametrize("mode", ["hive_eager", "hive_server"])
-def test_eager_mode_admits_tasks_as_a_node_does(request, mode):
-    request.getfixturevalue(mode)
+def test_a_repeated_idempotency_key_runs_another_task(no_node):
     once = echo.with_options(idempotency_key="once")
-    assert once.submit("a").task_id == asyncio.run(once.submit_async("a")).task_id
-    with pytest.raises(AlreadyExistsError):
-        once.submit("b")
-    with pytest.raises(InvalidArgumentError, match="at least one item"):
-        echo.with_options(items=[]).submit()
+    with eager():
+        handles = [once.submit("a"), asyncio.run(once.submit_async("a")), once.submit("b")]
+        assert len({handle.task_id for handle in handles}) == 3
+        assert [echo.handle(handle.task_id).result() for handle in handles] == ["a", "a", "b"]
 
 
-def test_an_idempotency_key_lasts_until_its_block_ends(no_node):
-    array = echo.with_options(items=["a", "b"], idempotency_key="once")
+def test_an_empty_array_completes(no_node):
     with eager():
-        first, again = array.submit(), array.submit()
-        assert (again.task_id, again.result()) == (first.task_id, ["a", "b"])
-    with eager():
-        assert array.submit().task_id != first.task_id
+        array = echo.with_options(items=[]).submit()
+        assert array.result() == echo.handle(array.task_id).result() == []
+
+
+def test_new_durable_work_does_not_reset_the_count_of_failures(no_node):
+    seen = []
+
+    @task(max_attempts=2)
+    def advance(ctx: Context):
+        ctx.step(f"try-{ctx.attempt}", int)
+        seen.append(ctx.is_last_attempt)
+        raise ValueError("again")
+
+    with eager(), pytest.raises(TaskFailedError, match="again"):
+        advance.submit().result()
+    assert seen == [False, True]

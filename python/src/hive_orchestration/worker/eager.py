@@ -20,7 +20,7 @@ from ..durable.front import Front
 from ..durable.journal import Journal
 from ..durable.link import Link
 from ..durable.local import LocalLink
-from ..errors import AlreadyExistsError, InvalidArgumentError
+from ..errors import InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
 from ..messages.exchange import encode
 from ..messages.records import EAGER_PREFIX
@@ -78,31 +78,11 @@ def eager() -> Iterator[None]:
 
 
 def _submit(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
-    return _handle(function, _admit(spec) or run_in_place(function, spec))
+    return _handle(function, run_in_place(function, spec))
 
 
 async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
-    return _handle(function, _admit(spec) or await _run_async(function, spec))
-
-
-def _admit(spec: Spec) -> Optional[Task]:
-    """Checks a submitted task as a node would. Returns the earlier task that has its idempotency key, if any."""
-    if spec.get("fan_out", {}).get("items") == []:
-        raise InvalidArgumentError("an array needs at least one item", field="fan_out.items")
-    earlier = _store.with_key(spec["idempotency_key"])
-    if earlier is None:
-        return None
-    if _content_of(earlier["spec"]) != _content_of(json.loads(encode(spec))):
-        raise AlreadyExistsError(
-            f"{earlier['id']} was created with this key and different content",
-            field="idempotency_key",
-            next_step="use another key for another task",
-        )
-    return Task.of(earlier)
-
-
-def _content_of(spec: Mapping[str, Any]) -> Dict[str, Any]:
-    return {name: value for name, value in spec.items() if name not in ("trace_parent", "type_module")}
+    return _handle(function, await _run_async(function, spec))
 
 
 def local_front(context: Context, signals: Any = None, approvals: Any = None) -> Front:
@@ -149,7 +129,7 @@ async def _run_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
 
 def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
     handle = function.handle(task.id)
-    handle.ended = task if task.is_final else None
+    handle.ended = task
     return handle
 
 

@@ -35,7 +35,6 @@ Query = Mapping[str, Sequence[str]]
 class _Kept:
     """One task. Its parts are stored as bytes, so that callers cannot change them and their size is known."""
 
-    key: str = ""
     task: bytes = b""
     journal: bytes = b""
     log: bytearray = field(default_factory=bytearray)
@@ -50,7 +49,6 @@ class EagerStore:
 
     def __init__(self) -> None:
         self._tasks: OrderedDict[str, _Kept] = OrderedDict()
-        self._ids_by_key: dict[str, str] = {}
         self._bytes = 0
         self._blocks = 0
         self._warned: set[str] = set()
@@ -74,7 +72,6 @@ class EagerStore:
                 self._blocks -= 1
                 if not self._blocks:
                     self._tasks.clear()
-                    self._ids_by_key.clear()
                     self._warned.clear()
                     self._bytes = 0
 
@@ -82,19 +79,10 @@ class EagerStore:
         """Keeps a new task, given in the form of the API. An array is dropped before any of its items."""
         with self._lock:
             if self._blocks:
-                key = "" if "array_task_id" in task else task["spec"].get("idempotency_key", "")
-                self._tasks[task["id"]] = _Kept(key)
-                if key:
-                    self._ids_by_key.setdefault(key, task["id"])
+                self._tasks[task["id"]] = _Kept()
                 if array := self._tasks.get(task.get("array_task_id", "")):
                     array.item_ids.append(task["id"])
                 self.update(task)
-
-    def with_key(self, idempotency_key: str) -> Optional[dict[str, Any]]:
-        """The task that was created with this key, if it is still kept."""
-        with self._lock:
-            kept = self._tasks.get(self._ids_by_key.get(idempotency_key, ""))
-            return None if kept is None else dict(json.loads(kept.task))
 
     def update(self, task: Mapping[str, Any], journal: Optional[Mapping[str, Any]] = None) -> None:
         """Replaces a task and its journal, unless it has been dropped."""
@@ -131,9 +119,7 @@ class EagerStore:
             yield kept
             self._bytes += (kept.size() if kept else 0) - before
             while len(self._tasks) > TASKS_MAX or self._bytes > BYTES_MAX:
-                dropped = self._tasks.popitem(last=False)[1]
-                self._bytes -= dropped.size()
-                self._ids_by_key.pop(dropped.key, None)
+                self._bytes -= self._tasks.popitem(last=False)[1].size()
                 self._warn_once(f"eager mode drops its oldest tasks: it keeps {_limits()}")
 
     def _find(self, task_id: str) -> _Kept:
