@@ -85,10 +85,11 @@ def test_an_item_that_a_template_uses_leaves_the_defaults_alone(hive_server, cap
     assert "array's item" not in caplog.text
 
 
-@pytest.mark.parametrize(("default", "expected"), [({"a": 1}, {"a": 1}), (None, None), (object(), None)])
-def test_a_lone_payload_gets_its_default_only_if_it_is_left_out(hive_eager, default, expected):
+@pytest.mark.parametrize("default", [{"a": 1}, None, object()])
+def test_a_lone_payload_that_is_left_out_is_none_whatever_its_default(hive_eager, default):
     @task
     def whole(payload=default):
         return payload
 
-    assert (whole.submit().result(), whole.submit(None).result(), whole.submit(5).result()) == (expected, None, 5)
+    assert "payload" not in whole.spec_of((), {})
+    assert (whole.submit().result(), whole.submit(None).result(), whole.submit(5).result()) == (None, None, 5)

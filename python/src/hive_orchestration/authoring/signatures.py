@@ -11,14 +11,12 @@ from __future__ import annotations
 import inspect
 import logging
 import re
-from contextlib import suppress
 from functools import cached_property
 from types import CodeType
 from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Set, Tuple, get_args
 
 from ..context import Context
 from ..errors import InvalidArgumentError
-from ..messages.exchange import encode as to_json
 from ..values.codec import Codec
 from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.step_refs import ITEM, check_stdout, with_values
@@ -80,9 +78,7 @@ class Signature:
         fields = self._fields_of(self._signature.bind(*args, **kwargs).arguments)
         if self._codecs:
             fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
-        if not self.is_whole:
-            return fields
-        return fields[_WHOLE] if _WHOLE in fields else self._default_payload()
+        return fields.get(_WHOLE) if self.is_whole else fields
 
     def item_parameter(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> str:
         """The parameter that gets the item of an array with these ``options``; empty if none does.
@@ -185,17 +181,6 @@ class Signature:
         """Whether the function's own code names the context's item."""
         code = getattr(inspect.unwrap(self._function), "__code__", None)
         return code is not None and _names_item(code)
-
-    def _default_payload(self) -> Any:
-        """The default of a lone ``payload``. It must be sent, because a worker passes None for a missing payload."""
-        default = self._signature.parameters[_WHOLE].default
-        if default is not None and default is not _EMPTY:
-            with suppress(InvalidArgumentError):  # a sentinel has no JSON form
-                payload = self.encode(_WHOLE, default)
-                if not isinstance(payload, (bytes, bytearray)):
-                    to_json(payload)
-                return payload
-        return None
 
     def _codec_for(self, hint: Any, field: str) -> Optional[Codec]:
         return Codec.of(hint, field, is_strict=self._is_strict, function=self._name)
