@@ -1,12 +1,14 @@
 """The node stores no empty result, but the annotation ``bytes`` restores it."""
 
+from typing import Optional
+
 import pytest
 from waiting_for import SECONDS
 
 from hive_orchestration import Context, PlanBuilder, TaskFailedError, Worker, task
 
 
-@task(max_attempts=1)
+@task(max_attempts=1, strict=True)
 def blob(size: int) -> bytes:
     return bytes(size)
 
@@ -40,3 +42,54 @@ def test_a_step_gets_empty_bytes_from_a_completed_step_and_not_from_a_failed_one
         assert plan.submit().result(SECONDS) == repr([b"", b"\0", b""])
         with pytest.raises(TaskFailedError, match="Expected `bytes`, got `null`"):
             broken.submit().result(SECONDS)
+
+
+@task
+def lax(is_found: bool = False) -> bytes:
+    return b"" if is_found else None
+
+
+@task
+def maybe(is_found: bool = False) -> Optional[bytes]:
+    return b"" if is_found else None
+
+
+@task
+def nothing():
+    pass
+
+
+def test_none_from_a_function_that_is_not_strict_stays_none_in_arrays_and_children(hive_server):
+    @task
+    def caller(ctx: Context) -> str:
+        return repr(ctx.call(lax))
+
+    with Worker(tasks=[lax, caller]):
+        assert lax.with_options(items=[1]).submit(False).result(SECONDS) == [None]
+        assert caller.submit().result(SECONDS) == "None"
+
+
+def test_a_step_gets_empty_bytes_from_a_function_that_is_not_strict(hive_server):
+    plan = PlanBuilder("lax")
+    plan.call(joined, plan.call(lax, True), [])
+    with Worker(tasks=[lax, joined]):
+        assert plan.submit().result(SECONDS) == repr([b""])
+
+
+@pytest.mark.parametrize(("source", "is_known"), [(maybe, True), (nothing, True), (nothing, False)])
+def test_none_never_reaches_a_step_as_empty_bytes(hive_server, source, is_known):
+    plan = PlanBuilder("none")
+    plan.call(joined, plan.call(source), [])
+    with Worker(tasks=[source]), Worker(tasks=[joined, source] if is_known else [joined]):
+        submitted = plan.submit()
+        with pytest.raises(TaskFailedError, match="Expected `bytes`, got `null`"):
+            submitted.result(SECONDS)
+
+
+def test_optional_empty_bytes_are_none_with_a_node(hive_server):
+    with Worker(tasks=[maybe]):
+        assert maybe.submit(True).result(SECONDS) is None
+
+
+def test_optional_empty_bytes_stay_in_eager_mode(hive_eager):
+    assert (maybe.submit(True).result(), maybe.submit(False).result()) == (b"", None)

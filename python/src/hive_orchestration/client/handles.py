@@ -134,7 +134,7 @@ def _lacks_items(task: Task) -> bool:
 def _add_items(array: Task, codec: Optional[Codec]) -> Steps[None]:
     """The node gives an array no result and no error: both come from its items."""
     if array.state == "completed":
-        array["result"] = yield from item_results(array, None if codec is None else codec.from_content(None))
+        array["result"] = yield from item_results(array, None if codec is None else codec.empty_result)
         return
     item = array["failed_item"] = yield from first_failed_item(array)
     if item is not None:

@@ -100,8 +100,8 @@ def call_outcome(codec: Codec | None, entry: Entry) -> Any:
     if entry.outcome == COMPLETED:
         if "items" in fields:
             return Record(task_id=child, **fields["items"])
-        if codec is not None and codec.is_binary and "value" not in fields:  # The node does not store empty bytes.
-            return codec.decode_result(None)
+        if codec is not None and codec.empty_result is not None and "value" not in fields:
+            return codec.decode_result(codec.empty_result)
         return rebuilt(entry, codec)
     state, reason = fields.get("child_state", "failed"), fields.get("child_reason", "")
     status = {"state": state, "reason": reason, "reason_text": fields.get("message", ""), "error": fields.get("error")}

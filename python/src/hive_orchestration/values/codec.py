@@ -34,6 +34,9 @@ class Codec:
         self._function = function
         self._restores_keys = not is_checked and has_scalar_keys(hint)
         self.is_binary = is_binary(hint)
+        self.is_bytes = hint in (bytes, bytearray)
+        self.empty_result = b"" if self.is_bytes and is_strict else None
+        """What an item or a child without a result has returned. Only a strict function cannot have returned None."""
 
     @classmethod
     def of(cls, hint: Any, field: str, *, is_strict: bool, function: str = "") -> Optional[Codec]:
@@ -104,13 +107,13 @@ class Codec:
 
     def from_content(self, content: Any) -> Any:
         """Restores a whole payload or result that is bytes. The node returns those as text if they are UTF-8."""
-        if content is None and self._hint in (bytes, bytearray):  # The node does not store empty content.
+        if content is None and self.is_bytes:  # The node does not store empty content.
             return b""
         return content.encode() if self.is_binary and isinstance(content, str) else content
 
     def steps_for_bytes(self, data: Any) -> set[str]:
         """The steps in an argument whose results must be bytes."""
-        return set(steps_for_bytes(data, self._hint))
+        return set() if self._unsupported else set(steps_for_bytes(data, self._hint))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _unpickled, (self._hint, self._field, self._is_strict)

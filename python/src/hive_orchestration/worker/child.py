@@ -229,7 +229,7 @@ class Child:
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
         function = self._functions[assignment["spec"]["type"]]
         run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
-        run.settings = self._settings
+        run.settings, run.functions = self._settings, self._functions
         run.child, run.link = self, None
         current.set(run)
         with self._stopping:

@@ -1,7 +1,7 @@
 """Restores the inputs of a step that were empty bytes.
 
-The node does not store an empty result, so such an input looks like that of a step that failed or was skipped. Only
-the state of the earlier step tells them apart.
+The node does not store an empty result, so such an input looks like that of a step that returned None, failed or was
+skipped. Only the state of the earlier step and the return annotation of its function tell them apart.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from ..transport.retries import Nodes
 
 if TYPE_CHECKING:
     from ..authoring.signatures import Signature
+    from ..authoring.tasks import TaskFunction
     from ..transport.settings import Settings
 
 _EMPTY_BYTES = {"payload": {"base64": ""}, "content_type": BINARY_TYPE}
@@ -29,9 +30,12 @@ def missing_bytes(assignment: Mapping[str, Any], signature: Signature) -> set[st
     return missing and missing & signature.steps_for_bytes(assignment["spec"].get("payload"))
 
 
-def with_empty_bytes(assignment: Mapping[str, Any], signature: Signature, settings: Settings) -> Mapping[str, Any]:
-    """The assignment, with empty bytes for each of those steps that has completed. Raises HiveError."""
-    if not (missing := missing_bytes(assignment, signature)):
+def with_empty_bytes(
+    assignment: Mapping[str, Any], functions: Mapping[str, TaskFunction[Any, Any, Any]], settings: Settings
+) -> Mapping[str, Any]:
+    """The assignment, with empty bytes for each of those steps that has completed, if it ran one of the worker's
+    ``functions`` that returns bytes. Raises HiveError."""
+    if not (missing := missing_bytes(assignment, functions[assignment["spec"]["type"]].signature)):
         return assignment
     inputs = [dict(one) for one in assignment["inputs"]]
     # A token that cannot read tasks leaves the inputs missing, so the argument is rejected.
@@ -39,6 +43,8 @@ def with_empty_bytes(assignment: Mapping[str, Any], signature: Signature, settin
         for one in inputs:
             if one["step_name"] in missing:
                 task = node.run(once(get(f"/tasks/{one['task_id']}", {"with_payload": "false"})))
-                if task["status"]["state"] == "completed":
+                function = functions.get(task["spec"].get("type", ""))
+                codec = None if function is None or "items" in task else function.signature.result_codec
+                if task["status"]["state"] == "completed" and codec is not None and codec.is_bytes:
                     one["result"] = _EMPTY_BYTES
     return {**assignment, "inputs": inputs}

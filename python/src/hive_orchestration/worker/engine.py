@@ -278,7 +278,7 @@ class Engine:
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
             run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services)
-            run.settings = self._settings
+            run.settings, run.functions = self._settings, self._functions
             if run.name in self._held or run.name in self._released:
                 continue  # it came with the answer to a report while the claim was on its way
             news += 1

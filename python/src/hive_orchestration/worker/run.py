@@ -64,6 +64,7 @@ class Run(Context):
         "failure",
         "failure_message",
         "function",
+        "functions",
         "has_ended",
         "has_grant",
         "is_failure_final",
@@ -119,6 +120,8 @@ class Run(Context):
         self._files: Optional[AttemptFiles] = None
         self.settings: Optional[Settings] = None
         """How the worker reaches its node, for files."""
+        self.functions: Mapping[str, TaskFunction[Any, Any, Any]]
+        """All functions of the worker, by type. Set together with ``settings``."""
         self._services = services
         self._link: Optional[NodeLink] = None
         self.note_cancel: Optional[Callable[[int], None]] = None
@@ -209,7 +212,7 @@ class Run(Context):
     def _download(self) -> None:
         self.complete_assignment()
         if self.settings is not None:
-            self._assignment = with_empty_bytes(self._assignment, self.function.signature, self.settings)
+            self._assignment = with_empty_bytes(self._assignment, self.functions, self.settings)
         if self._declares_files() and (files := self.attempt_files()):
             files.stage_inputs()
         self.await_leases()
