@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from .authoring.executor import HiveExecutor
 from .authoring.file import File
 from .authoring.plan_builder import PlanBuilder
-from .authoring.tasks import TaskFunction, task
+from .authoring.tasks import TaskFunction, task, workflow
 from .base import providers
 from .base.moved_modules import keep_old_paths
 from .client import Client, OrchestrationClient, client_at, get_client, set_client
@@ -208,4 +208,5 @@ __all__ = [
     "wait_all",
     "wait_first",
     "wait_first_async",
+    "workflow",
 ]

@@ -98,10 +98,11 @@ class PlanBuilder:
                 options["items"] = _as_data(options["items"])  # they are arguments, like the payload
         self._check_arrays(payload, "payload")
         needs = [*steps_in(payload), *needs, *_names_of(options.pop("needs", ()))]
-        count = self._names.get(function.task_type, 0) + 1
-        name = function.task_type if count == 1 else f"{function.task_type}-{count}"
+        first_name = function.call_name or function.task_type
+        count = self._names.get(first_name, 0) + 1
+        name = first_name if count == 1 else f"{first_name}-{count}"
         step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **options)
-        self._names[function.task_type] = count
+        self._names[first_name] = count
         if function.type_module:
             self._modules[name] = function.type_module
         if function.signature.result_codec is not None:

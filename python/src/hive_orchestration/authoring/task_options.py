@@ -9,9 +9,10 @@ from typing import Any
 from ..client.plan_document import RULE_KEYS
 from ..client.task_calls import TASK_OPTIONS
 from ..errors import InvalidArgumentError
+from .durable_options import DURABLE_OPTIONS
 
 _EXCEPTION_OPTIONS = ("retry_on", "no_retry_on")
-_WORKER_OPTIONS = frozenset(("strict", "on_change", *_EXCEPTION_OPTIONS))
+_WORKER_OPTIONS = frozenset(("strict", *DURABLE_OPTIONS, *_EXCEPTION_OPTIONS))
 _KNOWN = TASK_OPTIONS | _WORKER_OPTIONS | {"needs", *RULE_KEYS}
 
 
@@ -29,8 +30,6 @@ def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str,
     if isinstance(of_task.get("items"), Iterator):  # It would be empty from the second call on.
         of_task["items"] = list(of_task["items"])
     of_worker = {name: options[name] for name in options.keys() & _WORKER_OPTIONS}
-    if of_worker.get("on_change", "warn") not in ("warn", "fail"):
-        raise InvalidArgumentError(f'must be "warn" or "fail", got {options["on_change"]!r}', field="on_change")
     for name in of_worker.keys() & _EXCEPTION_OPTIONS:
         of_worker[name] = _exception_types(of_worker[name], name)
     return of_task, of_worker

@@ -30,8 +30,11 @@ from ..client.handles import Handle, handles_of
 from ..client.task_calls import task_spec
 from ..context import Context, context_for_call
 from ..context.tracing import traced
+from ..errors import InvalidArgumentError
+from ..messages.entries import check_name
 from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
+from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
 from .signatures import ITEM_MARKER, Signature
 from .task_options import UnknownOptionError, split_options
 
@@ -51,7 +54,7 @@ submit_hook_async: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Awaita
 
 
 class TaskFunction(Generic[P, Returned, Result]):
-    """A function that is also a type of task. Made by :func:`task`.
+    """A function that is also a type of task. Made by :func:`task` or :func:`workflow`.
 
     Called, it runs here and now. :meth:`submit` makes a task of the call, which a worker that has the function runs.
     Arguments and results travel as JSON, and are rebuilt by their annotations.
@@ -69,7 +72,10 @@ class TaskFunction(Generic[P, Returned, Result]):
         """The module that tells this function from others of its name; empty if it matches any."""
         self.options, self._own_options = split_options(options)
         self.signature = Signature(function, self._own_options.get("strict", False))
-        self.fails_on_change = self._own_options.get("on_change") == "fail"
+        self.durable = DurableOptions.among(self._own_options)
+        self.fails_on_change = self.durable.on_change == "fail"
+        self.call_name = ""
+        """Its name in the journal or plan that calls it; empty for the task type."""
         self.is_async = inspect.iscoroutinefunction(function)
         self._client: Optional[Client] = None
 
@@ -114,9 +120,12 @@ class TaskFunction(Generic[P, Returned, Result]):
         """The handle of an existing task of this function, whose result has the annotated type."""
         return Handle(task_id, client or self._client or get_client(), self.signature.result_codec)
 
-    def with_options(self, *, client: Optional[Client] = None, **options: Any) -> TaskFunction[P, Returned, Result]:
+    def with_options(
+        self, *, client: Optional[Client] = None, name: Optional[str] = None, **options: Any
+    ) -> TaskFunction[P, Returned, Result]:
         """This function with other settings for its tasks: ``priority``, ``labels`` and what else ``create_task``
-        takes, or another ``client`` than the default one."""
+        takes, or another ``client`` than the default one. ``name`` names the journal entry of ``ctx.call`` or
+        ``ctx.start``, or a plan's step, which are otherwise named after the task type."""
         options, own = split_options(options)
         if own:
             raise UnknownOptionError(
@@ -126,6 +135,9 @@ class TaskFunction(Generic[P, Returned, Result]):
             )
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
+        if name is not None:
+            check_name(name)
+            other.call_name = name
         return other
 
     def is_retryable(self, failure: BaseException) -> Optional[bool]:
@@ -136,6 +148,12 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def spec_of(self, args: Any, kwargs: Any) -> Spec:
         """The task that a call is."""
+        if self.call_name:
+            raise InvalidArgumentError(
+                "only applies to a child of a durable function or a step of a plan",
+                field="name",
+                next_step="use labels to name other tasks",
+            )
         payload, options = self.parts_of(args, kwargs)
         return with_module(traced(task_spec(self.task_type, payload, **options)), self.type_module)
 
@@ -159,7 +177,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         source = named if isinstance(named, TaskFunction) and named.function is self.function else self.function
         task_type = "" if self.is_default_type else self.task_type
         urls = self._client.settings.urls if self._client else ()
-        return _unpickled, (source, task_type, {**self.options, **self._own_options}, urls)
+        state = {"call_name": self.call_name} if self.call_name else None
+        return _unpickled, (source, task_type, {**self.options, **self._own_options}, urls), state
 
     def __copy__(self) -> TaskFunction[P, Returned, Result]:
         return self.with_options()
@@ -231,13 +250,47 @@ def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> An
     ``create_task``: ``priority``, ``max_attempts``, ``run_timeout``, ... They apply to ``submit`` and plans, but not to
     ``create_task("name")``, which never sees the function. An unknown option raises here.
 
-    Four more options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
+    These options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
     are not. ``strict``: plain JSON arguments and results are checked against their annotations too, and a
     field of a typed value that would change on the way raises instead of logging a warning.
-    ``on_change="fail"``: a durable function fails instead of starting new work while it has skipped recorded entries.
+    The options of :func:`workflow` work here too, with the defaults ``on_change="warn"``, ``on_bug="fail"``,
+    ``structured=False`` and ``keep_limits=False``.
 
     A parameter annotated as :class:`Context`, or a first one named ``ctx``, gets the context.
     """
+    if callable(function):
+        return TaskFunction(function, **options)
+    return TaskMaker(function, options)
+
+
+@overload
+def workflow(  # type: ignore
+    function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
+) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+@overload
+def workflow(function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
+@overload
+def workflow(  # type: ignore
+    function: Callable[P, Coroutine[Any, Any, Result]], /
+) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+@overload
+def workflow(function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
+@overload
+def workflow(task_type: str = "", /, **options: Any) -> TaskMaker: ...
+def workflow(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
+    """Makes a function a workflow: a :func:`task` that either does what its code says, once, or stops and says why.
+
+    It takes the options of :func:`task`, and has other defaults for four of them:
+
+    - ``on_change="strict"``: any difference between the code and the journal is a bug. ``"fail"`` accepts changed
+      arguments, and ``"warn"`` only logs differences.
+    - ``on_bug="park"``: a run that meets a bug keeps its children, and is retried until the code is fixed. With
+      ``"fail"``, it fails.
+    - ``structured=True``: a cancel ends the run even if it is caught, so cleanup needs ``ctx.shield()``. The run's
+      end awaits or cancels its unfinished steps.
+    - ``keep_limits=True``: the run keeps its units of concurrency limits while it waits.
+    """
+    options = {**WORKFLOW_DEFAULTS, **options}
     if callable(function):
         return TaskFunction(function, **options)
     return TaskMaker(function, options)

@@ -35,7 +35,7 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_mo
             with_module(made["task"], target.type_module if has_modules else "")
             return {**made, **flags}
 
-        return Child(target.task_type, target.signature.result_codec, call)
+        return Child(target.call_name or target.task_type, target.signature.result_codec, call)
     if isinstance(target, str):
         return Child(target, None, lambda: {**_task(target, *args, **kwargs), **flags})
     if isinstance(target, PlanBuilder) and not args and not kwargs:

@@ -25,6 +25,7 @@ from typing import (
     overload,
 )
 
+from ..authoring.durable_options import WORKFLOW_DEFAULTS
 from ..authoring.tasks import TaskFunction, TaskMaker
 from ..client.worker_calls import own_name
 from ..context import Context
@@ -181,6 +182,25 @@ class Worker:
         if not isinstance(task_type, str):
             raise InvalidArgumentError("must be a string", field="task_type", next_step='write @worker.task("name")')
         return TaskMaker(task_type, options, self.add)
+
+    @overload
+    def workflow(  # type: ignore
+        self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def workflow(self, function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def workflow(  # type: ignore
+        self, function: Callable[P, Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def workflow(self, function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def workflow(self, task_type: str = "", /, **options: Any) -> TaskMaker: ...
+    def workflow(self, task_type: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
+        """Makes a function a workflow of this worker: ``@worker.workflow`` or ``@worker.workflow("order")``.
+        ``options``: as for :func:`hive_orchestration.workflow`."""
+        return self.task(task_type, **{**WORKFLOW_DEFAULTS, **options})  # type: ignore[arg-type]
 
     def on_start(self, hook: Hook) -> Hook:
         """Decorator: call a function, plain or async, before the first task; in process mode, once in each child.
