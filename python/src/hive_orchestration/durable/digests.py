@@ -1,0 +1,267 @@
+"""Digests of a call's arguments, by which a replay finds the call's journal entry.
+
+Journals store these digests, so the encoding must never change: ``tests/test_digests.py`` freezes it. Encoding runs no
+code of an argument's class. It looks only at ``type(value)``, because ``isinstance`` would evaluate a lazy proxy.
+"""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import datetime
+import enum
+import functools
+import hashlib
+import itertools
+import math
+from collections import deque
+from collections.abc import Iterable, Mapping, Sequence
+from decimal import Decimal
+from types import MemberDescriptorType
+from typing import Any, Callable
+from uuid import UUID
+
+from ..values.value_types import is_model, is_struct
+
+LIST_ITEMS_MAX = 100
+"""A list counts by its length and by this many of its last items."""
+DEPTH_MAX = 32
+VALUES_MAX = 200_000
+
+_PASSES = ((DEPTH_MAX, VALUES_MAX), (4, VALUES_MAX), (1, math.inf))
+"""Depths and budgets. An argument that exceeds a budget is encoded again with the next depth."""
+_SHORT_TEXT_MAX = 256
+_OPAQUE = "?"
+_PURE_FACTORIES = (list, dict, set, frozenset, tuple, deque, str, bytes, int, float, bool)
+
+
+def fingerprint(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
+    """Identifies the arguments of a call; calls with equal arguments have equal fingerprints. Does not raise."""
+    parts = [_argument(value) for value in args]
+    if kwargs:
+        parts += [f"={len(name)}:{name}{_argument(kwargs[name])}" for name in sorted(kwargs)]
+    return hashlib.sha256("".join(parts).encode("utf-8", "surrogatepass")).digest()
+
+
+def digest(arguments: bytes, earlier: int) -> str:
+    """The 22 characters that a journal stores for a call.
+
+    ``arguments``: its :func:`fingerprint`. ``earlier``: how many earlier calls of its kind and name had the same one.
+    """
+    return base64.urlsafe_b64encode(hashlib.sha256(b"%b%d" % (arguments, earlier)).digest()[:16])[:22].decode()
+
+
+class _TooLargeError(Exception):
+    """The budget of a pass is spent."""
+
+
+def _argument(value: Any) -> str:
+    kind = type(value)
+    if kind is int:
+        return f"i{value:x};"
+    if kind is str and len(value) <= _SHORT_TEXT_MAX:
+        return f"s{len(value)}:{value}"
+    for depth, budget in _PASSES:
+        try:
+            return _Encoder(depth, budget).encode(value)
+        except _TooLargeError:
+            continue
+        except Exception:  # such as a dict that another thread changes
+            break
+    return _OPAQUE
+
+
+class _Encoder:
+    """One pass over one argument. No encoding is a prefix of another, so parts need no separators."""
+
+    __slots__ = ("_ancestors", "_budget", "_depth")
+
+    def __init__(self, depth: int, budget: float) -> None:
+        self._depth = depth
+        self._budget = budget
+        self._ancestors: set[int] = set()
+
+    def encode(self, value: Any) -> str:
+        self._budget -= 1
+        if self._budget < 0:
+            raise _TooLargeError
+        kind = type(value)
+        return (_BUILTIN.get(id(kind)) or _encoding_of(kind))(self, value)
+
+    def text(self, value: str) -> str:
+        length = str.__len__(value)
+        if length <= _SHORT_TEXT_MAX:
+            return f"s{length}:{str.__str__(value)}"
+        return "S" + self.binary(str.encode(value, "utf-8", "surrogatepass"))
+
+    def binary(self, value: bytes) -> str:
+        self._budget -= memoryview(value).nbytes // _SHORT_TEXT_MAX
+        return "b" + hashlib.sha256(value).hexdigest()
+
+    def nested(self, value: Any, parts: Iterable[str], head: str, *, is_sorted: bool = True) -> str:
+        """``parts`` must be lazy: it is not read in a cycle, or below the greatest depth."""
+        if len(self._ancestors) >= self._depth or id(value) in self._ancestors:
+            return head + "^"
+        self._ancestors.add(id(value))
+        text = "".join(sorted(parts) if is_sorted else parts)
+        self._ancestors.remove(id(value))
+        return f"{head}{text})"
+
+    def sequence(self, value: Any, base: Any) -> str:
+        length = base.__len__(value)
+        if length <= LIST_ITEMS_MAX:
+            items = base.__iter__(value)
+        elif base is deque:
+            items = itertools.islice(deque.__iter__(value), length - LIST_ITEMS_MAX, None)
+        else:
+            items = base.__getitem__(value, slice(-LIST_ITEMS_MAX, None))
+        return self.nested(value, map(self.encode, items), f"l{length}(", is_sorted=False)
+
+    def unordered(self, value: Any, base: Any) -> str:
+        return self.nested(value, map(self.encode, base.__iter__(value)), "u(")
+
+    def mapping(self, value: dict[Any, Any]) -> str:
+        encode = self.encode
+        return self.nested(value, (encode(key) + encode(item) for key, item in dict.items(value)), "d(")
+
+    def instance(self, value: Any, fields: Sequence[_Field]) -> str:
+        """Like a dict of the fields that differ from their defaults."""
+        return self.nested(value, self._fields(value, fields), "d(")
+
+    def _fields(self, value: Any, fields: Sequence[_Field]) -> Iterable[str]:
+        stored = _attribute(value, "__dict__") or {}
+        for field in fields:
+            try:
+                item = stored[field.name] if field.slot is None else field.slot.__get__(value)
+            except (KeyError, AttributeError):  # not set, or computed by a property
+                continue
+            if field.name == "__pydantic_extra__":
+                yield from (self.encode(name) + self.encode(extra) for name, extra in (item or {}).items())
+            elif (text := self.encode(item)) != field.default:
+                yield self.text(field.name) + text
+
+
+def _attribute(value: Any, name: str) -> Any:
+    try:
+        return object.__getattribute__(value, name)
+    except AttributeError:
+        return None
+
+
+def _float(_: _Encoder, value: float) -> str:
+    """A whole number counts like the int, because JSON does not tell them apart."""
+    return f"i{float.__trunc__(value):x};" if float.is_integer(value) else f"f{float.hex(value)};"
+
+
+def _decimal(_: _Encoder, value: Decimal) -> str:
+    """Ignores trailing zeros, and does not depend on the thread's decimal context."""
+    sign, digits, exponent = Decimal.as_tuple(value)
+    text = "".join(map(str, digits))
+    significant = text.rstrip("0")
+    if isinstance(exponent, str):
+        return f"m{sign}{exponent};"
+    return f"m{sign}{significant}e{exponent + len(text) - len(significant)};" if significant else "m0;"
+
+
+Encoding = Callable[[_Encoder, Any], str]
+
+# A subclass takes the first row that fits.
+_ENCODINGS: dict[Any, Encoding] = {
+    enum.Enum: lambda encoder, value: encoder.encode(_attribute(value, "_value_")),
+    type(None): lambda _, __: "n",
+    bool: lambda _, value: "T" if value else "F",
+    int: lambda _, value: f"i{int.__format__(value, 'x')};",
+    float: _float,
+    str: _Encoder.text,
+    bytes: _Encoder.binary,
+    bytearray: _Encoder.binary,
+    dict: _Encoder.mapping,
+    list: lambda encoder, value: encoder.sequence(value, list),
+    tuple: lambda encoder, value: encoder.sequence(value, tuple),
+    deque: lambda encoder, value: encoder.sequence(value, deque),
+    set: lambda encoder, value: encoder.unordered(value, set),
+    frozenset: lambda encoder, value: encoder.unordered(value, frozenset),
+    range: lambda _, value: f"r{value.start:x},{value.stop:x},{value.step:x};",
+    datetime.datetime: lambda encoder, value: encoder.text(datetime.datetime.isoformat(value)),
+    datetime.date: lambda encoder, value: encoder.text(datetime.date.isoformat(value)),
+    datetime.time: lambda encoder, value: encoder.text(datetime.time.isoformat(value)),
+    datetime.timedelta: lambda _, value: f"t{datetime.timedelta.__floordiv__(value, datetime.timedelta.resolution)};",
+    UUID: lambda encoder, value: encoder.text(UUID.__str__(value)),
+    Decimal: _decimal,
+}
+_BUILTIN = {id(kind): encoding for kind, encoding in _ENCODINGS.items()}
+
+
+def _opaque(_: _Encoder, __: Any) -> str:
+    return _OPAQUE
+
+
+def _encoding_of(kind: type) -> Encoding:
+    try:
+        return _find_encoding(kind)
+    except RecursionError:
+        raise
+    except Exception:  # a metaclass can make a class unhashable
+        return _opaque
+
+
+@functools.lru_cache(maxsize=1024)
+def _find_encoding(kind: Any) -> Encoding:
+    # Which fields a row of SQLAlchemy has loaded depends on its session, and so on the steps that have run.
+    if _class_attribute(kind, "_sa_class_manager") is not None:
+        return _opaque
+    defaults = None if issubclass(kind, enum.Enum) else _defaults_of(kind)
+    if defaults is None:
+        return next((encoding for base, encoding in _ENCODINGS.items() if issubclass(kind, base)), _opaque)
+    fields = []
+    for name, default in defaults.items():
+        slot = _class_attribute(kind, name)
+        is_recursive = type(default) is kind
+        encoded = "" if is_recursive else _argument(default)
+        fields.append(_Field(name, encoded, slot if type(slot) is MemberDescriptorType else None))
+    return lambda encoder, value: encoder.instance(value, fields)
+
+
+@dataclasses.dataclass(frozen=True)
+class _Field:
+    name: str
+    default: str
+    """The encoded default. Without one it is that of an opaque object, so such objects are left out too."""
+    slot: MemberDescriptorType | None
+
+
+def _class_attribute(kind: type, name: str) -> Any:
+    return next((vars(base)[name] for base in kind.__mro__ if name in vars(base)), None)
+
+
+def _defaults_of(kind: Any) -> dict[str, Any] | None:
+    """The default of each field of a dataclass, model, attrs class or struct; None for any other class."""
+    if is_model(kind):
+        infos = kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__
+        return {**{name: _default_of(info) for name, info in infos.items()}, "__pydantic_extra__": None}
+    if _class_attribute(kind, "__dataclass_fields__") is not None:
+        infos = _class_attribute(kind, "__pydantic_fields__") or {}
+        return {one.name: _default_of(infos.get(one.name, one)) for one in dataclasses.fields(kind)}
+    if (attributes := _class_attribute(kind, "__attrs_attrs__")) is not None:
+        return {one.name: _unless_factory(one.default) for one in attributes}
+    if is_struct(kind):
+        names, last = kind.__struct_fields__, [_unless_factory(default) for default in kind.__struct_defaults__]
+        return dict(zip(names, [dataclasses.MISSING] * (len(names) - len(last)) + last))
+    return None
+
+
+def _default_of(info: Any) -> Any:
+    has_factory = info.default_factory not in (None, dataclasses.MISSING)
+    return _made_by(info.default_factory) if has_factory else info.default
+
+
+def _unless_factory(default: Any) -> Any:
+    name = type(default).__name__
+    if name == "_Nothing":  # attrs marks a missing default with an enum
+        return dataclasses.MISSING
+    return _made_by(default.factory) if name == "Factory" else default
+
+
+def _made_by(factory: Any) -> Any:
+    """Other factories are not called, because they may count, read the clock or connect."""
+    return factory() if any(factory is pure for pure in _PURE_FACTORIES) else dataclasses.MISSING
