@@ -187,8 +187,9 @@ void ask_for_holds(context& on, v1::TaskStatus& status, const v1::TaskSpec& spec
                    const std::vector<std::string>& holds) {
   forget_limits(on, status);
   signature_table& signatures = on.state.signatures;
-  const std::uint32_t limited = signatures.intern_limited(status.signature_id(), spec, holds,
-                                                          find_holding_plan(on, spec), on.state.counters, on.tables);
+  const std::uint32_t limited =
+      signatures.intern_limited(status.signature_id(), spec, holds, find_holding_plan(on, spec),
+                                status.has_kept_units(), on.state.counters, on.tables);
   on.state.meta.next_signature = signatures.size() + 1ULL;
   signatures.count_task(limited, 1, on.state.counters);
   signatures.count_task(status.signature_id(), -1, on.state.counters);

@@ -66,6 +66,7 @@ void add_limits(std::string& bytes, const v1::Signature& source) {
   constexpr std::uint32_t fairness_mark = 0xFFFFFFFD;
   constexpr std::uint32_t holds_mark = 0xFFFFFFFC;
   constexpr std::uint32_t plan_mark = 0xFFFFFFFB;
+  constexpr std::uint32_t kept_mark = 0xFFFFFFC0;
   if (!source.limits().empty()) bytes += key{}.u32(limits_mark).view();
   for (const auto& limit : source.limits()) {
     add_text(bytes, limit.name());
@@ -79,6 +80,7 @@ void add_limits(std::string& bytes, const v1::Signature& source) {
   if (!source.holds().empty()) bytes += key{}.u32(holds_mark).view();
   for (const std::string& hold : source.holds()) add_text(bytes, hold);
   if (source.plan_id() != 0) bytes += key{}.u32(plan_mark).u64(source.plan_id()).view();
+  if (source.has_kept_units()) bytes += key{}.u32(kept_mark).view();
 }
 
 /// Of all its keys together.
@@ -170,9 +172,10 @@ std::uint32_t signature_table::add(v1::Signature record, std::string canonical, 
 
 std::uint32_t signature_table::intern_limited(std::uint32_t id, const v1::TaskSpec& spec,
                                               const std::vector<std::string>& holds, const v1::Signature* plan,
-                                              counter_table& counters, table_transaction& tables) {
+                                              bool has_kept_units, counter_table& counters, table_transaction& tables) {
   v1::Signature record = at(id).record;
   record.set_worker_signature_id(id);
+  record.set_has_kept_units(has_kept_units);
   *record.mutable_limits() = spec.limits();
   if (spec.has_fairness()) *record.mutable_fairness() = spec.fairness();
   record.mutable_holds()->Add(holds.begin(), holds.end());
@@ -227,9 +230,9 @@ bool signature_table::entry::find_room() const {
 }
 
 bool signature_table::entry::is_exempt() const {
-  return record.plan_id() != 0 || std::any_of(asks.begin(), asks.end(), [this](const ask& one) {
-           return one.key->reserved_signature == record.id();
-         });
+  return record.plan_id() != 0 || record.has_kept_units() ||
+         std::any_of(asks.begin(), asks.end(),
+                     [this](const ask& one) { return one.key->reserved_signature == record.id(); });
 }
 
 std::uint32_t signature_table::entry::full_units(std::size_t index) const {
@@ -404,13 +407,14 @@ void signature_table::put(v1::Signature record, std::string canonical, counter_t
   };
   // A queue tells those without limits, which tell the others; limits know who stands in line.
   ask_for(queue_row(record.queue()), 1, record.worker_signature_id() == 0);
-  for (const auto& limit : record.limits()) ask_for(key_row(limit.name(), limit.key()), limit.units(), false);
+  for (const auto& limit : record.limits())
+    ask_for(key_row(limit.name(), limit.key()), record.has_kept_units() ? 0 : limit.units(), false);
   for (const std::string& hold : record.holds()) ask_for(hold_row(hold), 1, false);
   if (record.has_fairness()) added.fair = &ask_for(fair_row(record.queue(), record.fairness().key()), 1, false);
   added.unkeyed = &limits_.join(tables, fair_row(record.queue(), {}));
   for (int i = 0; i < record.limits_size(); ++i) {
     const std::uint32_t lent = units_held(record.plan_limits(), record.limits(i));
-    if (lent == 0) continue;
+    if (lent == 0 || record.has_kept_units()) continue;
     added.loans.push_back({&limits_.join(tables, loan_row(record.plan_id(), record.limits(i))), i, lent});
     added.loans.back().key->signatures.insert(id);
   }
@@ -440,7 +444,7 @@ void signature_table::ask_for_total(std::uint32_t id, const std::string& limit, 
   if (units == 0) return;
   limited_key& total = limits_.join(tables, total_row(limit));
   total.units_max = std::max(total.units_max, units);
-  one.asks.push_back({&total, units});
+  one.asks.push_back({&total, one.record.has_kept_units() ? 0 : units});
   one.apply_loans();
 }
 

@@ -91,7 +91,8 @@ class signature_table {
     [[nodiscard]] bool find_room() const;
     /// What is_kept is to be now: its type is held, or a label.
     [[nodiscard]] bool find_hold(const limit_table& limits) const;
-    /// It may use reserved units: they are reserved for it, or it is of a plan that cannot free its own until it ends.
+    /// Reservations do not apply: the units are reserved for it, it has its own already, or it is of a plan that cannot
+    /// free its own until it ends.
     [[nodiscard]] bool is_exempt() const;
     /// Brings the units of `asks` up to date with its loans.
     void apply_loans();
@@ -124,9 +125,10 @@ class signature_table {
                                table_transaction& tables, bool& is_new);
   /// The one that asks for the same worker as `id`, and for the limits and the fairness of `spec`. There may be any
   /// number of them. `holds`: those that its labels have met. `plan`: the signature of the task's plan, if that holds
-  /// limits.
+  /// limits. With `has_kept_units`, it asks each limit for 0 units.
   std::uint32_t intern_limited(std::uint32_t id, const v1::TaskSpec& spec, const std::vector<std::string>& holds,
-                               const v1::Signature* plan, counter_table& counters, table_transaction& tables);
+                               const v1::Signature* plan, bool has_kept_units, counter_table& counters,
+                               table_transaction& tables);
   /// A limit has a total for all its keys now: who asks for some of them asks for that, too; or there is none any more.
   void ask_for_total(std::uint32_t id, const std::string& limit, const table_reader& tables);
   void forget_total(std::uint32_t id, const std::string& limit);
