@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "base/journal_fields.hpp"
 #include "base/level_20_fields.hpp"
 #include "base/type_module.hpp"
 #include "core/machine/commands.hpp"
@@ -38,6 +39,10 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
       command.mutable_register_worker()->mutable_spec()->clear_resources();
       command.mutable_register_worker()->mutable_spec()->clear_grants_max();
     }
+  }
+  if (command.has_report() && !has_feature(level, core::feature::journal_digests)) {
+    const std::string_view field = find_level_21_journal_field(command.report());
+    if (!field.empty()) return error{errc::invalid_argument, too_old, std::string{field}};
   }
   if (!has_feature(level, core::feature::type_modules)) clear_type_modules(command);
   // No command needs more than the highest level, and level_of() reads all of it.

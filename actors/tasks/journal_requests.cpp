@@ -41,6 +41,7 @@ void take_signal_outcome(const v1::Outcome& outcome, v1::SignalTaskResponse& res
   response.set_task_id(outcome.id());
   response.set_count(outcome.count());
   response.set_is_replay(outcome.is_replay());
+  response.set_warning(outcome.warning());
 }
 
 }  // namespace

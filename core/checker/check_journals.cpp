@@ -1,7 +1,9 @@
 #include <string>
+#include <utility>
 
 #include "core/checker/check_run.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/records/signal_key_rows.hpp"
 #include "core/tables/scans.hpp"
 
 namespace hive::core::views {
@@ -16,6 +18,7 @@ struct journal_subject {
   v1::JournalStatus counted = {};
   std::uint32_t with_due_time = 0;
   std::uint32_t awaited = 0;
+  std::uint32_t sends = 0;
 
   void expect(bool holds, const char* what) const { run.expect(holds, name, what); }
   [[nodiscard]] bool has_timer(std::int64_t due) const {
@@ -38,11 +41,14 @@ void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const 
   const auto mark = on.run.tables.get(table::journal_index, index_row(on.id, journal_part::open, entry.key()));
   on.run.expect(mark.has_value(), name, "is open, but missing among the open entries");
   if (mark && open_mark::of(*mark).attempt == on.status.attempt()) ++on.awaited;
-  const bool is_left_by_cancel = entry.key().kind() == v1::JournalKey::KIND_SIGNAL ||
+  if (entry.is_shielded()) on.counted.set_open_shielded(on.counted.open_shielded() + 1);
+  on.run.expect(!mark || open_mark::of(*mark).is_shielded == entry.is_shielded(), name,
+                "its shield and the index contradict each other");
+  const bool is_left_by_cancel = entry.is_shielded() || entry.key().kind() == v1::JournalKey::KIND_SIGNAL ||
                                  (has_live_child(entry) && !entry.is_detached()) || on.has_cursor(journal_part::cancel);
-  on.run.expect(
-      !mark || is_left_by_cancel || open_mark::of(*mark).after_number >= on.status.journal().stop().first_number(),
-      name, "is still open, although a cancel has reached the function");
+  const bool is_cleanup = !is_cancel_final(on.status) &&
+                          (!mark || open_mark::of(*mark).after_number >= on.status.journal().stop().first_number());
+  on.run.expect(is_left_by_cancel || is_cleanup, name, "is still open, although a cancel has reached the function");
   if (entry.due_unix_ms() != 0) {
     ++on.with_due_time;
     on.run.expect(on.run.has(table::journal_index, due_row(on.id, entry)), name, "is missing among the due times");
@@ -59,6 +65,32 @@ void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const 
   on.run.expect(child && !is_final_state(child->state()) && child->parent().task_id() == on.id.task &&
                     child->parent().name() == entry.key().name() && child->parent().count() == entry.key().count(),
                 name, "is open, but has no live child");
+  on.run.expect(!child || (child->parent().is_shielded() == entry.is_shielded() &&
+                           child->parent().is_withdrawn() == entry.is_withdrawing()),
+                name, "disagrees with its child on whether it is shielded or withdrawn");
+}
+
+void check_send_entry(journal_subject& on, const v1::JournalEntry& entry, const std::string& name) {
+  ++on.sends;
+  on.run.expect(is_closed(entry) &&
+                    on.run.tables.get(table::journal_index, about_row(on.id, entry)) == pack_key(entry.key()).view(),
+                name, "is not listed among the steps about its call");
+  // A rerun copies the call later than the step.
+  on.run.expect(entry.is_copied() || on.run.has(table::journal, entry_row(on.id, entry.about_call())), name,
+                "is about a call that is not in the journal");
+}
+
+void check_entry_flags(const journal_subject& on, const v1::JournalEntry& entry, const std::string& name) {
+  on.run.expect(!entry.is_withdrawing() || (!is_closed(entry) && has_live_child(entry)), name,
+                "is being withdrawn, but is not the open call of a live child");
+  on.run.expect(
+      !entry.is_rejected() || (entry.key().kind() == v1::JournalKey::KIND_SIGNAL && is_closed(entry) &&
+                               !on.run.has(table::journal_index, index_row(on.id, journal_part::untaken, entry.key()))),
+      name, "is rejected, but is not a signal that was sent and set aside");
+  const bool is_new_kind = entry.is_shielded() || entry.is_rejected() || entry.is_withdrawing() || entry.is_marker() ||
+                           entry.has_about_call() || entry.outcome() == v1::JournalEntry::OUTCOME_WITHDRAWN;
+  on.run.expect(!is_new_kind || on.status.run().journal_level() != 0, name,
+                "could reach a worker that would misread it");
 }
 
 void check_entry(journal_subject& on, std::string_view at, const v1::JournalEntry& entry) {
@@ -68,6 +100,8 @@ void check_entry(journal_subject& on, std::string_view at, const v1::JournalEntr
                 "its number and its outcome contradict each other");
   on.counted.set_entries(on.counted.entries() + 1);
   on.counted.set_bytes(on.counted.bytes() + size_of(entry));
+  check_entry_flags(on, entry, name);
+  if (entry.has_about_call()) check_send_entry(on, entry, name);
   if (!is_closed(entry)) return check_open_entry(on, entry, name);
   const key listed = key{}.u8(static_cast<std::uint8_t>(entry.outcome())).bytes(pack_key(entry.key()));
   on.run.expect(entry.number() <= on.status.journal().last_number() &&
@@ -84,11 +118,12 @@ void check_summary(const journal_subject& on) {
   on.expect(
       stored.entries() == counted.entries() && stored.bytes() == counted.bytes() &&
           stored.open_entries() == counted.open_entries() && stored.open_approvals() == counted.open_approvals() &&
-          stored.untaken_signals() == counted.untaken_signals() && stored.untaken_bytes() == counted.untaken_bytes(),
+          stored.open_shielded() == counted.open_shielded() && stored.untaken_signals() == counted.untaken_signals() &&
+          stored.untaken_bytes() == counted.untaken_bytes(),
       "its status has the wrong counts of its journal");
   on.expect(on.rows_of(journal_part::number) == counted.entries() - counted.open_entries() &&
                 on.rows_of(journal_part::open) == counted.open_entries() &&
-                on.rows_of(journal_part::due) == on.with_due_time &&
+                on.rows_of(journal_part::due) == on.with_due_time && on.rows_of(journal_part::about) == on.sends &&
                 on.rows_of(journal_part::untaken) == counted.untaken_signals(),
             "the index of its journal has rows without entries");
   const bool is_suspended = on.status.reason() == v1::REASON_SUSPENDED;
@@ -137,6 +172,38 @@ void check_journal_owners(check_run& run, table where) {
   });
 }
 
+/// Each key has one row by age, a task's total is right, and a timer will forget the keys that can expire.
+void check_signal_keys_of(check_run& run, std::uint64_t task) {
+  const std::string name = to_string(task_id{task});
+  const bool has_timer = run.has_timer_of(timer_kind::journal_purge, task);
+  const auto status = read_status(run.tables, task);
+  if (!status || !status->has_journal())
+    return run.expect(has_timer, name, "has keys of signals without a journal, and they are not being purged");
+  std::uint32_t by_age = 0;
+  std::uint32_t sent = 0;
+  scan_prefix(run.tables, table::signal_key, signal_key_prefix(task, signal_key_part::age),
+              [&](std::string_view at, std::string_view) {
+                const signal_key_age age = signal_key_age::of(at);
+                ++by_age;
+                run.expect(run.has(table::signal_key, sent_signal_row(task, age.idempotency_key)), name,
+                           "has the age of a signal's key that it does not have");
+                run.expect(has_timer || !age.can_expire_in(status->journal().generation()), name,
+                           "has no timer that forgets the keys of its earlier signals");
+                return !run.is_full();
+              });
+  scan_prefix(run.tables, table::signal_key, signal_key_prefix(task, signal_key_part::sent),
+              [&](std::string_view, std::string_view) { return ++sent != 0; });
+  run.expect(sent == by_age && sent == count_signal_keys(run.tables, task) && sent <= signal_keys_max, name,
+             "has the wrong count of the keys of its signals");
+}
+
+void check_signal_keys(check_run& run) {
+  std::uint64_t last = 0;
+  run.for_each_row(table::signal_key, [&](std::string_view at, std::string_view) {
+    if (std::exchange(last, read_u64(at, 0)) != read_u64(at, 0)) check_signal_keys_of(run, last);
+  });
+}
+
 void check_child_rows(check_run& run) {
   run.for_each_row(table::child, [&](std::string_view at, std::string_view) {
     const std::uint64_t parent = read_u64(at, 0);
@@ -162,6 +229,7 @@ void check_journals(check_run& run) {
   });
   check_journal_owners(run, table::journal);
   check_journal_owners(run, table::journal_index);
+  check_signal_keys(run);
   check_child_rows(run);
 }
 

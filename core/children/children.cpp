@@ -5,6 +5,7 @@
 
 #include "core/admission/family_load.hpp"
 #include "core/families/throttling.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/requests/task_rules.hpp"
@@ -44,6 +45,11 @@ std::string creator_of(const context& on, const v1::TaskStatus& status) {
   if (status.plan_id() == 0) return status.created_by();
   const auto plan = views::read_plan_status(on.tables, status.plan_id());
   return plan ? plan->created_by() : std::string{};
+}
+
+bool is_spared(const context& on, const v1::TaskStatus& parent, task_id child) {
+  const auto status = load_status(on, child);
+  return status && is_spared_by_cancel(on.tables, parent, child.value, status->parent());
 }
 
 }  // namespace
@@ -90,11 +96,14 @@ void on_child_sweep_timer(context& on, task_id parent) {
   });
   if (children.empty()) return;
   const stored_text why = hive_text(on, "its parent " + to_string(parent) + " has ended or was canceled");
+  const auto function = load_status(on, parent);
+  const bool has_shields = function && function->journal().open_shielded() != 0;
   std::uint64_t next = first;
   for (const task_id child : children) {
+    next = child.value + 1;
+    if (has_shields && is_spared(on, *function, child)) continue;
     const working_on canceled{on, child};
     cancel_task_for(on, child, {v1::TASK_STATE_CANCELED, v1::REASON_PARENT_CANCELED, why});
-    next = child.value + 1;
     if (is_budget_spent(on)) break;
   }
   // The end of a child may have begun a new sweep, which covers the rest of this one.

@@ -1,10 +1,12 @@
 // Marks the entries that a suspended function waits for. A long list is marked in batches.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "core/durable/records.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -28,8 +30,55 @@ readiness readiness_of(const open_journal& journal, const v1::JournalKey& awaite
   return is_due ? readiness::ready : readiness::open;
 }
 
+/// The packed keys of signals.
+using signal_set = std::set<std::string, std::less<>>;
+
+signal_set signals_among(const google::protobuf::RepeatedPtrField<v1::JournalKey>& keys) {
+  signal_set signals;
+  for (const v1::JournalKey& one : keys) {
+    if (is_awaited_signal(one)) signals.emplace(pack_key(one).view());
+  }
+  return signals;
+}
+
+std::optional<error> check_shielded_signals(const v1::JournalSuspension& suspension) {
+  if (suspension.shielded_signals().empty()) return std::nullopt;
+  if (suspension.shielded_signals_size() > suspension.awaited_size())
+    return invalid("suspended.shielded_signals", "has more entries than `awaited`");
+  const signal_set awaited = signals_among(suspension.awaited());
+  for (int i = 0; i < suspension.shielded_signals_size(); ++i) {
+    const v1::JournalKey& shielded = suspension.shielded_signals(i);
+    if (check_journal_key(shielded, {}) || !awaited.contains(pack_key(shielded).view()))
+      return invalid("suspended.shielded_signals" + index_path(i), "is not one of the signals in `awaited`");
+  }
+  return std::nullopt;
+}
+
+/// Waits of the same name share a signal's entry until it is sent, so the latest wait decides whether it is shielded.
+void open_signal_wait(const open_journal& journal, const v1::JournalKey& signal, bool is_shielded) {
+  const auto before = journal.find(signal);
+  if (before && before->is_shielded() == is_shielded) return;
+  v1::JournalEntry entry = before ? *before : new_entry(journal.on, signal);
+  entry.set_is_shielded(is_shielded);
+  write_entry(journal, entry, before ? &*before : nullptr);
+}
+
+/// A structured function that has met its cancel cannot wait for a signal outside a shield.
+void cancel_signal_waits(const open_journal& journal, const v1::JournalSuspension& suspension,
+                         const signal_set& shielded) {
+  for (const v1::JournalKey& awaited : suspension.awaited()) {
+    if (!is_awaited_signal(awaited) || shielded.contains(pack_key(awaited).view())) continue;
+    const auto before = journal.find(awaited);
+    if (before && is_closed(*before)) continue;
+    v1::JournalEntry entry = before ? *before : new_entry(journal.on, awaited);
+    entry.clear_is_shielded();
+    close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, before ? &*before : nullptr);
+  }
+}
+
 /// Returns the number of new marks. Not set, and nothing is marked, if one entry is enough and one is ready.
-std::optional<std::uint32_t> mark_batch(const open_journal& journal, const awaited_keys& batch, bool needs_all) {
+std::optional<std::uint32_t> mark_batch(const open_journal& journal, const awaited_keys& batch, bool needs_all,
+                                        const signal_set& shielded = {}) {
   awaited_keys missing;
   for (const v1::JournalKey* awaited : batch) {
     const readiness found = readiness_of(journal, *awaited);
@@ -39,8 +88,7 @@ std::optional<std::uint32_t> mark_batch(const open_journal& journal, const await
   }
   std::uint32_t marked = 0;
   for (const v1::JournalKey* awaited : missing) {
-    if (is_awaited_signal(*awaited) && !journal.find(*awaited))
-      write_entry(journal, new_entry(journal.on, *awaited), nullptr);
+    if (is_awaited_signal(*awaited)) open_signal_wait(journal, *awaited, shielded.contains(pack_key(*awaited).view()));
     if (mark_awaited(journal, *awaited)) ++marked;
   }
   return marked;
@@ -67,11 +115,15 @@ std::optional<error> check_suspension(const context& on, task_id id, const v1::T
       return invalid_field(path(), describe_key(awaited) + " is not in the journal: record it first");
     ++new_signals;
   }
+  if (auto failure = check_shielded_signals(suspension)) return failure;
   return check_journal_room(status, new_signals, 0);
 }
 
 std::uint32_t await_entries(const open_journal& journal, const v1::JournalSuspension& suspension) {
   take_cursor(journal, journal_part::await);  // of an earlier suspension
+  const signal_set shielded = signals_among(suspension.shielded_signals());
+  if (!shielded.empty()) require_journal_level(journal.on, journal.status);
+  if (is_cancel_final(journal.status)) cancel_signal_waits(journal, suspension, shielded);
   awaited_keys batch;
   std::string rest(1, suspension.needs_all() ? '\1' : '\0');
   std::size_t others = 0;
@@ -83,7 +135,7 @@ std::uint32_t await_entries(const open_journal& journal, const v1::JournalSuspen
       rest.append(1, static_cast<char>(packed.view().size())).append(packed.view());
     }
   }
-  const auto marked = mark_batch(journal, batch, suspension.needs_all());
+  const auto marked = mark_batch(journal, batch, suspension.needs_all(), shielded);
   if (!marked) return 0;
   const bool has_rest = rest.size() > 1;
   if (has_rest) continue_later(journal, journal_part::await, rest);

@@ -7,6 +7,8 @@
 #include "base/text.hpp"
 #include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
+#include "core/requests/task_rules.hpp"
+#include "core/state/task_at_work.hpp"
 #include "core/views/array_views.hpp"
 
 namespace hive::core {
@@ -23,6 +25,7 @@ void close_call(const open_journal& journal, v1::JournalEntry& entry, const v1::
   auto outcome = child.state() == v1::TASK_STATE_COMPLETED      ? v1::JournalEntry::OUTCOME_COMPLETED
                  : child.reason() == v1::REASON_PARENT_CANCELED ? v1::JournalEntry::OUTCOME_CANCELED
                                                                 : v1::JournalEntry::OUTCOME_FAILED;
+  if (entry.is_withdrawing() && child.state() == v1::TASK_STATE_CANCELED) outcome = v1::JournalEntry::OUTCOME_WITHDRAWN;
   if (auto kept = child.has_result() ? load_result(on, task_id{entry.child_task_id()}) : std::nullopt) {
     if (const auto full = check_journal_room(journal.status, 0, kept->payload().size())) {
       outcome = v1::JournalEntry::OUTCOME_FAILED;
@@ -86,6 +89,7 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
   link.set_count(record.key().count());
   link.set_generation(journal.name().generation);
   link.set_is_detached(call.is_detached());
+  link.set_is_shielded(record.is_shielded());
   if (on.has(feature::call_attribution)) *link.mutable_called_by() = calling_worker_of(on, command);
   store_status(on, journal.id, journal.status);
   auto child = start_child(on, {call.task(), plan, link, call.has_priority()});
@@ -111,6 +115,24 @@ void open_call(const open_journal& journal, const v1::Command& command, v1::Jour
   }
   write_entry(journal, entry, nullptr);
   emit_recorded(journal, entry);
+}
+
+void withdraw_call(const open_journal& journal, const v1::JournalEntry& before) {
+  if (before.is_withdrawing()) return;
+  context& on = journal.on;
+  v1::JournalEntry entry = before;
+  entry.set_is_withdrawing(true);
+  write_entry(journal, entry, &before);
+  store_status(on, journal.id, journal.status);
+
+  const task_id child{entry.child_task_id()};
+  const working_on canceled{on, child};
+  v1::TaskStatus status = load_status(on, child).value();
+  status.mutable_parent()->set_is_withdrawn(true);
+  store_status(on, child, status);
+  const stored_text why = hive_text(on, "its parent " + to_string(journal.id) + " canceled it", "withdrawn");
+  cancel_task_for(on, child, {v1::TASK_STATE_CANCELED, v1::REASON_PARENT_CANCELED, why});
+  journal.status = load_status(on, journal.id).value();
 }
 
 void end_call(context& on, task_id child, const v1::TaskStatus& ended) {

@@ -8,6 +8,10 @@ namespace hive::core {
 /// Starts the child that the command's record asks for, and writes `entry`, which is new. Does not store.
 void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry);
 
+/// Cancels the live child of this open call. The call closes when the child has ended, which may be at once. Stores the
+/// parent, and loads it again.
+void withdraw_call(const open_journal& journal, const v1::JournalEntry& before);
+
 /// A child that a call has started has ended. Closes the call, if its parent still waits for it, and stores the parent.
 void end_call(context& on, task_id child, const v1::TaskStatus& ended);
 

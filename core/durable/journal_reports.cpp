@@ -1,8 +1,10 @@
 // The reports of durable functions: records, suspensions and restarts.
 #include <algorithm>
 #include <set>
+#include <string>
 #include <string_view>
 
+#include "base/journal_fields.hpp"
 #include "base/json_scanner.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/request_advice.hpp"
@@ -14,6 +16,7 @@
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/task_hooks.hpp"
@@ -65,7 +68,16 @@ void store_suspended(const open_journal& journal) {
   store_plan(on, plan);
 }
 
+/// Only a journal with digests has positions.
+void note_position(const open_journal& journal, const v1::JournalSuspension& suspension) {
+  if (suspension.awaited().empty() || (!journal.status.run().has_digests() && suspension.position() == 0)) return;
+  v1::JournalStatus& summary = journal.summary();
+  const std::uint32_t position = std::min(suspension.position(), summary.last_number());
+  summary.set_suspended_position(std::max(summary.suspended_position(), position));
+}
+
 void suspend(const open_journal& journal, const v1::JournalSuspension& suspension) {
+  note_position(journal, suspension);
   const std::uint32_t needed = await_entries(journal, suspension);
   block(journal);
   journal.summary().set_needed(needed);
@@ -139,6 +151,8 @@ void end_attempt(const open_journal& journal, const v1::TaskReport& report) {
 v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   const v1::TaskReport& report = command.report();
   const worker_id worker{command.reporting_worker_id()};
+  if (const auto field = on.has(feature::journal_digests) ? "" : find_level_21_journal_field(report); !field.empty())
+    return refuse(invalid(std::string{field}, "needs rules level 21: upgrade all nodes first"));
   if (!report.has_record() && !report.has_suspended() && !report.has_restarted())
     return apply_report(on, worker, report);
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
@@ -157,6 +171,7 @@ v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   const open_journal journal{on, id, *status};
   if (status->cancel_requested() && !is_cut_off(*status)) adopt_cancel(journal);
   journal.summary().set_is_active(true);
+  if (!report.has_restarted()) fix_run(on, *status);
   note_report(on, id, *status, report);
   if (!report.has_record()) {
     end_attempt(journal, report);

@@ -2,6 +2,7 @@
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/records.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/journal/signal_keys.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/tasks/journal_purge.hpp"
 #include "core/tasks/stopping.hpp"
@@ -74,7 +75,8 @@ void on_due_timer(context& on, task_id id) {
 void on_journal_timer(context& on, timer_kind kind, task_id id, std::string_view /*value*/) {
   switch (kind) {
     case timer_kind::journal_purge:
-      return on_purge_timer(on, id);
+      on_purge_timer(on, id);
+      return expire_signal_keys(on, id);
     case timer_kind::child_sweep:
       return on_child_sweep_timer(on, id);
     case timer_kind::child_end:

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "core/durable/calls.hpp"
+#include "core/durable/sends.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/validation/text_rules.hpp"
@@ -59,10 +61,25 @@ std::optional<error> check_wait_record(const v1::JournalRecord::Wait& wait) {
   return checked ? std::nullopt : std::optional{checked.failure()};
 }
 
-std::optional<error> check_record_body(const context& on, const v1::TaskStatus& status,
+std::optional<error> check_record_flags(const v1::JournalRecord& record) {
+  if (record.is_marker() && record.step().outcome() != v1::JournalEntry::OUTCOME_COMPLETED)
+    return invalid("record.is_marker", "is only for a completed step");
+  if (record.is_shielded() && record.step().outcome() == v1::JournalEntry::OUTCOME_CANCELED)
+    return invalid("record.step.outcome", "is canceled, but the step is shielded");
+  const auto checked = check_text(record.digest(), digest_bytes_max, "record.digest");
+  return checked ? std::nullopt : std::optional{checked.failure()};
+}
+
+std::optional<error> check_record_body(const context& on, task_id id, const v1::TaskStatus& status,
                                        const v1::JournalRecord& record) {
+  if (record.has_withdraw()) {
+    if (record.key().kind() != v1::JournalKey::KIND_SIGNAL) return std::nullopt;
+    return invalid("record.key.kind", "cannot be a signal: withdraw the timeout of the wait instead");
+  }
   switch (record.key().kind()) {
     case v1::JournalKey::KIND_STEP:
+      if (record.has_open()) return std::nullopt;
+      if (record.has_send()) return check_send(on, journal_of(id.value, status), record.send());
       if (!record.has_step()) return invalid("record.step", "is required for a step");
       return check_step_record(on, status, record.step());
     case v1::JournalKey::KIND_CALL:
@@ -76,16 +93,32 @@ std::optional<error> check_record_body(const context& on, const v1::TaskStatus& 
   }
 }
 
-/// Whether the function asked for this entry before it met its cancel. Only later entries undo its work.
-bool precedes_cancel(const v1::TaskStatus& status, const v1::JournalRecord& record) {
-  return is_cancel_pending(status) || record.seen_number() < status.journal().stop().first_number();
+/// Whether the task's cancel reaches this entry. It does not reach those that undo the function's work: shielded ones
+/// and, unless the function is structured, those that it asked for after it had met the cancel.
+bool meets_cancel(const v1::TaskStatus& status, const v1::JournalRecord& record, const v1::JournalEntry& entry) {
+  if (entry.is_shielded()) return false;
+  return is_cancel_pending(status) || is_cancel_final(status) ||
+         record.seen_number() < status.journal().stop().first_number();
+}
+
+bool is_send_number(const open_journal& journal, std::uint32_t number) {
+  const auto row = journal.on.tables.get(table::journal_index, number_row(journal.name(), number));
+  return row && journal.require(unpack_key(row->substr(1))).has_about_call();
+}
+
+/// What a step about a child counts as having seen. A retry can replace a child with all the steps about it, so one of
+/// them is not work that builds on another.
+std::uint32_t seen_by_send(const open_journal& journal, std::uint32_t seen) {
+  if (!is_send_number(journal, seen)) return seen;
+  return is_send_number(journal, seen - 1) ? 0 : seen - 1;
 }
 
 /// The function has made progress, so whatever went wrong before was no poison.
 void note_work(const open_journal& journal, const v1::JournalRecord& record) {
   v1::JournalStatus& summary = journal.summary();
   const std::uint32_t seen = std::min(record.seen_number(), summary.last_number());
-  summary.set_worked_after_number(std::max(summary.worked_after_number(), seen));
+  summary.set_worked_after_number(
+      std::max(summary.worked_after_number(), record.has_send() ? seen_by_send(journal, seen) : seen));
   journal.status.set_failures(0);
   journal.status.set_workers_lost(0);
   journal.status.set_returns(0);
@@ -117,7 +150,7 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   const v1::RetryPolicy policy = policy_of(journal, step);
   if (!step.is_retryable() || entry.tries() >= attempts_of(policy, on.state.limits))
     return close_entry(journal, entry, step.outcome(), before);
-  if (precedes_cancel(journal.status, record))
+  if (meets_cancel(journal.status, record, entry))
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, before);
   const std::int64_t pause_ms = step.retry_after_ms() > 0
                                     ? step.retry_after_ms()
@@ -148,26 +181,63 @@ void open_wait(const open_journal& journal, const v1::JournalRecord::Wait& wait,
             {.message = user_text(counted_name(entry.key())), .due_unix_ms = entry.due_unix_ms()});
 }
 
-v1::JournalEntry record_entry(const open_journal& journal, const v1::Command& command) {
-  const v1::JournalRecord& record = command.report().record();
-  const auto before = journal.find(record.key());
-  if (before && (is_closed(*before) || !record.has_step())) return *before;
-  v1::JournalEntry entry = before ? *before : new_entry(journal.on, record.key());
-  if (record.has_step()) {
-    record_step(journal, record, entry, before ? &*before : nullptr);
-    return entry;
-  }
+v1::JournalEntry entry_of_first_record(const open_journal& journal, const v1::JournalRecord& record) {
+  v1::JournalEntry entry = new_entry(journal.on, record.key());
+  entry.set_digest(record.digest());
+  entry.set_position(std::min(record.position(), journal.status.journal().last_number()));
+  entry.set_is_marker(record.is_marker());
+  entry.set_is_inserted(record.is_inserted());
+  entry.set_is_shielded(record.is_shielded());
   entry.set_worker_id(journal.status.worker_id());
   entry.set_attempt(journal.status.attempt());
-  if (precedes_cancel(journal.status, record)) {
-    close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, nullptr);
-    return entry;
+  return entry;
+}
+
+/// A withdrawal is not work, because it undoes nothing that the function has seen.
+v1::JournalEntry withdraw_entry(const open_journal& journal, v1::JournalEntry entry, const v1::JournalEntry* before) {
+  if (before != nullptr && has_live_child(*before)) {
+    withdraw_call(journal, *before);
+    return journal.require(entry.key());
   }
+  close_entry(journal, entry, v1::JournalEntry::OUTCOME_WITHDRAWN, before);
+  return entry;
+}
+
+/// Applies a record with `wait`, `call`, `open` or `send`. Only the last can have an open entry `before` it.
+void start_entry(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry,
+                 const v1::JournalEntry* before) {
+  const v1::JournalRecord& record = command.report().record();
+  if (record.has_send()) {
+    const v1::JournalKey& call = record.send().call();
+    *entry.mutable_about_call() = make_journal_key(call.kind(), call.name(), call.count());
+  }
+  if (meets_cancel(journal.status, record, entry))
+    return close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, before);
   note_work(journal, record);
-  if (record.has_wait()) {
-    open_wait(journal, record.wait(), entry);
+  if (record.has_wait()) return open_wait(journal, record.wait(), entry);
+  if (record.has_call()) return open_call(journal, command, entry);
+  if (record.has_send()) return perform_send(journal, record.send(), entry, before);
+  write_entry(journal, entry, nullptr);
+  emit_recorded(journal, entry);
+}
+
+bool is_new_to_level_20_workers(const v1::JournalRecord& record) {
+  return record.has_open() || record.has_withdraw() || record.has_send() || record.is_marker() || record.is_shielded();
+}
+
+v1::JournalEntry record_entry(const open_journal& journal, const v1::Command& command) {
+  const v1::JournalRecord& record = command.report().record();
+  const auto stored = journal.find(record.key());
+  const bool can_close = record.has_step() || record.has_withdraw() || record.has_send();
+  if (stored && (is_closed(*stored) || !can_close)) return *stored;
+  if (is_new_to_level_20_workers(record)) require_journal_level(journal.on, journal.status);
+  const v1::JournalEntry* const before = stored ? &*stored : nullptr;
+  v1::JournalEntry entry = stored ? *stored : entry_of_first_record(journal, record);
+  if (record.has_withdraw()) return withdraw_entry(journal, std::move(entry), before);
+  if (record.has_step()) {
+    record_step(journal, record, entry, before);
   } else {
-    open_call(journal, command, entry);
+    start_entry(journal, command, entry, before);
   }
   return entry;
 }
@@ -220,7 +290,8 @@ std::optional<error> check_record(const context& on, task_id id, const v1::TaskS
     return invalid("record.key", "is required");
   }
   if (auto failure = check_journal_key(record.key(), "record.key.")) return failure;
-  if (auto failure = check_record_body(on, status, record)) return failure;
+  if (auto failure = check_record_flags(record)) return failure;
+  if (auto failure = check_record_body(on, id, status, record)) return failure;
   const std::uint64_t bytes = record.key().name().size() + record.step().value().size() + record.wait().prompt().size();
   auto full = check_journal_room(status, 1, bytes);
   if (!full) return std::nullopt;

@@ -1,4 +1,5 @@
 // A new task that starts with a copy of the first part of a finished task's journal.
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,13 @@ constexpr std::uint64_t copy_bytes_max = 4ULL << 20;
 
 bool is_copied(const closed_entry& entry, const v1::JournalStatus::Copy& copy) {
   return copy.keeps_approvals() || entry.key.kind() != v1::JournalKey::KIND_APPROVAL;
+}
+
+/// A call that is not copied starts another child, so the steps about the earlier child are left out too.
+bool is_call_copied(const table_reader& tables, journal_id source, const v1::JournalKey& name,
+                    const v1::JournalStatus::Copy& copy) {
+  const auto call = read_entry(tables, source, name);
+  return call && is_closed(*call) && call->number() < copy.before_number();
 }
 
 /// The entry that `text` names: NAME[#COUNT], or KIND:NAME[#COUNT].
@@ -55,11 +63,18 @@ std::optional<error> check_source(const v1::TaskStatus& status) {
 void list_kept(const context& on, journal_id source, v1::JournalStatus::Copy& copy, v1::Outcome& outcome) {
   scan_closed(on.tables, source, 0, [&](const closed_entry& entry) {
     if (entry.number >= copy.before_number()) return false;
-    if (entry.outcome == v1::JournalEntry::OUTCOME_CANCELED) {
-      copy.set_before_number(entry.number);
-      return false;
-    }
-    if (!is_copied(entry, copy)) return true;
+    if (entry.outcome == v1::JournalEntry::OUTCOME_CANCELED) copy.set_before_number(entry.number);
+    return true;
+  });
+  std::set<std::uint32_t> dropped_sends;
+  scan_sends(on.tables, source, {}, [&](const sent_step& sent) {
+    if (sent.number < copy.before_number() && !is_call_copied(on.tables, source, sent.call, copy))
+      dropped_sends.insert(sent.number);
+    return true;
+  });
+  scan_closed(on.tables, source, 0, [&](const closed_entry& entry) {
+    if (entry.number >= copy.before_number()) return false;
+    if (!is_copied(entry, copy) || dropped_sends.contains(entry.number)) return true;
     outcome.set_count(outcome.count() + 1);
     if (outcome.copied_size() < kept_listed_max) *outcome.add_copied() = entry.key;
     return true;
@@ -97,6 +112,7 @@ bool copy_batch(const open_journal& journal, journal_id source) {
     copy.set_after_number(closed.number);
     if (!is_copied(closed, copy)) continue;
     v1::JournalEntry entry = require_entry(tables, source, closed.key);
+    if (entry.has_about_call() && !is_call_copied(tables, source, entry.about_call(), copy)) continue;
     entry.set_is_copied(true);
     bytes += size_of(entry);
     write_entry(journal, entry, nullptr);

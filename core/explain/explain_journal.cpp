@@ -15,7 +15,8 @@ constexpr std::size_t awaited_named_max = 10;
 std::string describe_wait(const table_reader& tables, task_id id, const v1::JournalEntry& entry, std::int64_t now) {
   const std::int64_t due = entry.due_unix_ms();
   const std::string until = due == 0 ? "" : " until " + format_time(due) + " (" + format_wait(due, now) + ")";
-  std::string start = describe_key(entry.key()) + " since " + format_time(entry.opened_unix_ms()) + until;
+  std::string start = (entry.is_shielded() ? "the shielded " : "") + describe_key(entry.key()) + " since " +
+                      format_time(entry.opened_unix_ms()) + until;
   switch (entry.key().kind()) {
     case v1::JournalKey::KIND_STEP:
       return "the next try of " + start + "; try " + std::to_string(entry.tries()) + " failed: " + entry.message();
@@ -30,7 +31,8 @@ std::string describe_wait(const table_reader& tables, task_id id, const v1::Jour
     case v1::JournalKey::KIND_CALL: {
       const auto child = views::read_status(tables, entry.child_task_id());
       return start + "; its child " + to_string(task_id{entry.child_task_id()}) + " is " +
-             (child ? views::name_of(child->state()) : "gone");
+             (child ? views::name_of(child->state()) : "gone") +
+             (entry.is_withdrawing() ? ", and the function has canceled it" : "");
     }
     default:
       return start;
@@ -81,6 +83,8 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
     answer.add_details("It was asked to stop (" + views::name_of(summary.stop().reason()) +
                        "), and may undo its work until " + format_time(due) + " (" + format_wait(due, now_unix_ms) +
                        "). hivectl task cancel --now ends it at once.");
+    if (summary.open_shielded() != 0)
+      answer.add_details("Shielded entries, which go on until then: " + std::to_string(summary.open_shielded()) + ".");
   }
   if (summary.untaken_signals() != 0)
     answer.add_details("Signals that it has not taken: " + std::to_string(summary.untaken_signals()) + ".");
@@ -95,6 +99,11 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
     answer.add_details("It is a rerun of " + to_string(task_id{summary.rerun_of_task_id()}) + ".");
   if (status.has_parent())
     answer.add_details("It was started by " + to_string(task_id{status.parent().task_id()}) + ".");
+  if (status.parent().is_withdrawn() && !status.has_rerun()) {
+    answer.add_details("Its parent has withdrawn the call, which cancels it.");
+  } else if (status.parent().is_shielded() && !views::is_final_state(status.state())) {
+    answer.add_details("It is shielded: a cancel of its parent does not reach it until the parent has ended.");
+  }
 }
 
 }  // namespace hive::core

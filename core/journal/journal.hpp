@@ -19,8 +19,13 @@ void assign_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskAss
 /// Does not store. Takes in the JournalNote of a report that has been accepted.
 void note_report(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report);
 
-/// failed_precondition if a retry cannot continue this journal, because the function may have undone its steps.
-std::optional<error> check_journal_retry(task_id id, const v1::TaskStatus& status);
+/// Does not store. Marks the note's `rejected_signal` as rejected, so that the function skips it from now on. False,
+/// and nothing is changed, if the note names no signal that is still untaken.
+bool reject_signal(context& on, task_id id, v1::TaskStatus& status, const v1::JournalNote& note);
+
+/// failed_precondition if a retry cannot continue this journal: the function may have undone its steps, or has built on
+/// a child that the retry would replace.
+std::optional<error> check_journal_retry(const context& on, task_id id, const v1::TaskStatus& status);
 /// Does not store. A task that had ended in the state `from` runs again: it continues its journal without the failures
 /// that ended it, or gets an empty one if it had ended well or cannot continue.
 void reopen_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from);

@@ -1,22 +1,15 @@
 // What becomes of a journal when its task ends, is retried, starts over or is purged.
+#include <limits>
 #include <map>
 #include <string_view>
 
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/journal/signal_keys.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
 
 namespace hive::core {
-
-std::optional<error> check_journal_retry(task_id id, const v1::TaskStatus& status) {
-  if (!may_have_undone(status.journal())) return std::nullopt;
-  return error{errc::failed_precondition,
-               "the function went on after it failed or was canceled, and may have undone earlier steps: use hivectl "
-               "task rerun " +
-                   to_string(id) + " --from NAME instead",
-               {}};
-}
 
 void reopen_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from) {
   if (status.is_plan_parent() || status.is_array()) return;
@@ -24,6 +17,7 @@ void reopen_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskSta
   if (status.attempt() != 0 && (!has_failed || may_have_undone(status.journal()))) return renew_journal(on, id, status);
   forget_failures({on, id, status});
   status.mutable_journal()->clear_failed_number();
+  status.mutable_journal()->clear_suspended_position();
 }
 
 void renew_journal(context& on, task_id id, v1::TaskStatus& status) {
@@ -45,12 +39,18 @@ void renew_journal(context& on, task_id id, v1::TaskStatus& status) {
   }
   if (status.has_children()) cancel_children(on, id);
   purge_before(on, id, journal_prefix(journal.name()), purge_rows_at_once);
+  watch_signal_keys(journal);
 }
 
 void note_report(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
   if (!status.has_journal()) return;
   const open_journal journal{on, id, status};
-  for (const v1::JournalKey& last : report.journal().taken_signals()) mark_taken(journal, last);
+  // The function may run again without the signal that it could not use, and without what it received afterwards.
+  const auto unused = report.has_failed() || report.has_parked()
+                          ? find_untaken(journal, report.journal().rejected_signal())
+                          : std::nullopt;
+  for (const v1::JournalKey& last : report.journal().taken_signals())
+    mark_taken(journal, last, unused.value_or(std::numeric_limits<std::uint32_t>::max()));
   if (report.has_failed()) journal.summary().set_failed_number(report.journal().failed_number());
 }
 

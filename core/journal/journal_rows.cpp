@@ -18,6 +18,7 @@ void count_entry(v1::JournalStatus& summary, const v1::JournalEntry& entry, int 
   summary.set_bytes(sign > 0 ? summary.bytes() + size_of(entry) : summary.bytes() - size_of(entry));
   if (is_closed(entry)) return;
   summary.set_open_entries(summary.open_entries() + one);
+  if (entry.is_shielded()) summary.set_open_shielded(summary.open_shielded() + one);
   if (is_approval(entry)) summary.set_open_approvals(summary.open_approvals() + one);
 }
 
@@ -93,9 +94,11 @@ void write_entry(const open_journal& journal, const v1::JournalEntry& entry, con
   if (is_closed(entry)) {
     on.tables.put(table::journal_index, number_row(name, entry.number()),
                   key{}.u8(static_cast<std::uint8_t>(entry.outcome())).bytes(pack_key(entry.key())));
+    if (entry.has_about_call()) on.tables.put(table::journal_index, about_row(name, entry), pack_key(entry.key()));
   } else {
     const auto earlier = before != nullptr ? read_open_mark(journal, entry.key()) : std::nullopt;
-    put_open_mark(journal, entry.key(), {0, earlier ? earlier->after_number : journal.summary().last_number()});
+    put_open_mark(journal, entry.key(),
+                  {0, earlier ? earlier->after_number : journal.summary().last_number(), entry.is_shielded()});
     if (entry.due_unix_ms() != 0) {
       on.tables.put(table::journal_index, due_row(name, entry), {});
       arm_timer(on, entry.due_unix_ms(), timer_kind::journal_due, journal.id.value);
@@ -111,6 +114,7 @@ void erase_entry(const open_journal& journal, const v1::JournalEntry& entry) {
   tables.erase(table::journal, entry_row(name, entry.key()));
   if (is_closed(entry)) {
     tables.erase(table::journal_index, number_row(name, entry.number()));
+    if (entry.has_about_call()) tables.erase(table::journal_index, about_row(name, entry));
     return;
   }
   tables.erase(table::journal_index, index_row(name, journal_part::open, entry.key()));
@@ -118,7 +122,7 @@ void erase_entry(const open_journal& journal, const v1::JournalEntry& entry) {
 }
 
 void emit_recorded(const open_journal& journal, const v1::JournalEntry& entry) {
-  constexpr std::array outcomes{"open", "completed", "failed", "timed_out", "canceled"};
+  constexpr std::array outcomes{"open", "completed", "failed", "timed_out", "canceled", "withdrawn"};
   // Programs read this message, so it is not hive's wording, and never changes.
   const std::string text = describe_key(entry.key()) + " " + outcomes.at(static_cast<std::size_t>(entry.outcome()));
   emit_task(journal.on, "task.recorded", journal.id, journal.status,
@@ -133,6 +137,7 @@ void close_entry(const open_journal& journal, v1::JournalEntry& entry, v1::Journ
   entry.set_number(summary.last_number());
   entry.set_outcome(outcome);
   entry.set_closed_unix_ms(journal.on.now);
+  entry.clear_is_withdrawing();
   write_entry(journal, entry, before);
   const bool is_canceled = outcome == v1::JournalEntry::OUTCOME_CANCELED;
   if (is_canceled || entry.key().kind() != v1::JournalKey::KIND_SIGNAL) emit_recorded(journal, entry);
@@ -151,7 +156,7 @@ void close_stored(const open_journal& journal, const v1::JournalEntry& before, v
 bool mark_awaited(const open_journal& journal, const v1::JournalKey& entry) {
   const open_mark mark = read_open_mark(journal, entry).value();
   if (mark.attempt == journal.status.attempt()) return false;
-  put_open_mark(journal, entry, {journal.status.attempt(), mark.after_number});
+  put_open_mark(journal, entry, {journal.status.attempt(), mark.after_number, mark.is_shielded});
   return true;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -78,12 +79,16 @@ void free_signal_place(const open_journal& journal, const v1::JournalKey& cancel
 bool is_behind_gap(const open_journal& journal, const v1::JournalKey& entry);
 /// Gives such a signal the count at which the function will look for it. It keeps its number.
 void move_signal_up(const open_journal& journal, const v1::JournalEntry& signal);
-/// The function has received the signals of this name up to `last`.
-void mark_taken(const open_journal& journal, const v1::JournalKey& last);
+/// The function has received the signals of this name up to `last`. Those from `end_number` on stay untaken.
+void mark_taken(const open_journal& journal, const v1::JournalKey& last,
+                std::uint32_t end_number = std::numeric_limits<std::uint32_t>::max());
+/// The number of this signal, if it was sent and the function has not taken it. `name` need not be valid.
+std::optional<std::uint32_t> find_untaken(const open_journal& journal, const v1::JournalKey& name);
 
 // core/journal/undoing.cpp
 /// Cancels the children, and applies the cancel to the open entries: to the awaited ones while it is pending, and then
-/// to all that are older than the first canceled one. A call closes when its child has ended. Goes on in later ticks.
+/// to all that are older than the first canceled one. It spares shielded entries. A call closes when its child has
+/// ended. Goes on in later ticks.
 void cancel_open_entries(const open_journal& journal);
 /// Does the next batch of that. False if none was left.
 bool continue_cancel(const open_journal& journal);
@@ -92,7 +97,7 @@ void adopt_cancel(const open_journal& journal);
 
 // core/journal/retrying.cpp
 /// Begins to remove the failures that the function has not acted on, and the calls whose children were canceled with
-/// it.
+/// it. A call takes the steps about its child with it.
 void forget_failures(const open_journal& journal);
 /// Does the next batch of that, while JournalStatus.is_reopening is set.
 void continue_forgetting(const open_journal& journal);

@@ -7,6 +7,8 @@
 #include "base/json_scanner.hpp"
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/journal/signal_keys.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/tasks/signal_waiters.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/tasks/uniqueness.hpp"
@@ -35,33 +37,15 @@ std::optional<v1::JournalEntry> count_as_next(const open_journal& journal, v1::J
   return before;
 }
 
-key signal_key_row(journal_id journal, std::uint32_t generations_ahead, std::string_view name) {
-  return index_prefix({journal.task, journal.generation + generations_ahead}, journal_part::signal_key).bytes(name);
-}
-
-/// The count of the signal that was sent with this idempotency key, to this journal or the one before.
-std::optional<std::uint32_t> find_sent(const open_journal& journal, const std::string& idempotency_key) {
-  if (idempotency_key.empty()) return std::nullopt;
-  for (const std::uint32_t ahead : {1U, 0U}) {
-    const auto row =
-        journal.on.tables.get(table::journal_index, signal_key_row(journal.name(), ahead, idempotency_key));
-    if (row) return read_u32(*row, 0);
-  }
-  return std::nullopt;
-}
-
 std::optional<error> check_signal(const context& on, const v1::SignalTaskRequest& command) {
   if ((command.task_id() == 0) == command.unique_key().empty())
     return invalid_field("task_id", "give either a task or a unique key");
-  if (auto failure = check_entry_name(command.name(), "name")) return failure;
-  if (auto failure = check_entry_value(on, command.value(), "value")) return failure;
+  if (auto failure = check_signal_content(on, command.name(), command.value())) return failure;
   for (const result<void>& checked : {check_text(command.idempotency_key(), entry_name_bytes_max, "idempotency_key"),
                                       check_text(command.unique_key(), on.state.limits.name_bytes_max, "unique_key")}) {
     if (!checked) return checked.failure();
   }
-  if (command.value().empty()) return std::nullopt;
-  const auto checked = check_json(command.value());
-  return checked ? std::nullopt : std::optional{invalid("value", checked.failure().message)};
+  return std::nullopt;
 }
 
 result<task_id> find_receiver(const context& on, const v1::SignalTaskRequest& command) {
@@ -70,25 +54,46 @@ result<task_id> find_receiver(const context& on, const v1::SignalTaskRequest& co
   return error{errc::not_found, "no task holds the unique key " + in_quotes(command.unique_key()), "unique_key"};
 }
 
-std::optional<error> check_receiver(const v1::TaskStatus& status, const v1::SignalTaskRequest& command) {
-  if (is_final(status.state()))
-    return error{errc::failed_precondition, "the task is " + to_string(status.state()) + " and takes no signals", {}};
-  if (status.is_array()) return error{errc::failed_precondition, "the task is an array: signal one of its items", {}};
+void remove_untaken(const open_journal& journal, const v1::JournalEntry& signal) {
+  journal.on.tables.erase(table::journal_index, index_row(journal.name(), journal_part::untaken, signal.key()));
+  v1::JournalStatus& summary = journal.summary();
+  summary.set_untaken_signals(one_less(journal.on, summary.untaken_signals()));
+  summary.set_untaken_bytes(summary.untaken_bytes() - signal.value().size());
+}
+
+}  // namespace
+
+std::optional<error> check_signal_content(const context& on, const std::string& name, const std::string& value) {
+  if (auto failure = check_entry_name(name, "name")) return failure;
+  if (auto failure = check_entry_value(on, value, "value")) return failure;
+  if (value.empty()) return std::nullopt;
+  const auto checked = check_json(value);
+  return checked ? std::nullopt : std::optional{invalid("value", checked.failure().message)};
+}
+
+std::optional<error> check_journal_is_settled(const v1::TaskStatus& status) {
   const v1::JournalStatus& summary = status.journal();
   if (summary.has_copy()) return error{errc::unavailable, "the task's journal is still being copied: try again", {}};
   if (summary.is_reopening()) return error{errc::unavailable, "the task is still being retried: try again", {}};
-  if (summary.untaken_signals() >= untaken_signals_max ||
-      summary.untaken_bytes() + command.value().size() > untaken_bytes_max) {
+  return std::nullopt;
+}
+
+std::optional<error> check_signal_receiver(const v1::TaskStatus& status, const std::string& name,
+                                           const std::string& value) {
+  if (is_final(status.state()))
+    return error{errc::failed_precondition, "the task is " + to_string(status.state()) + " and takes no signals", {}};
+  if (status.is_array()) return error{errc::failed_precondition, "the task is an array: signal one of its items", {}};
+  if (auto failure = check_journal_is_settled(status)) return failure;
+  const v1::JournalStatus& summary = status.journal();
+  if (summary.untaken_signals() >= untaken_signals_max || summary.untaken_bytes() + value.size() > untaken_bytes_max) {
     return error{errc::resource_exhausted,
                  "the task has too many signals that it has not taken; the limit is " +
                      std::to_string(untaken_signals_max) + " signals or " + std::to_string(untaken_bytes_max >> 20U) +
                      " MiB",
                  "journal"};
   }
-  return check_journal_room(status, 1, command.name().size() + command.value().size());
+  return check_journal_room(status, 1, name.size() + value.size());
 }
-
-}  // namespace
 
 void index_signal(const open_journal& journal, const v1::JournalEntry& signal, bool is_untaken) {
   table_transaction& tables = journal.on.tables;
@@ -119,13 +124,8 @@ bool is_behind_gap(const open_journal& journal, const v1::JournalKey& entry) {
 }
 
 void move_signal_up(const open_journal& journal, const v1::JournalEntry& signal) {
-  const bool is_untaken =
-      journal.on.tables.erase(table::journal_index, index_row(journal.name(), journal_part::untaken, signal.key()));
-  if (is_untaken) {
-    v1::JournalStatus& summary = journal.summary();
-    summary.set_untaken_signals(one_less(journal.on, summary.untaken_signals()));
-    summary.set_untaken_bytes(summary.untaken_bytes() - signal.value().size());
-  }
+  const bool is_untaken = find_untaken(journal, signal.key()).has_value();
+  if (is_untaken) remove_untaken(journal, signal);
   erase_entry(journal, signal);
   v1::JournalEntry moved = signal;
   const auto before = count_as_next(journal, *moved.mutable_key());
@@ -133,7 +133,7 @@ void move_signal_up(const open_journal& journal, const v1::JournalEntry& signal)
   index_signal(journal, moved, is_untaken);
 }
 
-void mark_taken(const open_journal& journal, const v1::JournalKey& last) {
+void mark_taken(const open_journal& journal, const v1::JournalKey& last, std::uint32_t end_number) {
   v1::JournalStatus& summary = journal.summary();
   if (summary.untaken_signals() == 0 || last.name().size() > entry_name_bytes_max) return;
   std::vector<v1::JournalKey> taken;
@@ -141,7 +141,8 @@ void mark_taken(const open_journal& journal, const v1::JournalKey& last) {
   scan_index(journal.on.tables, journal.name(), journal_part::untaken, first,
              [&](std::string_view at, std::string_view value) {
                v1::JournalKey one = unpack_key(at);
-               if (one.name() != last.name() || one.count() > last.count()) return false;
+               if (one.name() != last.name() || one.count() > last.count() || read_u32(value, 0) >= end_number)
+                 return false;
                taken.push_back(std::move(one));
                summary.set_untaken_signals(one_less(journal.on, summary.untaken_signals()));
                summary.set_untaken_bytes(summary.untaken_bytes() - read_u64(value, 4));
@@ -149,6 +150,25 @@ void mark_taken(const open_journal& journal, const v1::JournalKey& last) {
              });
   for (const v1::JournalKey& one : taken)
     journal.on.tables.erase(table::journal_index, index_row(journal.name(), journal_part::untaken, one));
+}
+
+std::optional<std::uint32_t> find_untaken(const open_journal& journal, const v1::JournalKey& name) {
+  if (name.kind() != v1::JournalKey::KIND_SIGNAL || name.name().size() > entry_name_bytes_max) return std::nullopt;
+  const auto row = journal.on.tables.get(table::journal_index, index_row(journal.name(), journal_part::untaken, name));
+  return row ? std::optional{read_u32(*row, 0)} : std::nullopt;
+}
+
+bool reject_signal(context& on, task_id id, v1::TaskStatus& status, const v1::JournalNote& note) {
+  const open_journal journal{on, id, status};
+  if (!on.has(feature::rejected_signals) || !find_untaken(journal, note.rejected_signal())) return false;
+  v1::JournalEntry signal = journal.require(note.rejected_signal());
+  remove_untaken(journal, signal);
+  erase_entry(journal, signal);
+  signal.set_is_rejected(true);
+  write_entry(journal, signal, nullptr);
+  require_journal_level(on, status);
+  emit_task(on, "task.signal_rejected", id, status, {.message = user_text(counted_name(signal.key()))});
+  return true;
 }
 
 std::optional<v1::JournalEntry> take_signal(context& on, task_id holder, std::string_view name) {
@@ -168,6 +188,19 @@ std::optional<v1::JournalEntry> take_signal(context& on, task_id holder, std::st
   return journal.require(oldest);
 }
 
+std::uint32_t send_signal(const open_journal& receiver, const v1::SignalTaskRequest& request, std::string_view by) {
+  context& on = receiver.on;
+  v1::JournalEntry signal = new_entry(on, make_journal_key(v1::JournalKey::KIND_SIGNAL, request.name(), 0));
+  signal.set_value(request.value());
+  signal.set_by(std::string{by});
+  emit_task(on, "task.signaled", receiver.id, receiver.status, {.message = user_text(request.name())});
+  deliver_signal(receiver, signal);
+  remember_signal_key(receiver, request, signal.key().count());
+  store_status(on, receiver.id, receiver.status);
+  on_task_signaled(on, receiver.id, receiver.status, request.name());
+  return signal.key().count();
+}
+
 v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command) {
   if (const auto failure = check_signal(on, command)) return refuse(*failure);
   const result<task_id> id = find_receiver(on, command);
@@ -175,27 +208,12 @@ v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command)
   auto status = load_visible_status(on, *id);
   if (!status) return refuse(no_such_task(*id));
   const open_journal journal{on, *id, *status};
-  if (const auto count = find_sent(journal, command.idempotency_key())) {
-    v1::Outcome outcome = accept(*id, *status);
-    outcome.set_count(*count);
-    outcome.set_is_replay(true);
-    return outcome;
-  }
-  if (const auto failure = check_receiver(*status, command)) return refuse(*failure);
+  if (auto repeated = answer_repeated_signal(journal, command)) return *std::move(repeated);
+  if (const auto failure = check_signal_receiver(*status, command.name(), command.value())) return refuse(*failure);
 
-  v1::JournalEntry signal = new_entry(on, make_journal_key(v1::JournalKey::KIND_SIGNAL, command.name(), 0));
-  signal.set_value(command.value());
-  signal.set_by(std::string{on.by});
-  emit_task(on, "task.signaled", *id, *status, {.message = user_text(command.name())});
-  deliver_signal(journal, signal);
-  if (!command.idempotency_key().empty()) {
-    on.tables.put(table::journal_index, signal_key_row(journal.name(), 1, command.idempotency_key()),
-                  key{}.u32(signal.key().count()));
-  }
-  store_status(on, *id, *status);
-  on_task_signaled(on, *id, *status, command.name());
+  const std::uint32_t count = send_signal(journal, command, on.by);
   v1::Outcome outcome = accept(*id, *status);
-  outcome.set_count(signal.key().count());
+  outcome.set_count(count);
   return outcome;
 }
 

@@ -16,6 +16,7 @@ namespace hive::core {
 namespace {
 
 constexpr std::int64_t undo_grace_ms = 300'000;
+constexpr std::int64_t structured_undo_grace_ms = 24LL * 3'600'000;
 
 void set_stop(const open_journal& journal, const ending& how) {
   v1::JournalStatus::Stop& stop = *journal.summary().mutable_stop();
@@ -45,6 +46,7 @@ void hurry(const open_journal& journal) {
 }
 
 bool is_reached_by_cancel(const v1::TaskStatus& status, const v1::JournalKey& entry, const open_mark& mark) {
+  if (mark.is_shielded) return false;
   const bool is_waited_for = is_suspended(status) && mark.attempt == status.attempt();
   // Until the function is sure to meet the cancel, an entry that it ignores must not use it up.
   if (is_cancel_pending(status)) return is_waited_for;
@@ -111,7 +113,8 @@ void adopt_cancel(const open_journal& journal) {
 bool begin_undo(context& on, task_id id, v1::TaskStatus& status, const ending& how, std::int64_t grace_ms) {
   if (!is_active_function(status) || status.is_plan_parent() || status.cancel_requested()) return false;
   const open_journal journal{on, id, status};
-  const std::int64_t due = due_after(on.now, grace_ms > 0 ? grace_ms : undo_grace_ms);
+  const std::int64_t default_grace_ms = status.run().is_structured() ? structured_undo_grace_ms : undo_grace_ms;
+  const std::int64_t due = due_after(on.now, grace_ms > 0 ? grace_ms : default_grace_ms);
   if (is_undoing(status)) {
     if (grace_ms > 0 && due < status.journal().stop().due_unix_ms()) {
       end_grace_at(journal, due);
@@ -119,6 +122,7 @@ bool begin_undo(context& on, task_id id, v1::TaskStatus& status, const ending& h
     }
     return true;
   }
+  journal.summary().set_is_active(true);  // a structured function need not have recorded anything
   set_stop(journal, how);
   end_grace_at(journal, due);
   status.clear_not_before_unix_ms();

@@ -1,9 +1,12 @@
 #include "core/queries/journal_queries.hpp"
 
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -25,10 +28,21 @@ bool ends_a_wait(const table_reader& tables, timer_kind kind, std::uint64_t id, 
   return is_due;
 }
 
+std::optional<error> check_asked_filter(const v1::GetJournalRequest& request) {
+  if (request.only_asked() && request.only_closed())
+    return invalid("only_asked", "cannot be combined with only_closed");
+  if (request.name().empty()) return std::nullopt;
+  if (!request.only_asked()) return invalid("name", "needs only_asked");
+  if (request.name().find('#') != std::string::npos) return invalid("name", "must be a name without '#' and a count");
+  const auto checked = check_name(request.name(), entry_name_bytes_max, "name");
+  return checked ? std::nullopt : std::optional{checked.failure()};
+}
+
 }  // namespace
 
 result<v1::GetJournalResponse> get_journal(const table_reader& tables, const v1::GetJournalRequest& request,
                                            std::int64_t now_unix_ms) {
+  if (auto failure = check_asked_filter(request)) return *std::move(failure);
   const auto status = views::read_status(tables, request.task_id());
   if (!status || !views::is_visible_task(tables, request.task_id(), *status))
     return views::no_such_task(task_id{request.task_id()});
@@ -42,8 +56,18 @@ result<v1::GetJournalResponse> get_journal(const table_reader& tables, const v1:
 
 bool has_journal_news(const table_reader& tables, const v1::GetJournalRequest& request) {
   const auto status = views::read_status(tables, request.task_id());
-  return !status || views::is_final_state(status->state()) || is_cancel_pending(*status) ||
-         status->journal().last_number() > request.after();
+  if (!status || views::is_final_state(status->state()) || check_asked_filter(request)) return true;
+  if (request.only_asked()) {
+    bool is_asked = false;
+    scan_asked(tables, request.task_id(), *status, request.name(), {}, [&](const v1::JournalKey&) {
+      is_asked = true;
+      return false;
+    });
+    return is_asked;
+  }
+  // A cancel can stay pending for as long as shielded work takes, and its worker must not spin meanwhile.
+  if (is_cancel_pending(*status) && status->journal().open_shielded() == 0) return true;
+  return status->journal().last_number() > request.after();
 }
 
 std::optional<std::int64_t> find_idle_wait_end(const table_reader& tables) {

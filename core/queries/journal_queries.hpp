@@ -14,6 +14,7 @@ result<v1::GetJournalResponse> get_journal(const table_reader& tables, const v1:
                                            std::int64_t now_unix_ms);
 
 /// Whether a request that may wait has to be answered now: an entry has closed, or the task was canceled or has ended.
+/// With `only_asked`: the function asks for something, or the task has ended.
 bool has_journal_news(const table_reader& tables, const v1::GetJournalRequest& request);
 
 /// The next time at which a task stops waiting, if no task is queued or running. For skipping time in tests.

@@ -12,6 +12,7 @@ namespace hive::core {
 
 // These limits are part of the rules: changing one needs a new rules level.
 inline constexpr std::size_t entry_name_bytes_max = 128;
+inline constexpr std::size_t digest_bytes_max = 32;
 inline constexpr std::uint32_t journal_entries_max = 100'000;
 inline constexpr std::uint64_t journal_bytes_max = 256ULL << 20;
 inline constexpr std::uint32_t untaken_signals_max = 10'000;
@@ -31,8 +32,9 @@ inline constexpr std::size_t journal_prefix_bytes = 12;
 /// The parts of table::journal_index. Each key is the journal's prefix, this letter, and what the comment says.
 enum class journal_part : std::uint8_t {
   await = 'a',       // nothing -> needs_all | (size u8 | packed key)...: awaited entries that are not marked yet
+  about = 'b',       // packed key of a call | number -> packed key; the steps that read its child's id or signal it
   cancel = 'c',      // nothing -> the packed key at which a cancel goes on through the open entries
-  signal_key = 'k',  // idempotency key -> the signal's count; stored under the NEXT generation, to outlive a restart
+  signal_key = 'k',  // level 20 only: idempotency key -> the signal's count; stored under the NEXT generation
   number = 'n',      // number -> outcome | packed key; exactly the closed entries
   open = 'o',        // packed key -> open_mark; exactly the open entries
   retry = 'r',       // nothing -> the part ('o' or 'n') and key at which a retry goes on removing entries
@@ -48,9 +50,15 @@ inline key index_prefix(journal_id journal, journal_part part) {
 struct open_mark {
   std::uint32_t attempt = 0;       // that awaited it last; 0: none
   std::uint32_t after_number = 0;  // the journal's last number when the entry was opened
+  bool is_shielded = false;        // stored only if true
 
-  static open_mark of(std::string_view row) { return {read_u32(row, 0), read_u32(row, 4)}; }
-  [[nodiscard]] key row() const { return key{}.u32(attempt).u32(after_number); }
+  static open_mark of(std::string_view row) {
+    return {read_u32(row, 0), read_u32(row, 4), read_number(row, 8, 1) != 0};
+  }
+  [[nodiscard]] key row() const {
+    key made = key{}.u32(attempt).u32(after_number);
+    return is_shielded ? made.u8(1) : made;
+  }
 };
 
 inline v1::JournalKey make_journal_key(v1::JournalKey::Kind kind, std::string_view name, std::uint32_t count) {
@@ -80,6 +88,9 @@ inline key index_row(journal_id journal, journal_part part, const v1::JournalKey
 }
 inline key number_row(journal_id journal, std::uint32_t number) {
   return index_prefix(journal, journal_part::number).u32(number);
+}
+inline key about_row(journal_id journal, const v1::JournalEntry& step) {
+  return index_row(journal, journal_part::about, step.about_call()).u32(step.number());
 }
 inline key due_row(journal_id journal, const v1::JournalEntry& entry) {
   return index_prefix(journal, journal_part::due).time(entry.due_unix_ms()).bytes(pack_key(entry.key()));

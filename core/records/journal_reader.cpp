@@ -51,6 +51,15 @@ bool is_kept_for_parent(const table_reader& tables, const v1::TaskStatus& status
          tables.get(table::task_status, key{}.u64(status.parent().task_id())).has_value();
 }
 
+bool is_spared_by_cancel(const table_reader& tables, const v1::TaskStatus& parent, std::uint64_t id,
+                         const v1::ParentLink& link) {
+  if (!link.is_shielded() || !parent.journal().has_stop()) return false;
+  // After a restart or retry of the parent, the entry may be gone or belong to another child.
+  const auto call = read_entry(tables, journal_of(link.task_id(), parent),
+                               make_journal_key(v1::JournalKey::KIND_CALL, link.name(), link.count()));
+  return call && call->child_task_id() == id;
+}
+
 std::uint64_t size_of(const v1::JournalEntry& entry) {
   std::uint64_t bytes = entry.key().name().size() + entry.value().size() + entry.prompt().size() +
                         entry.error().traceback().size() +
@@ -102,6 +111,32 @@ void scan_closed(const table_reader& tables, journal_id journal, std::uint32_t a
              });
 }
 
+void scan_sends(const table_reader& tables, journal_id journal, std::string_view from,
+                const std::function<bool(const sent_step&)>& visit) {
+  scan_index(tables, journal, journal_part::about, from, [&](std::string_view at, std::string_view row) {
+    const std::size_t call_bytes = at.size() - std::min<std::size_t>(4, at.size());
+    return visit({unpack_key(at.substr(0, call_bytes)), read_u32(at, call_bytes), unpack_key(row)});
+  });
+}
+
+void scan_asked(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status, std::string_view name,
+                std::string_view from, const std::function<bool(const v1::JournalKey&)>& visit) {
+  if (views::is_final_state(status.state())) return;
+  bool goes_on = true;
+  for (const v1::JournalKey::Kind kind : {v1::JournalKey::KIND_APPROVAL, v1::JournalKey::KIND_SIGNAL}) {
+    const bool is_signal = kind == v1::JournalKey::KIND_SIGNAL;
+    if (!goes_on || (is_signal && status.reason() != v1::REASON_SUSPENDED)) return;
+    const key first = pack_key(make_journal_key(kind, name, 0));
+    scan_index(tables, journal_of(task, status), journal_part::open, std::max(first.view(), from),
+               [&](std::string_view at, std::string_view mark) {
+                 const v1::JournalKey one = unpack_key(at);
+                 if (one.kind() != kind || (!name.empty() && one.name() != name)) return false;
+                 if (!is_signal || open_mark::of(mark).attempt == status.attempt()) goes_on = visit(one);
+                 return goes_on;
+               });
+  }
+}
+
 result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::TaskStatus& status,
                                           const v1::GetJournalRequest& request, std::int64_t now_unix_ms) {
   const journal_id journal = journal_of(request.task_id(), status);
@@ -117,6 +152,8 @@ result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::
   page.set_generation(journal.generation);
   page.set_last_number(status.journal().last_number());
   page.set_first_new_number(status.journal().first_new_number());
+  if (status.journal().has_suspended_position()) page.set_suspended_position(status.journal().suspended_position());
+  if (status.journal().has_lost_after_number()) page.set_lost_after_number(status.journal().lost_after_number());
   page.set_is_cancel_pending(is_cancel_pending(status));
   page.set_now_unix_ms(now_unix_ms);
   std::uint64_t bytes = 0;
@@ -130,7 +167,7 @@ result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::
     bytes += entry_overhead_bytes + size_of(entry);
     return true;
   };
-  if (!at.open && !request.only_open()) {
+  if (!at.open && !request.only_open() && !request.only_asked()) {
     scan_closed(tables, journal, at.after, [&](const closed_entry& closed) {
       at.after = closed.number - 1;
       return add(closed.key);
@@ -138,10 +175,16 @@ result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::
   }
   if (!page.next_page_token().empty() || request.only_closed() || status.journal().open_entries() == 0) return page;
   const key first = at.open ? pack_key(*at.open) : key{};
-  scan_index(tables, journal, journal_part::open, first, [&](std::string_view packed, std::string_view) {
-    at.open = unpack_key(packed);
-    return add(*at.open);
-  });
+  const auto add_open = [&](const v1::JournalKey& name) {
+    at.open = name;
+    return add(name);
+  };
+  if (request.only_asked()) {
+    scan_asked(tables, journal.task, status, request.name(), first, add_open);
+  } else {
+    scan_index(tables, journal, journal_part::open, first,
+               [&](std::string_view packed, std::string_view) { return add_open(unpack_key(packed)); });
+  }
   return page;
 }
 

@@ -28,6 +28,15 @@ inline bool is_cancel_pending(const v1::TaskStatus& status) {
   return status.journal().has_stop() && status.journal().stop().first_number() == 0;
 }
 
+/// A structured function has met its cancel, so only shielded work may start.
+inline bool is_cancel_final(const v1::TaskStatus& status) {
+  return status.run().is_structured() && status.journal().stop().first_number() != 0;
+}
+
+/// Whether the cancel that this function is handling spares its child `id`, which has this link.
+bool is_spared_by_cancel(const table_reader& tables, const v1::TaskStatus& parent, std::uint64_t id,
+                         const v1::ParentLink& link);
+
 /// The function has recorded work after it saw the failure or the cancel that ended it.
 inline bool may_have_undone(const v1::JournalStatus& summary) {
   return summary.failed_number() != 0 && summary.worked_after_number() >= summary.failed_number();
@@ -62,6 +71,20 @@ struct closed_entry {
 /// Visits the closed entries after a number, in order, until `visit` returns false. Reads only the index.
 void scan_closed(const table_reader& tables, journal_id journal, std::uint32_t after,
                  const std::function<bool(const closed_entry&)>& visit);
+
+struct sent_step {
+  v1::JournalKey call;
+  std::uint32_t number = 0;
+  v1::JournalKey step;
+};
+/// Visits the steps that have read a child's id or signaled it, call by call, from the packed key `from` on.
+void scan_sends(const table_reader& tables, journal_id journal, std::string_view from,
+                const std::function<bool(const sent_step&)>& visit);
+
+/// Visits the open approvals, and the signals that the task is suspended for, from the packed key `from` on. With a
+/// `name`, only those of that name.
+void scan_asked(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status, std::string_view name,
+                std::string_view from, const std::function<bool(const v1::JournalKey&)>& visit);
 
 /// A page of the journal of the task that `request` names and that has this status.
 result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::TaskStatus& status,

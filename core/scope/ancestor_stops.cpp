@@ -53,12 +53,16 @@ bool is_ahead_of_sweep(const table_reader& tables, std::uint64_t parent, std::ui
   return range && read_u64(*range, 0) <= child && child < read_u64(*range, 8);
 }
 
-bool is_call_about_to_be_canceled(const table_reader& tables, std::uint64_t child, std::uint64_t caller) {
+bool is_call_about_to_be_canceled(const table_reader& tables, std::uint64_t child, const v1::ParentLink& link) {
+  const std::uint64_t caller = link.task_id();
   if (!tables.get(table::child, key{}.u64(caller).u64(child))) return false;  // detached, or retried by a client
-  if (is_ahead_of_sweep(tables, caller, child)) return true;
   const auto function = views::read_status(tables, caller);
+  if (is_ahead_of_sweep(tables, caller, child))
+    return !function || !is_spared_by_cancel(tables, *function, child, link);
   if (!function || views::is_final_state(function->state())) return false;
-  if (function->cancel_requested() || is_cancel_pending(*function)) return true;
+  if (function->cancel_requested()) return true;
+  if (link.is_shielded()) return false;
+  if (is_cancel_pending(*function)) return true;
   if (function->journal().has_stop()) return false;  // the function has seen the cancel, so this call is its cleanup
   return stop_reaching_task(tables, caller, *function) >= ancestor_stop::cancel;
 }
@@ -89,7 +93,7 @@ ancestor_stop stop_above_task(const table_reader& tables, std::uint64_t id, cons
   if (!status.has_parent()) return ancestor_stop::none;
   const std::uint64_t above = status.parent().task_id();
   if (!status.is_sub_plan())
-    return is_call_about_to_be_canceled(tables, id, above) ? ancestor_stop::cancel : ancestor_stop::none;
+    return is_call_about_to_be_canceled(tables, id, status.parent()) ? ancestor_stop::cancel : ancestor_stop::none;
   const auto step = views::read_status(tables, above);
   if (!step) return ancestor_stop::none;
   const bool is_stopping = step->sub_plan().stop_reason() != v1::REASON_UNSPECIFIED;

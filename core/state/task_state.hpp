@@ -30,8 +30,12 @@ error forbidden_transition(v1::TaskState from, v1::TaskState to);
 inline bool is_suspended(const v1::TaskStatus& status) { return status.reason() == v1::REASON_SUSPENDED; }
 /// The task was canceled or has timed out, and its function may still undo its work.
 inline bool is_undoing(const v1::TaskStatus& status) { return status.journal().has_stop(); }
-/// The task is a durable function that has started and not ended, whether or not a worker has it now.
-inline bool is_active_function(const v1::TaskStatus& status) { return status.journal().is_active(); }
+/// The task is a durable function that has started and not ended, whether or not a worker has it now. A
+/// structured one counts from its lease, and any other from its first record or suspension.
+inline bool is_active_function(const v1::TaskStatus& status) {
+  return status.journal().is_active() ||
+         (status.run().is_structured() && is_held(status.state()) && status.worker_id() != 0);
+}
 
 /// Whether the attempt has exceeded a timeout. A later cancel replaces the timeout.
 inline bool is_timed_out(const v1::TaskStatus& status) { return status.timeout_reason() != v1::REASON_UNSPECIFIED; }

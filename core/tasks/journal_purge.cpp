@@ -16,7 +16,9 @@ constexpr std::uint64_t purge_bytes_max = 8ULL << 20;
 bool erase_journal_rows(context& on, task_id id, const key& end, std::size_t rows_max) {
   const std::uint64_t rows_before = on.state.undo.rows();
   std::uint64_t bytes = 0;
-  for (const table where : {table::journal, table::journal_index}) {
+  for (const table where : {table::journal, table::journal_index, table::signal_key}) {
+    // The keys of signals outlive a generation, and go only when `end` is the next task.
+    if (where == table::signal_key && (read_u64(end, 0) == id.value || !on.has(feature::lasting_signal_keys))) break;
     std::vector<std::string> rows;
     bool has_more = false;
     on.tables.scan(where, key{}.u64(id.value), [&](std::string_view at, std::string_view value) {

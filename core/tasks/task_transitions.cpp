@@ -28,6 +28,7 @@
 #include "core/tasks/sub_plan_task.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_hooks.hpp"
+#include "core/tasks/unfinished_work.hpp"
 #include "core/tasks/uniqueness.hpp"
 
 namespace hive::core {
@@ -209,6 +210,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   transition(on, id, status, how.state, how.reason, how.text);
   if (const std::uint32_t untaken = status.journal().untaken_signals(); untaken != 0 && how.text.empty())
     set_reason_text(status, hive_text(on, "signals that it never took: " + std::to_string(untaken), "untaken"));
+  if (status.has_journal()) name_unfinished_work(on, id, status);
   forget_limits(on, status);
   release_signature_charge(on, id);
   release_unique_key(on, id, status, v1::Unique::ACTIVE);

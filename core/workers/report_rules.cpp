@@ -10,6 +10,7 @@
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/records/log_row.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/stopping.hpp"
@@ -173,6 +174,13 @@ void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskR
       failed.retry_after_ms());
 }
 
+/// A signal is rejected only when it has failed the task for good: the next attempt may have code that accepts it.
+void reject_fatal_signal(context& on, task_id id, const v1::JournalNote& note) {
+  auto status = load_status(on, id);
+  if (status && status->state() == v1::TASK_STATE_FAILED && reject_signal(on, id, *status, note))
+    store_status(on, id, *status);
+}
+
 /// The end of an attempt of a function that was asked to stop. False if the report counts as it would otherwise.
 bool end_undoing(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
   if (!is_undoing(status) || is_stopping(status)) return false;
@@ -182,10 +190,11 @@ bool end_undoing(context& on, task_id id, v1::TaskStatus& status, const v1::Task
     requeue_task(on, id, status, v1::REASON_RESUMED);
     return true;
   }
-  // As for any task, a result still counts after a cancel, but not after a timeout or as one round of several.
+  // As for any task, a result still counts after a cancel. It does not after a timeout, as one round of several, or
+  // once a structured function has met the cancel.
   const bool is_void =
       report.has_completed() &&
-      (status.journal().stop().state() == v1::TASK_STATE_FAILED ||
+      (status.journal().stop().state() == v1::TASK_STATE_FAILED || is_cancel_final(status) ||
        (status.has_rules() && require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_repeat()));
   if (!is_void && !report.has_canceled()) return false;
   finish_task(on, id, status, ending_of_undo(status));
@@ -198,7 +207,11 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
     status.mutable_usage()->set_cpu_ms(report.usage().cpu_ms());
   }
   if (end_undoing(on, id, status, report)) return;
-  if (report.has_failed()) return end_failed(on, id, status, report.failed());
+  if (report.has_failed()) {
+    end_failed(on, id, status, report.failed());
+    if (report.journal().has_rejected_signal()) reject_fatal_signal(on, id, report.journal());
+    return;
+  }
   // A result that comes after the timeout does not count: the handler may have cut its work short.
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
   if (report.has_completed()) {

@@ -25,6 +25,13 @@ std::string_view blamed_failure_key(const report_outline& report, std::string_vi
   return std::ranges::count(optional_failure_keys, key) == 0 ? std::string_view{} : key;
 }
 
+/// The record of the step's failure would repeat these fields, and be refused as well.
+bool is_fault_of_step(std::string_view field) {
+  constexpr std::array<std::string_view, 5> repeated{"record.digest", "record.position", "record.is_marker",
+                                                     "record.is_inserted", "record.is_shielded"};
+  return std::ranges::count(repeated, field) == 0;
+}
+
 bool is_temporary_refusal(errc code, std::string_view field) {
   if (code == errc::resource_exhausted) return field != "journal";  // a full journal stays full
   return code == errc::unavailable || code == errc::not_leader || code == errc::deadline_exceeded;
@@ -42,7 +49,8 @@ report_advice::Action choose_action(const report_outline& report, const v1::Stat
     case v1::TaskReport::kLog:
       return report_advice::ACTION_DROP;
     case v1::TaskReport::kRecord:
-      if (is_invalid && report.can_fail_step) return report_advice::ACTION_FAIL_STEP;
+      if (is_invalid && report.can_fail_step && is_fault_of_step(refusal.field()))
+        return report_advice::ACTION_FAIL_STEP;
       break;
     case v1::TaskReport::kFailed:
       if (is_invalid && !blamed_failure_key(report, refusal.field()).empty()) return report_advice::ACTION_SEND_WITHOUT;
@@ -63,6 +71,8 @@ report_outline outline_of(const v1::TaskReport& report) {
   } else if (report.has_record() && report.record().has_step()) {
     const v1::JournalRecord::Step& step = report.record().step();
     outline.can_fail_step = step.outcome() != v1::JournalEntry::OUTCOME_FAILED || step.is_retryable();
+  } else if (report.has_record()) {
+    outline.can_fail_step = report.record().has_send();
   }
   return outline;
 }

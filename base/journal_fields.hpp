@@ -1,0 +1,26 @@
+#pragma once
+
+#include <string_view>
+
+#include "hive/v1/worker.pb.h"
+
+namespace hive {
+
+/// The path of the first field in a report's record, suspension or note that came with rules level 21. Empty if there
+/// is none. A node of release 1.1.0 would ignore such a field.
+inline std::string_view find_level_21_journal_field(const v1::TaskReport& report) {
+  const v1::JournalRecord& record = report.record();
+  if (record.has_open()) return "record.open";
+  if (record.has_withdraw()) return "record.withdraw";
+  if (record.has_send()) return "record.send";
+  if (!record.digest().empty()) return "record.digest";
+  if (record.position() != 0) return "record.position";
+  if (record.is_marker()) return "record.is_marker";
+  if (record.is_inserted()) return "record.is_inserted";
+  if (record.is_shielded()) return "record.is_shielded";
+  if (report.suspended().position() != 0) return "suspended.position";
+  if (!report.suspended().shielded_signals().empty()) return "suspended.shielded_signals";
+  return report.journal().has_rejected_signal() ? "journal.rejected_signal" : "";
+}
+
+}  // namespace hive

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/journal/journal_rows.hpp"
+
+/// Internal to core: the idempotency keys of signals.
+namespace hive::core {
+
+/// The answer to a signal whose idempotency key is known: a replay, or a refusal if it was used for another name.
+std::optional<v1::Outcome> answer_repeated_signal(const open_journal& journal, const v1::SignalTaskRequest& command);
+
+/// Stores the key of a signal that has been delivered with this count, if it has one.
+void remember_signal_key(const open_journal& journal, const v1::SignalTaskRequest& command, std::uint32_t count);
+
+/// Arms the timer journal_purge for the task's oldest key, if its journal is gone. Call it after a restart.
+void watch_signal_keys(const open_journal& journal);
+
+/// Timer journal_purge: forgets the keys that have expired.
+void expire_signal_keys(context& on, task_id id);
+
+}  // namespace hive::core

@@ -1,0 +1,89 @@
+#include "core/tasks/unfinished_work.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/records/journal_reader.hpp"
+#include "core/tasks/child_links.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr std::size_t unfinished_named_max = 5;
+
+/// At most one more key than a message names.
+using unfinished_keys = std::vector<v1::JournalKey>;
+
+unfinished_keys find_steps_and_children(const context& on, journal_id journal) {
+  unfinished_keys found;
+  scan_index(on.tables, journal, journal_part::open, {}, [&](std::string_view at, std::string_view) {
+    if (unpack_key(at).kind() != v1::JournalKey::KIND_STEP) return false;
+    found.push_back(unpack_key(at));
+    return found.size() <= unfinished_named_max;
+  });
+  // Unlike the open calls, these rows leave out detached children.
+  on.tables.scan(table::child, child_row(journal.task, 1), [&](std::string_view at, std::string_view) {
+    if (read_u64(at, 0) != journal.task || found.size() > unfinished_named_max) return false;
+    const v1::ParentLink link = load_status(on, task_id{read_u64(at, 8)}).value().parent();
+    const v1::JournalKey name = make_journal_key(v1::JournalKey::KIND_CALL, link.name(), link.count());
+    const auto call = read_entry(on.tables, journal, name);
+    if (call && call->child_task_id() == read_u64(at, 8)) found.push_back(name);
+    return true;
+  });
+  return found;
+}
+
+bool is_stopped_by_end(const context& on, journal_id journal, const v1::JournalKey& open, bool was_awaited) {
+  switch (open.kind()) {
+    case v1::JournalKey::KIND_CALL:
+      return !require_entry(on.tables, journal, open).is_detached();
+    // The two entries of a wait for a signal stay open when the wait is over.
+    case v1::JournalKey::KIND_SIGNAL:
+      return was_awaited;
+    case v1::JournalKey::KIND_TIMEOUT:
+      return false;
+    default:
+      return true;
+  }
+}
+
+unfinished_keys find_shielded(const context& on, journal_id journal, std::uint32_t last_attempt) {
+  unfinished_keys found;
+  scan_index(on.tables, journal, journal_part::open, {}, [&](std::string_view at, std::string_view row) {
+    const open_mark mark = open_mark::of(row);
+    if (mark.is_shielded && is_stopped_by_end(on, journal, unpack_key(at), mark.attempt == last_attempt))
+      found.push_back(unpack_key(at));
+    return found.size() <= unfinished_named_max;
+  });
+  return found;
+}
+
+std::string list_keys(const unfinished_keys& keys) {
+  std::string names;
+  for (std::size_t i = 0; i < keys.size(); ++i)
+    names += (i == 0 ? "" : ", ") + (i < unfinished_named_max ? describe_key(keys[i]) : "and more");
+  return names;
+}
+
+}  // namespace
+
+void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status) {
+  const bool has_completed = status.state() == v1::TASK_STATE_COMPLETED;
+  const std::uint32_t open = has_completed ? status.journal().open_entries() : status.journal().open_shielded();
+  if (open == 0 || !on.has(feature::unfinished_work)) return;
+  const journal_id journal = journal_of(id.value, status);
+  const unfinished_keys keys =
+      has_completed ? find_steps_and_children(on, journal) : find_shielded(on, journal, status.attempt());
+  if (keys.empty()) return;
+  const stored_text note = has_completed
+                               ? hive_text(on, "unfinished when it returned: " + list_keys(keys), "unfinished")
+                               : hive_text(on, "shielded work that was stopped: " + list_keys(keys), "shield_stopped");
+  const stored_text text = reason_text_of(status);
+  // A user's text can only stand at the end.
+  const bool goes_last = !text.empty() && text.user_part().empty();
+  const stored_text joined = goes_last ? text.followed_by("; ", note) : note.followed_by("; ", text);
+  set_reason_text(status, joined.cut(on.state.limits.reason_text_bytes_max));
+}
+
+}  // namespace hive::core
