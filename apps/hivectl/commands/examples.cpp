@@ -48,6 +48,7 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"task result", "task-0000000000001 --stdout"},
     {"task logs", "--follow task-0000000000001"},
     {"task wait", "task-0000000000001 task-0000000000002 --for 10m"},
+    {"task wait", "task-0000000000001 --asks release"},
     {"task explain", "task-0000000000001"},
     {"task journal", "task-0000000000001"},
     {"task signal", "task-0000000000001 steer '\"use the cache\"'"},

@@ -53,15 +53,17 @@ result<std::string> read_json_argument(const std::string& argument, const std::s
 std::string outcome_word(const v1::JournalEntry& entry) {
   switch (entry.outcome()) {
     case v1::JournalEntry::OUTCOME_COMPLETED:
-      return "completed";
+      return entry.is_rejected() ? "rejected" : "completed";
     case v1::JournalEntry::OUTCOME_FAILED:
       return "failed";
     case v1::JournalEntry::OUTCOME_TIMED_OUT:
       return "timed out";
     case v1::JournalEntry::OUTCOME_CANCELED:
       return "canceled";
+    case v1::JournalEntry::OUTCOME_WITHDRAWN:
+      return "withdrawn";
     default:
-      return "open";
+      return entry.is_withdrawing() ? "withdrawing" : "open";
   }
 }
 
@@ -74,6 +76,8 @@ std::string entry_detail(const v1::JournalEntry& entry) {
     detail += (detail.empty() ? "" : "; ") + one_line(shown) + (shown.size() < part.size() ? "..." : "");
   };
   if (entry.is_copied()) add("copied");
+  if (entry.is_shielded()) add("shielded");
+  if (entry.is_marker()) add("change marker");
   if (entry.child_task_id() != 0) add(to_string(task_id{entry.child_task_id()}));
   if (entry.tries() > 1) add(std::to_string(entry.tries()) + " tries");
   if (entry.number() == 0 && entry.due_unix_ms() != 0) add("until " + short_time(entry.due_unix_ms()));
@@ -138,6 +142,7 @@ int send_signal(session& context, const signal_options& options) {
   if (!connection) return context.failed_status;
   const auto sent = connection->signal(std::move(request));
   if (!sent) return fail(context, sent.failure());
+  if (!sent->warning().empty()) std::cerr << "warning: " << sent->warning() << "\n";
   if (context.out.is_table()) {
     const auto name = core::make_journal_key(v1::JournalKey::KIND_SIGNAL, options.name, sent->count());
     context.out.print_line(to_string(task_id{sent->task_id()}) + "  " + one_line(core::describe_key(name)) +

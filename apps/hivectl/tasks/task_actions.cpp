@@ -8,6 +8,7 @@
 #include "apps/executor/process_outcome.hpp"
 #include "apps/hivectl/arguments/earlier_form.hpp"
 #include "apps/hivectl/arguments/id_arguments.hpp"
+#include "apps/hivectl/journal/asked_entries.hpp"
 #include "apps/hivectl/journal/journal_summary.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
@@ -316,6 +317,11 @@ int wait_tasks(session& context, const wait_tasks_options& options) {
   }
   int status = 0;
   for (const task_id id : *ids) {
+    if (options.asked_name) {
+      status = wait_until_asked(context, *connection, id, *options.asked_name, *limit_ms);
+      if (status != 0) return status;
+      continue;
+    }
     const auto task = watch_task(*connection, id, *limit_ms, options.is_watching);
     if (!task && task.failure().field == "--for")
       return fail(task.failure(),

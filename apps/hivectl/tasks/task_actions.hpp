@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "apps/hivectl/arguments/item_arguments.hpp"
 #include "apps/hivectl/arguments/limit_arguments.hpp"
@@ -106,6 +107,7 @@ struct task_result_options {
 struct wait_tasks_options {
   std::vector<std::string> ids;
   std::string limit;
+  std::optional<std::string> asked_name;
   bool is_watching = false;
 };
 

@@ -81,7 +81,7 @@ void add_cancel(CLI::App& tasks, session& context) {
   command->add_option("--message", options->message, "Reason, stored with the task");
   auto* grace = command->add_option("--grace", options->grace,
                                     "Time that a running handler gets to stop (default: tasks.cancel_grace_ms), or a "
-                                    "durable function to undo its work (default: 5m)");
+                                    "durable function to undo its work (default: 5m, and 24h for a workflow)");
   command->add_flag("--now", options->is_immediate, "Give a durable function no time to undo its work")
       ->excludes(grace);
 }
@@ -155,7 +155,11 @@ void add_wait(CLI::App& tasks, session& context) {
   auto options = std::make_shared<wait_tasks_options>();
   command->add_option("ids", options->ids, "Task ids")->required();
   command->add_option("--for", options->limit, "Timeout for each task (default: none)");
-  command->add_flag("--watch", options->is_watching, "Show live progress on stderr");
+  auto* watch = command->add_flag("--watch", options->is_watching, "Show live progress on stderr");
+  command
+      ->add_option("--asks", options->asked_name,
+                   "Wait until the function asks for this approval or signal instead; exits with 3 if it ends first")
+      ->excludes(watch);
   on_chosen(*command, context, wait_tasks, options);
 }
 
