@@ -6,9 +6,10 @@
 
 namespace hive {
 
-/// The path of the first field in a report's record, suspension or note that came with rules level 21. Empty if there
-/// is none. A node of release 1.1.0 would ignore such a field.
+/// The path of the first field in a durable function's report that came with rules level 21. Empty if there is
+/// none. A node of release 1.1.0 would ignore such a field.
 inline std::string_view find_level_21_journal_field(const v1::TaskReport& report) {
+  if (report.has_parked()) return "parked";
   const v1::JournalRecord& record = report.record();
   if (record.has_open()) return "record.open";
   if (record.has_withdraw()) return "record.withdraw";

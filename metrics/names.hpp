@@ -99,6 +99,7 @@ inline constexpr metric worker_clock_skew{"hive_clock_worker_skew_seconds",
 inline constexpr metric tasks{"hive_tasks", "Current tasks. Array items that could start now count as queued."};
 inline constexpr metric tasks_held_up{"hive_tasks_held_up",
                                       "Queued tasks that are blocked by a limit, a queue or a hold."};
+inline constexpr metric tasks_parked{"hive_tasks_parked", "Durable functions that a bug has parked."};
 inline constexpr metric queue_tasks{
     "hive_queue_tasks", "Queued and running tasks per queue. Exported once any queue or limit is configured."};
 inline constexpr metric queue_oldest{"hive_queue_oldest_timestamp_seconds",

@@ -20,7 +20,7 @@ std::set<credit_book::lease> stopping_of(const v1::RegisterWorker& command, cons
 }
 
 bool is_end(const v1::TaskReport& report) {
-  if (report.has_suspended() || report.has_restarted()) return true;
+  if (report.has_suspended() || report.has_restarted() || report.has_parked()) return true;
   return report.has_completed() || report.has_failed() || report.has_canceled() || report.has_returned();
 }
 

@@ -76,6 +76,10 @@ result<void> adapt_to_release_1_1(caf::message& request) {
   const Message* const message = view_message(request);
   const auto* const bulk = dynamic_cast<const v1::StartBulkChangeRequest*>(message);
   if (bulk != nullptr && !bulk->change().filter().label_contains().empty()) return label_search_in_bulk_change();
+  // A node that ignores a filter would list, or change, tasks that were not meant.
+  const auto* const filter =
+      bulk != nullptr ? &bulk->change().filter() : dynamic_cast<const v1::ListTasksRequest*>(message);
+  if (filter != nullptr && (filter->is_parked() || filter->has_journal())) return node_is_too_old();
   if (dynamic_cast<const v1::ListTasksRequest*>(message) != nullptr)
     move_label_search_to_labels(static_cast<v1::ListTasksRequest&>(edit_message(request)));
   else if (message != nullptr && has_type_modules(*message))

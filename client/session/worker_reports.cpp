@@ -38,7 +38,7 @@ constexpr milliseconds log_patience{5'000};
 
 bool is_end(const v1::TaskReport& body) {
   return body.has_completed() || body.has_failed() || body.has_canceled() || body.has_returned() ||
-         body.has_suspended() || body.has_restarted();
+         body.has_suspended() || body.has_restarted() || body.has_parked();
 }
 
 }  // namespace

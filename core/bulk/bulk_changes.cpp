@@ -52,7 +52,7 @@ bool is_narrow(const v1::ListTasksRequest& filter) {
          filter.worker_id() != 0 || !filter.title_contains().empty() || filter.created_after_unix_ms() != 0 ||
          filter.created_before_unix_ms() != 0 || filter.finished_after_unix_ms() != 0 ||
          filter.finished_before_unix_ms() != 0 || !filter.error_group().empty() || !filter.stage().empty() ||
-         !filter.annotations().empty();
+         !filter.annotations().empty() || filter.is_parked();
 }
 
 std::optional<error> check_change(const v1::BulkChange& change, const core_limits& limits) {
@@ -120,7 +120,8 @@ v1::Outcome change_task(context& on, const v1::BulkChange& change, task_id id, c
 
 /// What a dry run tells of a task that was found. A retried step or item is what most often cannot be done.
 v1::Outcome try_task(const context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
-  if (change.action() != v1::BulkChange::ACTION_RETRY || status.is_plan_parent()) return {};
+  if (change.action() != v1::BulkChange::ACTION_RETRY || status.is_plan_parent() || status.journal().has_parking())
+    return {};
   std::optional<error> failure;
   if ((on.has_level_20() && is_item(status)) || has_completed_with_failures(on, status)) {
     failure = check_item_retry(on, id, status);
@@ -265,6 +266,9 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
   change = command.change();
   change.set_id(last + 1);
   if (const auto ranged = set_range(on, change); !ranged) return refuse(ranged.failure());
+  if (change.filter().states().empty() && change.filter().is_parked() &&
+      change.action() == v1::BulkChange::ACTION_RETRY)
+    change.mutable_filter()->add_states(v1::TASK_STATE_SCHEDULED);
   if (change.filter().states().empty()) {
     for (const v1::TaskState state : default_states(change.action())) change.mutable_filter()->add_states(state);
   }

@@ -70,6 +70,10 @@ class selection {
     const bool finds_waiting_items = is_move || (on_.has_level_20() && is_action(v1::BulkChange::ACTION_CANCEL));
     if (!filter_.passes(id, status) && !(finds_waiting_items && is_array_in_line(id, status))) return false;
     if (!passes_by_spec(id, status)) return false;
+    // No change of its plan or array ends the pause of a parked step or item.
+    const bool starts_now =
+        is_move ? change_.has_delay_ms() && change_.delay_ms() == 0 : is_action(v1::BulkChange::ACTION_RETRY);
+    if (starts_now && status.journal().has_parking()) return true;
     if (is_move) return !status.is_plan_parent() && !is_item(status);
     const bool is_by_state = on_.has_level_20() && !is_action(v1::BulkChange::ACTION_PURGE);
     return is_by_state ? !is_covered_by_its_whole(status) : !goes_with_its_whole(status);

@@ -2,6 +2,7 @@
 
 #include "base/hex_text.hpp"
 #include "core/checker/check_run.hpp"
+#include "core/checker/check_workflows.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/records/event_rows.hpp"
@@ -233,6 +234,7 @@ v1::CheckResponse check(const table_reader& tables) {
     check_families(run);
     check_journals(run);
     check_limits(run);
+    check_workflows(run);
     check_workers(run);
     check_tokens(run);
     check_calls(run);

@@ -52,7 +52,7 @@ bool is_reason_of(v1::TaskState state, v1::Reason reason) {
       return reason == v1::REASON_NOT_BEFORE || reason == v1::REASON_RETRY_BACKOFF ||
              reason == v1::REASON_LEASE_RETURNED || reason == v1::REASON_WAITS_FOR_TIME ||
              reason == v1::REASON_REPEATING || reason == v1::REASON_WAITS_TO_RUN_ALONE ||
-             reason == v1::REASON_THROTTLED || reason == v1::REASON_PARENT_CANCELING;
+             reason == v1::REASON_THROTTLED || reason == v1::REASON_PARENT_CANCELING || reason == v1::REASON_PARKED;
     case v1::TASK_STATE_BLOCKED:
       return reason == v1::REASON_DEPENDENCIES || reason == v1::REASON_PLAN_PAUSED ||
              reason == v1::REASON_WAITS_FOR_APPROVAL || reason == v1::REASON_PLAN_PARALLEL ||

@@ -8,6 +8,7 @@
 #include "core/durable/sends.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/backoff.hpp"
+#include "core/tasks/parked_index.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/worker_rules.hpp"
@@ -119,6 +120,7 @@ void note_work(const open_journal& journal, const v1::JournalRecord& record) {
   const std::uint32_t seen = std::min(record.seen_number(), summary.last_number());
   summary.set_worked_after_number(
       std::max(summary.worked_after_number(), record.has_send() ? seen_by_send(journal, seen) : seen));
+  end_parking(journal.on, journal.id, journal.status);
   journal.status.set_failures(0);
   journal.status.set_workers_lost(0);
   journal.status.set_returns(0);

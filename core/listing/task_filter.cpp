@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/listing/task_view.hpp"
+#include "core/records/journal_use.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/validation/annotation_rules.hpp"
@@ -80,6 +81,8 @@ bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& st
   if (request_.waits_for_approval() && status.reason() != v1::REASON_WAITS_FOR_APPROVAL &&
       (status.journal().open_approvals() == 0 || is_final_state(status.state())))
     return false;
+  if (request_.is_parked() && !status.journal().has_parking()) return false;
+  if (request_.has_journal() && !has_used_journal(tables_, id, status)) return false;
   if (!life_.has(status)) return false;
   if (!request_.stage().empty() && status.stage() != request_.stage()) return false;
   if (!has_all_labels(status.annotations(), request_.annotations())) return false;

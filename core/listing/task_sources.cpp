@@ -229,6 +229,11 @@ std::unique_ptr<task_source> tasks_of_worker(const table_reader& tables, std::ui
                                     newest_first);
 }
 
+std::unique_ptr<task_source> parked_tasks(const table_reader& tables, std::uint64_t first, std::uint64_t last,
+                                          bool newest_first) {
+  return std::make_unique<id_range>(tables, table::parked, std::string{}, first, last, newest_first);
+}
+
 std::unique_ptr<task_source> queued_tasks(const table_reader& tables, const std::optional<page_position>& behind,
                                           const std::function<bool(std::uint32_t)>& is_wanted) {
   std::vector<std::unique_ptr<task_source>> parts;

@@ -36,6 +36,10 @@ std::unique_ptr<task_source> tasks_in_range(const table_reader& tables, std::uin
 std::unique_ptr<task_source> tasks_of_worker(const table_reader& tables, std::uint64_t worker, std::uint64_t first,
                                              std::uint64_t last, bool newest_first);
 
+/// Parked tasks with ids in [first, last], by id.
+std::unique_ptr<task_source> parked_tasks(const table_reader& tables, std::uint64_t first, std::uint64_t last,
+                                          bool newest_first);
+
 /// Queued tasks in the order in which dispatch takes them, merged from the signatures that `is_wanted` (called
 /// once each). Begins behind `behind`.
 std::unique_ptr<task_source> queued_tasks(const table_reader& tables, const std::optional<page_position>& behind,

@@ -92,6 +92,14 @@ std::uint32_t level_of_file_change(const v1::Command& command) {
   return is_large ? first_level_of(feature::large_listings) : level_20;
 }
 
+std::uint32_t level_of_report(const v1::Command& command) {
+  return command.report().has_parked() ? first_level_of(feature::parking) : rules_level_min;
+}
+std::uint32_t level_of_bulk_change(const v1::Command& command) {
+  const v1::ListTasksRequest& filter = command.start_bulk_change().change().filter();
+  return filter.is_parked() || filter.has_journal() ? first_level_of(feature::parking) : level_19;
+}
+
 bool needs_level_19(const v1::TaskSpec& spec) { return asks_for_limits(spec) || spec.has_fan_out(); }
 bool needs_level_19(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
   return std::any_of(steps.begin(), steps.end(),
@@ -173,7 +181,7 @@ constexpr std::array kinds{
     command_kind{body::kUpdateTaskStatus, apply_part<&c::update_task_status, apply_update_task_status>,
                  by_content<&c::update_task_status>, false,
                  about<&c::update_task_status, &v1::UpdateTaskStatus::task_id>(table::task_status)},
-    command_kind{body::kReport, apply_report_of_worker, always},
+    command_kind{body::kReport, apply_report_of_worker, level_of_report},
     command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, always, false,
                  about<&c::cancel_task, &v1::CancelTask::task_id>(table::task_status)},
     command_kind{body::kRetryTask, apply_and_warn<&c::retry_task, apply_retry>, always, false,
@@ -220,7 +228,8 @@ constexpr std::array kinds{
     command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>, since_19},
     command_kind{body::kMoveTask, apply_and_warn<&c::move_task, apply_move_task>, since_19, false,
                  about<&c::move_task, &v1::MoveTask::task_id>(table::task_status)},
-    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>, since_19},
+    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>,
+                 level_of_bulk_change},
     command_kind{body::kStopBulkChange, apply_part<&c::stop_bulk_change, apply_stop_bulk_change>, since_19},
     command_kind{body::kSetWebhook, apply_part<&c::set_webhook, apply_set_webhook>, since_19},
     command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since_19},

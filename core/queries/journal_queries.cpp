@@ -18,7 +18,8 @@ bool ends_a_wait(const table_reader& tables, timer_kind kind, std::uint64_t id, 
     return false;
   const auto status = views::read_status(tables, id);
   if (!status || views::is_final_state(status->state())) return false;
-  if (kind == timer_kind::ready) return status->due_unix_ms() == due_unix_ms;
+  // The pauses of a parked task never run out, so skipping them would never stop.
+  if (kind == timer_kind::ready) return status->due_unix_ms() == due_unix_ms && status->reason() != v1::REASON_PARKED;
   if (kind != timer_kind::journal_due) return true;
   bool is_due = status->journal().stop().due_unix_ms() == due_unix_ms;
   scan_index(tables, journal_of(id, *status), journal_part::due, {}, [&](std::string_view at, std::string_view) {

@@ -70,6 +70,7 @@ std::unique_ptr<task_source> choose_source(const table_reader& tables, const v1:
   if (is_queue_order(request, filter)) {
     return queued_tasks(tables, behind, [&](std::uint32_t id) { return filter.is_wanted_signature(id); });
   }
+  if (request.is_parked()) return parked_tasks(tables, first, last, request.newest_first());
   if (request.array_id() != 0) return tasks_in_range(tables, first, last, request.newest_first());
   if (request.worker_id() != 0 && request.plan_id() == 0) {
     return tasks_of_worker(tables, request.worker_id(), first, last, request.newest_first());
@@ -139,6 +140,7 @@ bool is_counted(const v1::ListTasksRequest& request, const task_filter& filter) 
       request.array_id() != 0 || !request.queue().empty() || !request.error_group().empty())
     return false;
   if (request.waits_for_approval() || request.parent_task_id() != 0) return false;
+  if (request.is_parked() || request.has_journal()) return false;
   return request.plan_id() == 0 || request.type().empty();
 }
 

@@ -127,6 +127,7 @@ v1::StatusResponse summarize(const table_reader& tables) {
   };
   for (const char* const kind : {"p", "t", "w"}) for_each_counter(tables, kind, add_counter);
   count_queued(tables, by_type);
+  response.set_parked_tasks(tables.size(table::parked));
   for (auto& [type, counts] : by_type) {
     counts.set_type(type);
     *response.add_tasks() = std::move(counts);

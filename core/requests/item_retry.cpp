@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/arrays/arrays.hpp"
+#include "core/attempts/parking.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/requests/task_rules.hpp"
@@ -158,6 +159,7 @@ std::optional<error> check_item_retry(const context& on, task_id id, const v1::T
 v1::Outcome apply_retry(context& on, const v1::RetryTask& command) {
   const task_id id{command.task_id()};
   auto status = on.has_level_20() ? load_visible_status(on, id) : std::nullopt;
+  if (status && status->journal().has_parking()) return retry_parked(on, id, *status);
   if (!status || (!is_retryable_item(*status) && !has_completed_with_failures(on, *status)))
     return apply_retry_task(on, command);
   if (const auto refused = check_item_retry(on, id, *status)) return refuse(*refused);

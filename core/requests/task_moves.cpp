@@ -6,6 +6,7 @@
 #include "core/admission/array_record.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/admission/task_index.hpp"
+#include "core/attempts/parking.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -49,8 +50,13 @@ std::optional<error> check_waits(const context& on, const v1::TaskStatus& status
   return std::nullopt;
 }
 
+/// Even a step or an item may end this pause, although it cannot be delayed.
+bool ends_parked_pause(const v1::MoveTask& command, const v1::TaskStatus& status) {
+  return status.journal().has_parking() && command.has_delay_ms() && command.delay_ms() == 0;
+}
+
 std::optional<error> check_delay(const v1::MoveTask& command, const v1::TaskStatus& status) {
-  if (!command.has_delay_ms()) return std::nullopt;
+  if (!command.has_delay_ms() || ends_parked_pause(command, status)) return std::nullopt;
   if (status.plan_id() != 0)
     return error{
         errc::failed_precondition,
@@ -128,6 +134,8 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   if (const auto failure = check_move(command, on.state.limits)) return refuse(*failure);
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
+  const bool stays_in_place = command.queue().empty() && !command.has_priority() && !command.has_to_version();
+  if (stays_in_place && ends_parked_pause(command, *status)) return retry_parked(on, id, *status);
   if (const auto failure = check_waits(on, *status)) return refuse(*failure);
   if (const auto failure = check_placement(on, command, *status)) return refuse(*failure);
   if (const auto failure = check_delay(command, *status)) return refuse(*failure);

@@ -5,6 +5,7 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/attempts/exit_rules.hpp"
+#include "core/attempts/parking.hpp"
 #include "core/attempts/repetition.hpp"
 #include "core/attempts/timeouts.hpp"
 #include "core/files/file_rules.hpp"
@@ -73,6 +74,7 @@ bool is_repeated(const v1::TaskReport& report, const v1::TaskStatus& status) {
     case body_case::kCompleted:
       return status.state() == v1::TASK_STATE_COMPLETED;
     case body_case::kFailed:
+    case body_case::kParked:
       return status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
     case body_case::kCanceled:
       return status.state() == v1::TASK_STATE_CANCELED;
@@ -181,6 +183,11 @@ void reject_fatal_signal(context& on, task_id id, const v1::JournalNote& note) {
     store_status(on, id, *status);
 }
 
+void end_parked(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
+  if (report.parked().has_error()) *status.mutable_error() = kept_error(report.parked().error(), status.attempt());
+  if (!park_task(on, id, status, report)) end_failed(on, id, status, failure_of(report.parked()));
+}
+
 /// The end of an attempt of a function that was asked to stop. False if the report counts as it would otherwise.
 bool end_undoing(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
   if (!is_undoing(status) || is_stopping(status)) return false;
@@ -212,6 +219,7 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
     if (report.journal().has_rejected_signal()) reject_fatal_signal(on, id, report.journal());
     return;
   }
+  if (report.has_parked()) return end_parked(on, id, status, report);
   // A result that comes after the timeout does not count: the handler may have cut its work short.
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
   if (report.has_completed()) {
@@ -270,7 +278,8 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
   auto found = load_visible_status(on, id);
   const bool is_holder = found && found->worker_id() == worker.value && found->attempt() == report.attempt();
-  const bool is_last = report.has_completed() || report.has_failed() || report.has_canceled() || report.has_returned();
+  const bool is_last = report.has_completed() || report.has_failed() || report.has_canceled() ||
+                       report.has_returned() || report.has_parked();
   // A client has ended the attempt already, so the report only says that the worker has stopped it.
   if (is_last && !(is_holder && is_held(found->state())) && end_lingering(on, worker, id, report.attempt()))
     return accept(id, found.value_or(v1::TaskStatus{}));

@@ -68,6 +68,8 @@ report_outline outline_of(const v1::TaskReport& report) {
   if (report.has_failed()) {
     outline.is_retryable = report.failed().is_retryable();
     outline.has_result = !report.failed().result().empty();
+  } else if (report.has_parked()) {
+    outline.is_retryable = report.parked().is_retryable();
   } else if (report.has_record() && report.record().has_step()) {
     const v1::JournalRecord::Step& step = report.record().step();
     outline.can_fail_step = step.outcome() != v1::JournalEntry::OUTCOME_FAILED || step.is_retryable();

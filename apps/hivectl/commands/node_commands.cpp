@@ -25,6 +25,10 @@ std::string held_up_text(const v1::StatusResponse& status) {
   return count == 0 ? "" : plural(count, "queued task") + " by limits, queues and holds";
 }
 
+std::string parked_text(const v1::StatusResponse& status) {
+  return status.parked_tasks() == 0 ? "" : plural(status.parked_tasks(), "task") + "  (hivectl task list --parked)";
+}
+
 /// "2 active, 1 failing (chat), 100 events given up"; empty without webhooks.
 std::string webhooks_text(const v1::StatusResponse& status) {
   std::string text;
@@ -81,6 +85,7 @@ int show_status(session& context) {
                      ? "-"
                      : std::to_string(status->slots_used()) + " of " + std::to_string(status->slots_total()) + " used"},
        {"held up", held_up_text(*status)},
+       {"parked", parked_text(*status)},
        {"plans", counts_text(*status)},
        {"events", events_text(*status) + ", " + plural(status->subscribers(), "subscriber")},
        {"webhooks", webhooks_text(*status)},

@@ -10,6 +10,7 @@
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/journal/asked_entries.hpp"
 #include "apps/hivectl/journal/journal_summary.hpp"
+#include "apps/hivectl/journal/parked_runs.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
@@ -30,13 +31,18 @@ std::string failures_text(std::uint32_t failures, std::uint32_t allowed) {
 }
 
 /// "gpu, api:acme=2".
-std::string limits_text(const v1::TaskSpec& spec) {
+std::string limits_text(const google::protobuf::RepeatedPtrField<v1::LimitUse>& limits) {
   std::string text;
-  for (const v1::LimitUse& use : spec.limits()) {
+  for (const v1::LimitUse& use : limits) {
     text += (text.empty() ? "" : ", ") + use.name() + (use.key().empty() ? "" : ":" + use.key()) +
             (use.units() > 1 ? "=" + std::to_string(use.units()) : "");
   }
   return text;
+}
+
+std::string kept_units_text(const v1::TaskStatus& status) {
+  if (!status.has_kept_units()) return {};
+  return limits_text(status.kept_units().limits()) + " since " + short_time(status.kept_units().since_unix_ms());
 }
 
 /// Either part may be missing: an array that has completed says only how many of its items have failed.
@@ -61,6 +67,7 @@ void print_task(const session& context, const v1::Task& task) {
       {"state", name_of(status.state())},
       {"stage", status.stage()},
       {"reason", describe_reason(status)},
+      {"parked", parking_text(status)},
       {"exception", status.error().type()},
       {"attempt", status.attempt() > 0 ? std::to_string(status.attempt()) : ""},
       {"failures",
@@ -84,7 +91,8 @@ void print_task(const session& context, const v1::Task& task) {
       {"used", usage_text(status)},
       {"prefers", labels_text(spec.prefer())},
       {"queue", spec.queue()},
-      {"limits", limits_text(spec)},
+      {"limits", limits_text(spec.limits())},
+      {"keeps", kept_units_text(status)},
       {"fair key", spec.fairness().key() +
                        (spec.fairness().weight() > 1 ? ", weight " + std::to_string(spec.fairness().weight()) : "")},
       {"unique", spec.unique().key()},
@@ -195,6 +203,7 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
     request.set_parent_task_id(id->value);
   }
   request.set_waits_for_approval(options.needs_approval);
+  request.set_is_parked(options.is_parked);
   if (const auto life = set_life(options.life, request); !life) return life.failure();
   request.set_type(options.type);
   request.set_queue(options.queue);
@@ -268,7 +277,7 @@ int list_tasks(session& context, const list_tasks_options& options) {
     request->set_page_token(page->next_page_token());
   }
   if (!context.out.is_table()) return print_data(context, all);
-  context.out.print(task_table(all.tasks()));
+  context.out.print(options.is_parked ? parked_table(all.tasks()) : task_table(all.tasks()));
   if (!all.next_page_token().empty())
     std::cerr << "more tasks exist: raise --limit (now " << options.limit << "), or see the latest with --newest\n";
   return 0;

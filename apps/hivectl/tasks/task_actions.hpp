@@ -34,6 +34,7 @@ struct list_tasks_options {
   std::string array;
   std::string parent;
   bool needs_approval = false;
+  bool is_parked = false;
   std::string worker;
   std::string title_contains;
   std::string label_contains;
@@ -57,6 +58,7 @@ struct task_filter_options {
   std::string stage;
   std::vector<std::string> annotations;
   life_options life;
+  bool is_parked = false;
 
   [[nodiscard]] bool is_empty() const;
 };

@@ -33,6 +33,7 @@ void add_list(CLI::App& tasks, session& context) {
   command->add_option("--array", options->array, "Only the started items of this array");
   command->add_option("--parent", options->parent, "Only the children of this durable function");
   command->add_flag("--needs-approval", options->needs_approval, "Only functions and steps that wait for an approval");
+  command->add_flag("--parked", options->is_parked, "Only durable functions that a bug has parked, with their errors");
   command->add_option("--worker", options->worker, "Only tasks currently assigned to this worker (id or name)");
   command->add_option("--title-contains", options->title_contains, "Only tasks whose title contains this text");
   command->add_option("--label-contains", options->label_contains, "Only tasks with this text in a label's value");
@@ -172,7 +173,7 @@ void add_task_commands(CLI::App& app, session& context) {
   add_for_one(*tasks, context, "get", "Show one task.", get_task);
   add_list(*tasks, context);
   add_cancel(*tasks, context);
-  add_change(*tasks, context, "retry", "Retry failed or canceled tasks.", retry_tasks);
+  add_change(*tasks, context, "retry", "Retry failed, canceled or parked tasks.", retry_tasks);
   add_move(*tasks, context);
   add_reprioritize(*tasks, context);
   add_annotate(*tasks, context);

@@ -21,6 +21,7 @@ result<v1::ListTasksRequest> make_filter(const task_filter_options& filter) {
   listed.stage = filter.stage;
   listed.annotations = filter.annotations;
   listed.life = filter.life;
+  listed.is_parked = filter.is_parked;
   auto request = make_list_request(listed);
   if (request) request->clear_limit();
   return request;
@@ -54,7 +55,7 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
 bool task_filter_options::is_empty() const {
   return type.empty() && labels.empty() && queue.empty() && plan.empty() && title_contains.empty() && stage.empty() &&
          annotations.empty() && life.created_after.empty() && life.created_before.empty() &&
-         life.finished_after.empty() && life.finished_before.empty();
+         life.finished_after.empty() && life.finished_before.empty() && !is_parked;
 }
 
 void add_filter_options(CLI::App& command, task_filter_options& options) {
@@ -67,6 +68,7 @@ void add_filter_options(CLI::App& command, task_filter_options& options) {
   command.add_option("--stage", options.stage, "Only tasks with this stage");
   command.add_option("--annotation", options.annotations, "Only tasks with this annotation, as KEY=VALUE; repeatable")
       ->allow_extra_args(false);
+  command.add_flag("--parked", options.is_parked, "Only durable functions that a bug has parked");
   add_life_options(command, options.life);
 }
 

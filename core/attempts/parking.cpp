@@ -1,0 +1,83 @@
+#include "core/attempts/parking.hpp"
+
+#include <algorithm>
+
+#include "core/journal/journal.hpp"
+#include "core/records/journal_use.hpp"
+#include "core/tasks/parked_index.hpp"
+#include "core/tasks/task_hooks.hpp"
+#include "core/tasks/task_transitions.hpp"
+
+namespace hive::core {
+namespace {
+
+// Part of the rules.
+constexpr std::int64_t parked_pause_ms_min = 1'000;
+constexpr std::int64_t parked_pause_ms_max = 600'000;
+
+std::int64_t parked_pause_ms(std::uint32_t count) {
+  constexpr std::uint32_t doublings_max = 20;
+  return std::min(parked_pause_ms_max, parked_pause_ms_min << std::min(count - 1, doublings_max));
+}
+
+/// Whether only a timer keeps the task from its queue.
+bool is_between_attempts(const v1::TaskStatus& status) {
+  const v1::Reason reason = status.reason();
+  return status.state() == v1::TASK_STATE_SCHEDULED &&
+         (reason == v1::REASON_PARKED || reason == v1::REASON_RETRY_BACKOFF || reason == v1::REASON_NOT_BEFORE ||
+          reason == v1::REASON_LEASE_RETURNED);
+}
+
+void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::string& message) {
+  transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_PARKED, user_text(message));
+  v1::JournalStatus::Parking& parking = begin_parking(on, id, status);
+  parking.set_count(parking.count() + 1);
+  parking.set_message(status.reason_text());
+  status.mutable_journal()->set_is_active(true);  // so that a cancel lets it clean up
+  // It has paid for its start. Otherwise a bad deployment would use up the rates that healthy tasks share with it.
+  status.mutable_journal()->set_is_waking(true);
+  status.set_due_unix_ms(due_after(on.now, parked_pause_ms(parking.count())));
+  arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
+  emit_task(on, "task.parked", id, status,
+            {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = status.ran_ms()});
+  store_status(on, id, status);
+  admit_task(on, id, status);
+}
+
+}  // namespace
+
+bool park_task(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
+  if (is_stopping(status)) return false;
+  const bool is_rejected = reject_signal(on, id, status, report.journal());
+  if (!is_rejected && !has_used_journal(on.tables, id.value, status)) return false;
+  status.set_workers_lost(0);
+  status.set_returns(0);
+  if (is_rejected) {
+    status.mutable_journal()->set_is_waking(true);
+    requeue_task(on, id, status, v1::REASON_RESUMED, user_text(report.parked().message()));
+  } else {
+    pause_for_bug(on, id, status, report.parked().message());
+  }
+  return true;
+}
+
+v1::TaskReport::Failed failure_of(const v1::JournalParking& parked) {
+  v1::TaskReport::Failed failed;
+  failed.set_message(parked.message());
+  failed.set_is_retryable(parked.is_retryable());
+  if (parked.has_error()) *failed.mutable_error() = parked.error();
+  return failed;
+}
+
+v1::Outcome retry_parked(context& on, task_id id, v1::TaskStatus& status) {
+  const bool is_pausing = is_between_attempts(status);
+  if (is_pausing) {
+    status.clear_not_before_unix_ms();
+    make_ready(on, id, status, v1::REASON_RETRIED_BY_CLIENT);
+  }
+  v1::Outcome outcome = accept(id, status);
+  outcome.set_is_replay(!is_pausing);
+  return outcome;
+}
+
+}  // namespace hive::core
