@@ -10,6 +10,7 @@
 #include "core/admission/abandoned_grants.hpp"
 #include "core/admission/fairness.hpp"
 #include "core/admission/holds.hpp"
+#include "core/admission/kept_units.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/lines.hpp"
 #include "core/admission/plan_units.hpp"
@@ -76,6 +77,9 @@ std::span<const signature_table::ask> units_of(const entry& one, const v1::TaskS
   if (!status.is_plan_parent()) return asks;
   return status.has_limits() ? asks.subspan(1) : asks.first(0);
 }
+
+/// Whether a workflow keeps its units of this key: one of a limit, or a limit's total.
+bool is_keepable(const limited_key& key) { return is_limit_row(key.row) || key.row.front() == total_mark; }
 
 /// A step begins (1) or ends (-1). What is left of its plan's units decides what the plan's other steps have to take.
 void change_borrowed(machine_state& state, const entry& step, std::int64_t sign) {
@@ -169,6 +173,7 @@ void count_items(context& on, std::uint32_t signature, std::uint32_t before, std
 }
 
 void count_limit_waiters(machine_state& state, const v1::Signature& signature, std::uint64_t delta) {
+  if (signature.has_kept_units()) return;
   std::string_view counted;
   for (const v1::LimitUse& use : signature.limits()) {  // sorted by name
     if (std::exchange(counted, use.name()) != use.name()) state.signatures.limits().count_usage(use.name(), delta, 0);
@@ -176,7 +181,9 @@ void count_limit_waiters(machine_state& state, const v1::Signature& signature, s
 }
 
 void ask_for_limits(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec* spec) {
-  if (!status.has_limits() || on.state.signatures.at(status.signature_id()).has_limits()) return;
+  if (!status.has_limits()) return;
+  const entry& present = on.state.signatures.at(status.signature_id());
+  if (present.has_limits() && present.record.has_kept_units() == is_keeping_units(status)) return;
   const v1::TaskSpec read = spec != nullptr ? v1::TaskSpec{} : require_spec_without_payload(on, id);
   const v1::TaskSpec& asked = spec != nullptr ? *spec : read;
   // Its plan may hold all that it asks for.
@@ -189,7 +196,7 @@ void ask_for_holds(context& on, v1::TaskStatus& status, const v1::TaskSpec& spec
   signature_table& signatures = on.state.signatures;
   const std::uint32_t limited =
       signatures.intern_limited(status.signature_id(), spec, holds, find_holding_plan(on, spec),
-                                status.has_kept_units(), on.state.counters, on.tables);
+                                is_keeping_units(status), on.state.counters, on.tables);
   on.state.meta.next_signature = signatures.size() + 1ULL;
   signatures.count_task(limited, 1, on.state.counters);
   signatures.count_task(status.signature_id(), -1, on.state.counters);
@@ -215,7 +222,7 @@ void take_units(context& on, const v1::TaskStatus& status) {
     const auto index = static_cast<std::size_t>(&asked - one.asks.data());
     if (asked.key->bounds.interval_us != 0) spend_rate(on, *asked.key, one.full_units(index));
   }
-  if (!asks.empty()) use_reservations(on, one);
+  if (!asks.empty() && !status.has_kept_units()) use_reservations(on, one);
   if (status.is_array() || status.is_plan_parent() || status.has_sub_plan()) return;
   change_borrowed(on.state, one, 1);
   begin_turn(on, one.queue());
@@ -235,6 +242,24 @@ void free_units(context& on, const v1::TaskStatus& status) {
   end_turn(on, one.queue(), status.leased_unix_ms());
   on.state.signatures.update_turn(one.queue());
   charge_time(on, one, status.leased_unix_ms());
+}
+
+void take_limit_units(context& on, std::uint32_t signature) {
+  const entry& one = on.state.signatures.at(signature);
+  for (const auto& [asked, units] : one.asks) {
+    if (is_keepable(*asked)) change_used(on.state, *asked, units);
+  }
+  change_borrowed(on.state, one, 1);
+}
+
+void free_limit_units(context& on, std::uint32_t signature) {
+  const entry& one = on.state.signatures.at(signature);
+  change_borrowed(on.state, one, -1);
+  for (const auto& [asked, units] : one.asks) {
+    if (!is_keepable(*asked)) continue;
+    change_used(on.state, *asked, -std::int64_t{units});
+    if (asked->reserved != 0) note_freed_units(on, *asked);
+  }
 }
 
 std::optional<error> check_room(const context& on, task_id id, const v1::TaskStatus& status) {
@@ -297,6 +322,7 @@ std::optional<error> check_asks(const context& on, const v1::TaskSpec& spec, con
       return refuse_units(reworded(" allows a burst of only " + std::to_string(bounds.burst),
                                    " lets " + std::to_string(bounds.burst) + " start at once"));
   }
+  if (auto kept = check_new_work_below_keepers(on, spec)) return kept;
   // A step of a running plan, whose templates have their values now.
   const v1::Signature* const plan = find_holding_plan(on, spec);
   return plan == nullptr ? std::nullopt : check_step_units(on, plan->limits(), spec, path);
@@ -377,6 +403,14 @@ void load_admission(machine_state& state, const table_reader& tables) {
     return true;
   });
   for_each_lingering(tables, count_held);
+  tables.scan(table::kept_units, {}, [&](std::string_view, std::string_view signature) {
+    const entry& one = signatures.at(read_u32(signature, 0));
+    for (const auto& [asked, units] : one.asks) {
+      if (is_keepable(*asked)) count_used(state, *asked, units);
+    }
+    change_borrowed(state, one, 1);
+    return true;
+  });
   for (const auto& worker : state.workers) count_abandoned(state, tables, {worker.first});
   for_each_offering_array(tables, [&](const v1::Array& array, std::uint32_t items) {
     signatures.at(array.signature_id()).queue().surplus_items += surplus_of(items);

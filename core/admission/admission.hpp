@@ -39,6 +39,10 @@ void forget_limits(context& on, v1::TaskStatus& status);
 void take_units(context& on, const v1::TaskStatus& status);
 void free_units(context& on, const v1::TaskStatus& status);
 
+/// The same for the limits of a signature alone: not its queue, its rates or its key of fairness.
+void take_limit_units(context& on, std::uint32_t signature);
+void free_limit_units(context& on, std::uint32_t signature);
+
 /// failed_precondition if a limit, the queue or a hold does not let it start now.
 std::optional<error> check_room(const context& on, task_id id, const v1::TaskStatus& status);
 

@@ -6,6 +6,7 @@
 
 #include "core/admission/aging.hpp"
 #include "core/admission/holds.hpp"
+#include "core/admission/kept_units.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/worker_reservations.hpp"
 #include "core/scope/array_rows.hpp"
@@ -24,9 +25,10 @@ constexpr std::size_t candidates_max = 32;
 constexpr std::size_t kept_out_max = 256;
 
 /// Whether the signature is listed among the waiters of this key. Steps that borrow from their plan are left out: they
-/// can always run on its units.
+/// can always run on its units. So are workflows that keep their own.
 bool is_listed(const entry& signature, const ask& one) {
-  return signature.loans.empty() && (is_limit_row(one.key->row) || one.key->row.front() == total_mark);
+  return signature.loans.empty() && !signature.record.has_kept_units() &&
+         (is_limit_row(one.key->row) || one.key->row.front() == total_mark);
 }
 
 ready_place place_of_waiter(const context& on, const limited_key& key, const ready_head& waiter) {
@@ -166,6 +168,17 @@ std::vector<task_id> find_kept_out(const context& on, const limited_key& asked) 
   return found;
 }
 
+/// Whether the reservation keeps out work that a workflow with kept units waits for. The reserving task may need those
+/// units too, whatever their key.
+bool blocks_keeper(const context& on, const limited_key& asked) {
+  if (!on.has(feature::kept_limits) || !first_key(on.tables, table::kept_units)) return false;
+  const std::vector<task_id> kept_out = find_kept_out(on, asked);
+  return std::any_of(kept_out.begin(), kept_out.end(), [&](task_id id) {
+    const auto status = load_status(on, id);
+    return status && is_below_keeper(on, *status);
+  });
+}
+
 /// Whether the reservation keeps out work that a plan with units of the key waits for. That plan would never end.
 bool blocks_holder(const context& on, const limited_key& asked, const v1::Reservation& reservation) {
   if (!on.has(feature::holder_first) || asked.has_room(reservation.units(), /*is_exempt=*/true)) return false;
@@ -252,7 +265,7 @@ void review_reservation(context& on, const std::string& row, v1::LimitKey& state
   const v1::TaskStatus status = load_status(on, id).value();
   if (!lacks_only_units(on, id, status, signature)) return state.clear_reservation();
   const limited_key& asked = *on.state.signatures.limits().find(row);
-  if (!signature.find_room() && !blocks_holder(on, asked, state.reservation()))
+  if (!signature.find_room() && !blocks_holder(on, asked, state.reservation()) && !blocks_keeper(on, asked))
     return state.set_review_unix_ms(due_after(on.now, review_interval_ms));
   // The workers that could run the task have stayed busy, or others have to go first.
   state.clear_reservation();

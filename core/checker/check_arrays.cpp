@@ -46,7 +46,8 @@ void check_item(array_walk& on, std::uint32_t index) {
   const bool lacks_place = has_row(on, item_kind::without_place, index);
   if (lacks_place) ++on.without_place;
   const bool has_places = on.row.max_parallel() != 0 || on.row.takes_places();
-  on.run.expect(lacks_place ? !is_over && !is_aside : !has_places || status->reason() != v1::REASON_SUSPENDED, subject,
+  const bool gives_up_place = status->reason() == v1::REASON_SUSPENDED && !status->has_kept_units();
+  on.run.expect(lacks_place ? !is_over && !is_aside : !has_places || !gives_up_place, subject,
                 "its state contradicts the index of items without a place");
   const bool starts_again = on.row.again_left() != 0 && index >= on.row.again_next();
   if (status->state() == v1::TASK_STATE_FAILED && status->allows_failure() && !starts_again) ++on.failures_allowed;

@@ -53,9 +53,11 @@ void block(const open_journal& journal) {
   journal.summary().set_suspended_unix_ms(journal.on.now);
 }
 
-/// [stores] A suspended step or item gives its place to another one.
+/// [stores] A suspended step or item gives its place to another one, unless it keeps units: that one might wait for
+/// them, and never give the place back.
 void store_suspended(const open_journal& journal) {
   context& on = journal.on;
+  if (journal.status.has_kept_units()) return store_status(on, journal.id, journal.status);
   if (!is_suspended(journal.status) || !journal.status.has_place()) {
     store_status(on, journal.id, journal.status);
     if (is_suspended(journal.status) && is_item(journal.status)) suspend_item(on, journal.id, journal.status);

@@ -118,6 +118,7 @@ bool throttle_task(context& on, task_id id, v1::TaskStatus& status) {
   }
   // A retry repeats calls that it has made, and a function's cleanup has a deadline.
   if ((status.attempt() != 0 && !status.journal().is_waking()) || is_undoing(status)) return false;
+  if (status.has_kept_units()) return false;  // the pending work may be waiting for them
   const v1::FamilyPlace place = find_family_place(on.tables, id.value, status);
   auto load = read_family_load(on.tables, place.root_task_id());
   if (!load || !is_throttled(*load, task_tier(place.depth())) || !is_calling_type(*load, type_of(on, status)))

@@ -3,11 +3,13 @@
 #include <map>
 #include <string_view>
 
+#include "core/admission/kept_units.hpp"
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/signal_keys.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
+#include "core/tasks/parked_index.hpp"
 
 namespace hive::core {
 
@@ -28,6 +30,8 @@ void renew_journal(context& on, task_id id, v1::TaskStatus& status) {
     untaken[read_u32(value, 0)] = unpack_key(at);
     return true;
   });
+  end_parking(on, id, status);
+  release_kept_units(on, id, status);
   v1::JournalStatus fresh;
   fresh.set_generation(old.generation + 1);
   fresh.set_wakings(status.journal().wakings());

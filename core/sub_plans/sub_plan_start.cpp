@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/admission/family_load.hpp"
+#include "core/admission/kept_units.hpp"
 #include "core/admission/plan_units.hpp"
 #include "core/expr/json.hpp"
 #include "core/plan_documents/document_rows.hpp"
@@ -137,6 +138,7 @@ result<bool> append_next_part(context& on, const plan_record& outer, const plan_
   append.mutable_steps()->Swap(part->mutable_steps());
   for (v1::PlannedStep& planned : *append.mutable_steps()) {
     if (auto placed = inherit_placement(on, plan, step, planned); !placed) return placed.failure();
+    if (auto kept = check_below_keepers(on, outer.id, planned.task().limits())) return *kept;
   }
   const v1::Outcome appended = apply_append_steps(on, append);
   if (!is_ok(appended.status())) return to_error(appended.status());
@@ -159,6 +161,9 @@ result<void> stage_sub_plan(context& on, const plan_record& outer, task_id id, v
                             const v1::TaskSpec& spec) {
   const plan_record plan = load_plan(on, plan_id{status.sub_plan().plan_id()}).value();
   const creating_below below{on, id, status};
+  if (const auto parent = views::read_spec_without_payload(on.tables, plan.id.value)) {
+    if (auto kept = check_below_keepers(on, outer.id, parent->limits())) return *kept;
+  }
   const result<bool> is_whole = append_next_part(on, outer, plan, spec);
   if (!is_whole) return is_whole.failure();
   if (!*is_whole) {

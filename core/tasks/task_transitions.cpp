@@ -8,6 +8,7 @@
 #include "core/admission/abandoned_grants.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
+#include "core/admission/kept_units.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/resource_classes.hpp"
@@ -23,6 +24,7 @@
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
+#include "core/tasks/parked_index.hpp"
 #include "core/tasks/signal_waiters.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/sub_plan_task.hpp"
@@ -122,6 +124,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   }
   if (status.has_journal()) {
     note_journal_transition(status, to);
+    if (is_final(to) || reason == v1::REASON_SUSPENDED) end_parking(on, id, status);
     // A forced state passes through blocked, whether or not the task runs again.
     if (is_final(from) && reason != v1::REASON_UPDATED_BY_CLIENT) on_journal_task_reopened(on, id, status, from);
   }
@@ -144,6 +147,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   status.set_due_unix_ms(0);
   if (!keeps_lease) put_index(on, id, status);
   count_task(on, status, 1);
+  if (status.has_limits()) update_kept_units(on, id, status, from);
   if (is_held(from) && !is_held(to)) {
     const bool lingers = reason == v1::REASON_UPDATED_BY_CLIENT && linger(on, id, status, worker);
     if (!lingers) free_units(on, status);
@@ -175,6 +179,7 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   if (status.is_array()) return open_array(on, id, status);
   transition(on, id, status, v1::TASK_STATE_QUEUED, reason, text);
   status.set_queued_unix_ms(on.now);
+  if (status.has_kept_units()) sign_as_keeper(on, id, status);
   if (follows_later) {
     stand_elsewhere(on, id, status, [&] {
       follow_array(on, status);
@@ -251,7 +256,12 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
   HIVE_ASSERT(on, is_new ? is_item(status) : status.state() == v1::TASK_STATE_QUEUED);
   HIVE_ASSERT(on, to == (worker.is_set() ? v1::TASK_STATE_LEASED : v1::TASK_STATE_RUNNING));
   if (status.journal().is_waking()) sign_for_lease(on, id, status);
-  take_units(on, status);              // first, so that its key of fairness always has a task
+  // First, so that its key of fairness always has a task.
+  if (status.has_kept_units()) {
+    take_kept_units(on, id, status);
+  } else {
+    take_units(on, status);
+  }
   if (status.journal().is_waking()) {  // it has paid for its start already
     refund_rate(on, status);
     if (to == v1::TASK_STATE_RUNNING) status.mutable_journal()->clear_is_waking();

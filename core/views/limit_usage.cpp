@@ -31,6 +31,26 @@ void for_each_held(const table_reader& tables, const Visitor& visit) {
   for_each_lingering(tables, [&](task_id id, const v1::TaskStatus& row) { visit(id.value, row); });
 }
 
+/// Calls `visit` with each workflow that keeps units between its attempts, and the signature that names them.
+template <class Visitor>
+void for_each_keeper(const table_reader& tables, const Visitor& visit) {
+  scan_prefix(tables, table::kept_units, {},
+              [&](std::string_view at, std::string_view signature) { visit(read_u64(at, 0), read_u32(signature, 0)); });
+}
+
+/// A signature without the parts that no workflow keeps. Like a plan's, its queue does not count.
+v1::Signature kept_part_of(v1::Signature signature) {
+  signature.clear_holds();
+  return signature;
+}
+
+std::string describe_holder(const v1::LimitHolder& holder) {
+  const std::string id = to_string(task_id{holder.task_id()});
+  const std::string since = format_time(holder.since_unix_ms());
+  return holder.is_kept() ? "Workflow " + id + " has kept it since " + since + ", and is not running now."
+                          : "Task " + id + " has held it since " + since + ".";
+}
+
 std::string at_time(std::int64_t unix_ms, std::int64_t now_unix_ms) {
   return format_time(unix_ms) + " (" + format_wait(unix_ms, now_unix_ms) + ")";
 }
@@ -58,6 +78,9 @@ limit_usage::limit_usage(const table_reader& tables, bool counts_waiting) : tabl
   for_each_held(tables, [this](std::uint64_t, const v1::TaskStatus& status) {
     count_held(signature_of(status.signature_id()), status.is_plan_parent());
   });
+  for_each_keeper(tables, [this](std::uint64_t, std::uint32_t signature) {
+    count_held(kept_part_of(signature_of(signature)), /*is_plan=*/true);
+  });
   if (!counts_waiting) return;
   scan_prefix(tables, table::counter, "r", [this](std::string_view name, std::string_view value) {
     ready_signatures_.push_back(read_u32(name, 1));
@@ -83,6 +106,10 @@ void limit_usage::count_held(const v1::Signature& signature, bool is_plan) {
 }
 
 void limit_usage::count_waiting(const v1::Signature& signature, std::uint64_t count, bool is_plan) {
+  if (signature.has_kept_units()) {
+    keys_[queue_row(signature.queue())].waiting += count;
+    return;
+  }
   for (const ask& asked : asks_of(signature, is_plan)) keys_[asked.row].waiting += count;
   std::set<std::string> names;
   for (const auto& limit : signature.limits()) names.insert(limit.name());
@@ -96,7 +123,8 @@ std::vector<limit_usage::ask> limit_usage::asks_of(const v1::Signature& signatur
     const std::string total = total_row(limit.name());
     const auto borrowed =
         signature.plan_id() == 0 ? borrowed_.end() : borrowed_.find(loan_row(signature.plan_id(), limit));
-    const std::uint32_t units = units_beyond_loan(limit.units(), units_held(signature.plan_limits(), limit),
+    const std::uint32_t wanted = signature.has_kept_units() ? 0 : limit.units();
+    const std::uint32_t units = units_beyond_loan(wanted, units_held(signature.plan_limits(), limit),
                                                   borrowed == borrowed_.end() ? 0 : borrowed->second);
     asks.push_back({key_row(limit.name(), limit.key()), units});
     if (settings_.bounds_of_row(total).max_running == 0) continue;
@@ -122,17 +150,24 @@ v1::LimitKey limit_usage::state_of(const std::string& row) const {
 
 limit_usage::holder_lists limit_usage::holders(const std::string& prefix) const {
   holder_lists found;
-  for_each_held(tables_, [&](std::uint64_t id, const v1::TaskStatus& status) {
-    v1::Signature signature = signature_of(status.signature_id());
+  const auto add = [&](std::uint64_t id, const v1::TaskStatus& status, v1::Signature signature, bool is_kept) {
     signature.clear_plan_limits();  // a step is listed with all of its units, also those that its plan lends
-    for (const ask& asked : asks_of(signature, status.is_plan_parent())) {
+    for (const ask& asked : asks_of(signature, status.is_plan_parent() || is_kept)) {
       if (!asked.row.starts_with(prefix)) continue;
       v1::LimitHolder& holder = found[asked.row].emplace_back();
       holder.set_task_id(id);
       holder.set_units(asked.units);
-      holder.set_since_unix_ms(status.leased_unix_ms());
+      holder.set_since_unix_ms(status.has_kept_units() ? status.kept_units().since_unix_ms() : status.leased_unix_ms());
       holder.set_worker_id(status.worker_id());
+      holder.set_is_kept(is_kept);
     }
+  };
+  for_each_held(tables_, [&](std::uint64_t id, const v1::TaskStatus& status) {
+    add(id, status, signature_of(status.signature_id()), /*is_kept=*/false);
+  });
+  for_each_keeper(tables_, [&](std::uint64_t id, std::uint32_t signature) {
+    if (const auto status = read_status(tables_, id))
+      add(id, *status, kept_part_of(signature_of(signature)), /*is_kept=*/true);
   });
   for (auto& [row, list] : found) {
     std::sort(list.begin(), list.end(), [](const v1::LimitHolder& left, const v1::LimitHolder& right) {
@@ -219,10 +254,8 @@ obstacle limit_usage::describe_full(const ask& one, bool is_exempt) const {
   }
   const auto held = holders(one.row)[one.row];
   for (const v1::LimitHolder& holder : held) full.holders.push_back(holder.task_id());
-  for (std::size_t i = 0; i < std::min(held.size(), holders_named_max); ++i) {
-    full.details.push_back("Task " + to_string(task_id{held[i].task_id()}) + " has held it since " +
-                           format_time(held[i].since_unix_ms()) + ".");
-  }
+  for (std::size_t i = 0; i < std::min(held.size(), holders_named_max); ++i)
+    full.details.push_back(describe_holder(held[i]));
   if (held.size() > holders_named_max) {
     const std::size_t more = held.size() - holders_named_max;
     full.details.push_back(

@@ -96,7 +96,8 @@ std::string holders_text(const v1::LimitKeyView& view) {
   constexpr int shown_max = 3;
   std::string text;
   for (int i = 0; i < std::min(shown_max, view.holders_size()); ++i)
-    text += (i == 0 ? "" : ", ") + to_string(task_id{view.holders(i).task_id()});
+    text += (i == 0 ? "" : ", ") + to_string(task_id{view.holders(i).task_id()}) +
+            (view.holders(i).is_kept() ? " (kept)" : "");
   return text_or_dash(text + (view.holders_size() > shown_max ? ", ..." : ""));
 }
 
