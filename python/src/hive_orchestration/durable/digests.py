@@ -216,9 +216,7 @@ def _find_encoding(kind: Any) -> Encoding:
     fields = []
     for name, default in defaults.items():
         slot = _class_attribute(kind, name)
-        is_recursive = type(default) is kind
-        encoded = "" if is_recursive else _argument(default)
-        fields.append(_Field(name, encoded, slot if type(slot) is MemberDescriptorType else None))
+        fields.append(_Field(name, _argument(default), slot if type(slot) is MemberDescriptorType else None))
     return lambda encoder, value: encoder.instance(value, fields)
 
 
