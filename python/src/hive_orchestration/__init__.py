@@ -76,6 +76,7 @@ from .messages.answers import (
     Token,
     WorkerChange,
     WorkerInfo,
+    WorkerVersion,
 )
 from .messages.event_models import AgentEvent, Event, TaskEvent, WorkflowEvent
 from .messages.records import Id, Items, Record
@@ -176,6 +177,7 @@ __all__ = [
     "WorkerChange",
     "WorkerInfo",
     "WorkerStatus",
+    "WorkerVersion",
     "WorkflowEvent",
     "cancel_task",
     "check_subtask_dependencies",

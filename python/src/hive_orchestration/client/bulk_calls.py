@@ -36,12 +36,17 @@ class BulkCalls(Calls):
         delay: Optional[float] = None,
         rate: int = 0,
         is_dry_run: bool = False,
+        is_parked: bool = False,
+        version: str = "",
+        has_journal: bool = False,
+        to_version: Optional[str] = None,
     ) -> Record:
         """Begins to ``cancel``, ``retry``, ``purge`` or ``move`` the tasks that match all that is given, as of
         :meth:`list_tasks`. Only those that there are now; each is looked at once.
 
-        ``message`` and ``grace`` are of a cancel, ``to_queue``, ``priority`` and ``delay`` of a move. ``rate``: at most so
-        many a second. Returns the change with its ``id``; :meth:`get_bulk_change` tells how far it is.
+        ``message`` and ``grace`` are of a cancel, ``to_queue``, ``to_version``, ``priority`` and ``delay`` of a move.
+        ``rate``: at most so many a second. Returns the change with its ``id``; :meth:`get_bulk_change` tells how far it
+        is.
         """
         life = life_query(
             created_after=created_after,
@@ -50,7 +55,8 @@ class BulkCalls(Calls):
             finished_before=finished_before,
         )
         which: Dict[str, Any] = {
-            **texts_of(type=task_type, queue=queue, plan_id=plan_id, title_contains=title_contains),
+            **texts_of(type=task_type, queue=queue, plan_id=plan_id, title_contains=title_contains, version=version),
+            **{name: True for name, is_set in (("is_parked", is_parked), ("has_journal", has_journal)) if is_set},
             **{name: bound for name, bound in life.items() if bound},
         }
         if status:
@@ -59,6 +65,8 @@ class BulkCalls(Calls):
             which["labels"] = dict(labels)
         body: Dict[str, Any] = {"action": action, "filter": which, "rate": rate, "is_dry_run": is_dry_run}
         body.update(texts_of(message=message, queue=to_queue))
+        if to_version is not None:
+            body["to_version"] = to_version
         if grace is not None:
             body["grace_ms"] = milliseconds(grace, "grace")
         if priority is not None:

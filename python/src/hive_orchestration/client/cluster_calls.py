@@ -18,6 +18,7 @@ from ..messages.exchange import (
     query_text,
     seconds_text,
     text_of,
+    texts_of,
 )
 from ..messages.records import Items, Record
 from ..resources import amount_texts
@@ -46,12 +47,14 @@ class ClusterCalls(Calls):
         lifetime: float = 0.0,
         due_within: float = 30.0,
         with_unmatched: bool = False,
+        version: str = "",
     ) -> Record:
         """How many ``tasks`` there are for a worker with these options, and how many such ``workers`` they need.
 
         ``grants_max`` is how many tasks with a request it runs besides its slots; with 0 they take slots, as in Python.
         Scheduled tasks count if they are due within ``due_within`` seconds. ``with_unmatched`` adds ``unmatched``: the
-        queued tasks that no registered worker can run.
+        queued tasks that no registered worker can run. Runs that are pinned to a worker version count only for that
+        ``version``.
         """
         query = {
             "queues": queues,
@@ -64,6 +67,7 @@ class ClusterCalls(Calls):
             "lifetime_ms": milliseconds(lifetime, "lifetime"),
             "due_within_ms": milliseconds(due_within, "due_within"),
             "with_unmatched": "true" if with_unmatched else "false",
+            **texts_of(version=version),
         }
         return self.ask(get("/demand?" + urlencode(query, doseq=True)), Record)
 

@@ -73,8 +73,12 @@ class Handle(Generic[T]):
         return self.client.cancel_task(self.task_id)
 
     def journal(self) -> Items[Record]:
-        """The task's journal; see :meth:`Client.get_journal`. This and the next two block, or are awaited."""
+        """The task's journal; see :meth:`Client.get_journal`. This and the next three block, or are awaited."""
         return self.client.get_journal(self.task_id)
+
+    def wait_until_asked(self, name: Optional[str] = None, timeout: Optional[float] = None) -> Record:
+        """Waits until the task asks for an approval or a signal; see :meth:`Client.wait_until_asked`."""
+        return self.client.wait_until_asked(self.task_id, name, timeout)
 
     def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
         """Sends the task a signal; see :meth:`Client.signal_task`."""

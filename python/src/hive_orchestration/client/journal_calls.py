@@ -2,16 +2,31 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Mapping
 from typing import Any
 
-from ..messages.entries import Key, check_name, page_request, with_later_pages
-from ..messages.exchange import Steps, change, in_path, once, text_of, texts_of
+from ..errors import DeadlineExceededError, FailedPreconditionError
+from ..messages.answers import Task
+from ..messages.entries import Key, SavedJournal, check_name, page_request, with_later_pages
+from ..messages.exchange import Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Items, Record
 from ..messages.specs import unique_key as new_key
+from ..messages.states import FINAL_STATES
 from ..transport.calls import Calls
 from ..values.codec import encode_by_class
+from .waiting import Deadline
+
+_WAIT_MS_MAX = 1000  # the node's limit for a journal
+_ENTRY_DEFAULTS = {
+    "outcome": "",
+    "value": None,
+    "digest": "",
+    "is_marker": False,
+    "is_shielded": False,
+    "is_rejected": False,
+}
 
 
 class JournalCalls(Calls):
@@ -19,15 +34,29 @@ class JournalCalls(Calls):
 
     def get_journal(self, task_id: str) -> Items[Record]:
         """A task's journal: closed entries in order, then open ones. Each has the fields of the HTTP API, and always
-        ``kind``, ``name`` (such as ``plan#2``), ``outcome`` (empty while it is open) and ``value``."""
+        ``kind``, ``name`` (such as ``plan#2``), ``outcome`` (empty while it is open), ``value``, ``digest``,
+        ``is_marker``, ``is_shielded`` and ``is_rejected``."""
         in_path(task_id, "task_id")
-        return self.run(_journal_of(task_id))
+        return self.run(journal_of(task_id))
+
+    def wait_until_asked(self, task_id: str, name: str | None = None, timeout: float | None = None) -> Record:
+        """Waits until a durable function has an open approval or is suspended for a signal, and returns that entry.
+        With a ``name``, only an approval or signal of that name counts.
+
+        Raises FailedPreconditionError if the task ends first, and DeadlineExceededError after ``timeout`` seconds."""
+        in_path(task_id, "task_id")
+        if name is not None:
+            check_name(name)
+        if timeout is not None:
+            milliseconds(timeout, "timeout")
+        return self.run(_question_of(task_id, name or "", timeout))
 
     def signal_task(
         self, task_id: str | None, name: str, value: Any = None, *, unique_key: str = "", idempotency_key: str = ""
     ) -> Record:
         """Sends a signal to a task, or with ``task_id=None`` to the holder of ``unique_key``. The signal is kept until
-        the function asks for it. Returns ``task_id``, ``count`` and ``is_replay``.
+        the function asks for it. Returns ``task_id``, ``count``, ``is_replay`` and ``warning``, which is also logged,
+        and says that the idempotency key was first sent with another value.
 
         Raises FailedPreconditionError if the task has ended."""
         check_name(name)
@@ -84,13 +113,36 @@ def rerun_of(task_id: str, start_at: str, idempotency_key: str = "", **flags: bo
     return Record(task_id=Id(answer.get("task_id", "")), kept=kept, kept_count=answer.get("kept_count", 0))
 
 
-def _journal_of(task_id: str) -> Steps[Items[Record]]:
+def journal_of(task_id: str) -> Steps[SavedJournal]:
+    """The operation behind :meth:`JournalCalls.get_journal`."""
     first = (yield from once(page_request(task_id, {}))).get("journal", {})
-    entries = (yield from with_later_pages(task_id, first))["entries"]
-    return Items(
-        Record({"outcome": "", "value": None, **one}, kind=one["key"]["kind"], name=str(Key.of(one["key"])))
-        for one in entries
-    )
+    page = dict((yield from with_later_pages(task_id, first)))
+    journal = SavedJournal(map(_entry_of, page.pop("entries")))
+    journal.summary = page
+    return journal
+
+
+def _entry_of(fields: Mapping[str, Any]) -> Record:
+    return Record({**_ENTRY_DEFAULTS, **fields}, kind=fields["key"]["kind"], name=str(Key.of(fields["key"])))
+
+
+def _question_of(task_id: str, name: str, timeout: float | None) -> Steps[Record]:
+    deadline = Deadline(timeout)
+    what = repr(name) if name else "an approval or a signal"
+    while True:
+        wait_ms = min(milliseconds(deadline.next_wait(), "timeout"), _WAIT_MS_MAX)
+        request = page_request(task_id, {"only_asked": True, "name": name, "wait_ms": wait_ms})
+        answer = yield from once(dataclasses.replace(request, ends_at=deadline.ends_at))
+        if answer["state"] in FINAL_STATES:
+            task = Task.of((yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", {"with_payload": "false"}))))
+            why = f": {task.message}" if task.message else ""
+            raise FailedPreconditionError(f"{task_id} has ended as {answer['state']}, and does not ask for {what}{why}")
+        for entry in answer.get("journal", {}).get("entries", ()):
+            return _entry_of(entry)
+        if not deadline.seconds_left():
+            raise DeadlineExceededError(
+                f"{task_id} did not ask for {what} within {timeout:g} s", next_step="explain_task says what it is doing"
+            )
 
 
 def _plain(value: Any, field: str) -> Any:
@@ -103,4 +155,6 @@ def _plain(value: Any, field: str) -> Any:
 
 
 def _signaled(answer: Mapping[str, Any]) -> Record:
-    return Record(task_id=Id(answer["task_id"]), count=answer["count"], is_replay=answer.get("is_replay", False))
+    log_warnings(answer["task_id"], answer)
+    is_replay, warning = answer.get("is_replay", False), answer.get("warning", "")
+    return Record(task_id=Id(answer["task_id"]), count=answer["count"], is_replay=is_replay, warning=warning)

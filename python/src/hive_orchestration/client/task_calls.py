@@ -171,13 +171,17 @@ class TaskCalls(Calls):
         parent_task_id: str = "",
         waits_for_approval: bool = False,
         label_contains: str = "",
+        is_parked: bool = False,
+        version: str = "",
+        has_journal: bool = False,
     ) -> Items[Task]:
         """Tasks that match all that is given, with payload and result only on request. ``worker_id``: those that it has
         now; ``page_token``: that of the list before.
 
         ``created_after`` and the like: a ``datetime``, a ``timedelta`` before now, or a text such as ``1h``.
         ``with_counts``: the list's ``counts`` say how many match, whatever ``limit`` is.
-        ``label_contains`` searches the values of all labels, ignoring ASCII case.
+        ``label_contains`` searches the values of all labels, ignoring ASCII case. ``is_parked``, ``version`` and
+        ``has_journal`` select durable functions: parked ones, those pinned to that worker version, or all of them.
         """
         query: Dict[str, QueryValue] = {
             "state": states_of(status) if status else (),
@@ -191,6 +195,9 @@ class TaskCalls(Calls):
             "worker_id": worker_id,
             "title_contains": title_contains,
             "label_contains": label_contains,
+            "is_parked": is_parked,
+            "version": version,
+            "has_journal": has_journal,
             "newest_first": newest_first,
             "stage": stage,
             "annotation": [f"{key}={value}" for key, value in (annotations or {}).items()],
@@ -285,7 +292,7 @@ class TaskCalls(Calls):
         )
 
     def retry_task(self, task_id: str, *, expected_revision: str = "") -> TaskChange:
-        """Queues a task anew that failed or was canceled."""
+        """Queues a task anew that failed or was canceled. A parked task is retried now."""
         body = texts_of(expected_revision=expected_revision)
         return self.ask(change("POST", f"/tasks/{in_path(task_id, 'task_id')}/retry", body), TaskChange.of)
 
@@ -297,10 +304,15 @@ class TaskCalls(Calls):
         priority: Optional[int] = None,
         delay: Optional[float] = None,
         expected_revision: str = "",
+        to_version: Optional[str] = None,
     ) -> TaskChange:
         """Gives a task that waits another ``queue``, ``priority`` or earliest start: ``delay`` seconds from now, 0 for as
-        soon as it can. What is not given stays. Raises FailedPreconditionError if it runs or has ended."""
+        soon as it can. What is not given stays. Raises FailedPreconditionError if it runs or has ended.
+
+        ``to_version`` pins a durable function to that worker version from its next attempt on; "" removes the pin."""
         body: Dict[str, Any] = texts_of(queue=queue, expected_revision=expected_revision)
+        if to_version is not None:
+            body["to_version"] = to_version
         if priority is not None:
             body["priority"] = priority
         if delay is not None:

@@ -9,7 +9,7 @@ import socket
 from typing import Any, Dict, Mapping, Optional, Sequence
 
 from ..errors import InvalidArgumentError
-from ..messages.answers import WorkerChange, WorkerInfo
+from ..messages.answers import WorkerChange, WorkerInfo, WorkerVersion
 from ..messages.exchange import Steps, change, get, in_path, once, texts_of
 from ..messages.records import Id, Items, Record
 from ..transport.calls import Calls
@@ -86,6 +86,16 @@ class WorkerCalls(Calls):
         has not changed since it had that ``revision``."""
         body = texts_of(expected_revision=expected_revision)
         return self.ask(change("DELETE", f"/workers/{in_path(worker_id, 'worker_id')}", body), Record)
+
+    def list_worker_versions(self) -> Items[WorkerVersion]:
+        """The versions of the workers' code that have workers or unfinished runs, sorted by name."""
+        return self.ask(get("/worker-versions"), lambda answer: Items(map(WorkerVersion.of, answer["versions"])))
+
+    def drain_worker_version(self, version: str, *, undrain: bool = False) -> WorkerVersion:
+        """Gives the workers of a version only the runs that are pinned to it, or with ``undrain`` new tasks again."""
+        path = f"/worker-versions/{in_path(version, 'version')}/drain"
+        request = change("POST", path, {"undrain": undrain}, is_repeatable=True)
+        return self.ask(request, lambda answer: WorkerVersion.of(answer["version"]))
 
 
 def own_name() -> str:

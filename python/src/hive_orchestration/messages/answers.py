@@ -79,6 +79,12 @@ class Task(Record):
     """Of an item: its array."""
     error: Dict[str, Any]
     """The exception of the last failed attempt, with its ``type``, ``traceback`` and ``attempt``; else empty."""
+    version: str
+    """The worker version that a durable function is pinned to; else empty."""
+    is_parked: bool
+    """Whether a bug has parked it. This stays true while it is being retried."""
+    parking: Dict[str, Any]
+    """While it is parked: the bug's ``message``, the ``count`` of attempts that met it, and ``since_at``."""
 
     @property
     def is_final(self) -> bool:
@@ -89,6 +95,7 @@ class Task(Record):
     def of(cls, answer: Mapping[str, Any]) -> Task:
         spec, status = answer.get("spec", {}), answer.get("status", {})
         state, annotations = status.get("state", ""), status.get("annotations", {})
+        parking = status.get("journal", {}).get("parking", {})
         return cls(
             id=Id(answer.get("id", "")),
             title=spec.get("title", ""),
@@ -116,6 +123,9 @@ class Task(Record):
             item=answer.get("item"),
             array_id=answer.get("array_task_id", ""),
             error=status.get("error") or {},
+            version=status.get("run", {}).get("version", ""),
+            is_parked=bool(parking),
+            parking=parking,
             description=spec.get("description", ""),
             updated_at=status.get("updated_at") or status.get("finished_at") or status.get("created_at", ""),
             stage=status.get("stage", ""),
@@ -210,6 +220,8 @@ class WorkerInfo(Record):
     slots_used: int
     status: str
     """active, draining, lost or gone."""
+    version: str
+    """Of its code; empty if it has none."""
     last_heartbeat_at: str
     registered_at: str
     revision: str
@@ -229,10 +241,28 @@ class WorkerInfo(Record):
             slots=spec.get("slots", 0),
             slots_used=answer.get("slots_used", 0),
             status=answer.get("state", ""),
+            version=spec.get("version", ""),
             last_heartbeat_at=answer.get("last_heartbeat_at", ""),
             registered_at=answer.get("registered_at", ""),
             revision=answer.get("revision", ""),
         )
+
+
+class WorkerVersion(Record):
+    """A version of the workers' code. Its workers can stop once it is draining, and both counts of work are 0."""
+
+    version: str
+    is_draining: bool
+    runs: int
+    """The unfinished runs that are pinned to it, including suspended and parked ones."""
+    held_tasks: int
+    """The other tasks that its workers hold."""
+    workers: int
+
+    @classmethod
+    def of(cls, answer: Mapping[str, Any]) -> WorkerVersion:
+        counts = {name: int(answer.get(name, 0)) for name in ("runs", "held_tasks", "workers")}
+        return cls(version=answer["version"], is_draining=answer.get("is_draining", False), **counts)
 
 
 class WorkerChange(Record):

@@ -9,12 +9,17 @@ from typing import Any, NamedTuple
 
 from ..errors import InvalidArgumentError
 from .exchange import QueryValue, Request, Steps, get, in_path, once
+from .records import Items, Record
 
 STEP, SLEEP, APPROVAL, SIGNAL, CALL, TIMEOUT = "step", "sleep", "approval", "signal", "call", "timeout"
 COMPLETED, FAILED, TIMED_OUT, CANCELED = "completed", "failed", "timed_out", "canceled"
 
+JOURNAL_LEVEL = 21
+"""The journal protocol that this package implements."""
+
 _NAME = re.compile(r"[^#\x00-\x1f\x7f\ud800-\udfff]+")
 _NAME_BYTES_MAX = 128
+_FIRST_PAGE_FIELDS = ("step_key_prefix", "is_structured")
 
 
 class Key(NamedTuple):
@@ -58,6 +63,12 @@ class Entry:
         return (_time_of(due) - _time_of(now)).total_seconds() if due and now else None
 
 
+class SavedJournal(Items[Record]):
+    """A journal's entries. ``summary`` has the other fields of its JournalPage, which a replay needs."""
+
+    summary: Mapping[str, Any]
+
+
 def has_history(assignment: Mapping[str, Any]) -> bool:
     """Whether a function has used the task's journal. A task can get signals without being a durable function."""
     page = assignment.get("journal")
@@ -85,11 +96,11 @@ def page_request(task_id: str, query: Mapping[str, QueryValue]) -> Request:
 
 def with_later_pages(task_id: str, page: Mapping[str, Any]) -> Steps[Mapping[str, Any]]:
     """One page with all entries from ``page`` on."""
-    entries = list(page.get("entries", ()))
+    first, entries = page, list(page.get("entries", ()))
     while token := page.get("next_page_token"):
         page = (yield from once(page_request(task_id, {"page_token": token})))["journal"]
         entries += page.get("entries", ())
-    return {**page, "entries": entries}
+    return {**{name: first[name] for name in _FIRST_PAGE_FIELDS if name in first}, **page, "entries": entries}
 
 
 def _time_of(text: str) -> datetime:

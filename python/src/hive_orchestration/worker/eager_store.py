@@ -138,10 +138,10 @@ class EagerStore:
             raise _unsupported(f"{task_id} ran in eager mode, which can only return a task, its journal and its log")
         if part == "logs":
             return Reply(200, "text/plain", bytes(kept.log))
+        task = _ended(json.loads(kept.task)) if request.wait else json.loads(kept.task)
         if part == "journal":
-            return _reply({"journal": json.loads(kept.journal or b"{}")})
-        task = json.loads(kept.task)
-        return _reply(_ended(task) if request.wait else task)
+            return _reply({"journal": json.loads(kept.journal or b"{}"), "state": task["status"]["state"]})
+        return _reply(task)
 
     def _end_of(self, task_id: str) -> dict[str, Any]:
         try:
