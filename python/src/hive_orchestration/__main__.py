@@ -44,6 +44,7 @@ def _parser() -> argparse.ArgumentParser:
     _add_shared_flags(worker)
     add = worker.add_argument
     add("--name", help="unique name of the worker (default: generated)")
+    add("--version", metavar="VERSION", help="version of the code; durable functions stay on the one that began them")
     add("--url", help="nodes, separated by commas (default: HIVE_URL)")
     add("--queue", dest="queues", action="append", metavar="NAME", help="take tasks from this queue only; repeatable")
     add("--capability", dest="capabilities", action="append", metavar="NAME", help="offer a capability; repeatable")

@@ -71,8 +71,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.type_module = "" if task_type else _module_of(function)
         """The module that tells this function from others of its name; empty if it matches any."""
         self.options, self._own_options = split_options(options)
-        self.signature = Signature(function, self._own_options.get("strict", False))
         self.durable = DurableOptions.among(self._own_options)
+        self.signature = Signature(function, self._own_options.get("strict", False))
         self.fails_on_change = self.durable.on_change == "fail"
         self.call_name = ""
         """Its name in the journal or plan that calls it; empty for the task type."""

@@ -33,6 +33,7 @@ from ..errors import InvalidArgumentError
 from ..resources import amount_texts
 from .engine import Engine
 from .hooks import Hooks
+from .offer import spec_of_functions
 from .options import WorkerOptions
 from .signals import ending_by_signals
 from .spawning import Recipe, check_not_importing
@@ -96,6 +97,7 @@ class Worker:
         cgroup: str = "auto",
         start_method: str = "fork",
         check_modules: bool = False,
+        version: str = "",
     ) -> None:
         """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
         tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions made
@@ -114,6 +116,8 @@ class Worker:
         ``replay_always``: for tests; durable functions are suspended and replayed after every entry.
         ``check_modules``: fail an attempt that was submitted for a function of the same name in another module, instead
         of running it with a warning.
+        ``version``: the version of this code, at most 64 bytes. A durable function that the worker begins then runs
+        only on workers of that version.
 
         ``resources``: pools to offer besides or instead of the detected ones: amounts, or lists of items. In
         process mode, a task's process is confined to its share. ``cgroup``: the folder of the cgroup below which
@@ -145,6 +149,7 @@ class Worker:
             cgroup=cgroup,
             start_method=start_method,
             check_modules=check_modules,
+            version=version,
         )
         self._functions: Dict[str, TaskFunction[Any, Any, Any]] = {}
         self._hooks = Hooks()
@@ -262,14 +267,11 @@ class Worker:
         if self.name in ("", self._generated_name):  # at each start: a forked process starts another worker
             self.name = self._generated_name = f"{own_name()}-{secrets.token_hex(4)}"
         spec = {
+            **spec_of_functions(self._functions),
             **self._options.spec(),
             "name": self.name,
-            "task_types": list(self._functions),
             "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
         }
-        modules = {name: one.type_module or "__main__" for name, one in self._functions.items() if one.is_default_type}
-        if modules:
-            spec["type_modules"] = modules
         recipe = None
         if self._options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, self._options, self._imports)

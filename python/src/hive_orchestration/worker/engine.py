@@ -219,7 +219,8 @@ class Engine:
                 self._log_start(session.url)
                 self.active.set()
             asked_at = time.monotonic()
-            wait = _LAST_CLAIM_SECONDS if self.is_ending else _CLAIM_SECONDS
+            is_hurried = self.is_ending or self._registration.offer.seconds_to_retry() < _CLAIM_SECONDS
+            wait = _LAST_CLAIM_SECONDS if is_hurried else _CLAIM_SECONDS
             self._released = set()
             try:
                 answer = session.claim(_CLAIM_MAX, list(self._held), wait)

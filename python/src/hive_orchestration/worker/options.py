@@ -16,6 +16,7 @@ from ..transport.settings import Settings, read_settings, read_urls
 _SLOTS_MAX = 4096
 _PROCESSES_MAX = 256
 _PREFETCH_MAX = 1000
+_VERSION_BYTES_MAX = 64
 
 
 @dataclass(frozen=True)
@@ -44,6 +45,7 @@ class WorkerOptions:
     replay_always: bool = False
     start_method: str = "fork"
     check_modules: bool = False
+    version: str = ""
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)
@@ -53,6 +55,7 @@ class WorkerOptions:
             value = getattr(self, name)
             if not isinstance(value, (int, float)) or not 0 <= value < math.inf:
                 raise InvalidArgumentError(f"must be a number from 0, got {value!r}", field=name)
+        check_version(self.version)
         if self.url:
             read_urls(self.url)
         if self.processes and self.slots not in (1, self.processes):
@@ -89,6 +92,8 @@ class WorkerOptions:
             "supports_files": True,
             "resources": {**detect_resources(), **self.resources},
         }
+        if self.version:
+            spec["version"] = self.version
         if self.grace:
             spec["grace_ms"] = milliseconds(self.grace, "grace")
         if self.lifetime:
@@ -101,6 +106,14 @@ class WorkerOptions:
         if client is None:
             return read_settings(self.url, self.token)
         return client.settings if self.token is None else read_settings(client.settings.urls, self.token)
+
+
+def check_version(version: str) -> None:
+    """Raises InvalidArgumentError unless ``version`` is empty, or can be a worker's version."""
+    if not isinstance(version, str) or not version.isprintable() or len(version.encode()) > _VERSION_BYTES_MAX:
+        raise InvalidArgumentError(
+            f"must be printable text of at most {_VERSION_BYTES_MAX} bytes, got {version!r:.200}", field="version"
+        )
 
 
 def _check_range(name: str, value: int, lowest: int, highest: int) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import json
 import logging
 import math
@@ -27,6 +26,7 @@ from ..reports.encoding import name_of
 from ..transport.blocking import BlockingConnections, Opened
 from ..transport.retries import Nodes, NotReachedError
 from ..transport.settings import Settings
+from .offer import Offer
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -38,7 +38,6 @@ _GRACE_SECONDS = 2.0  # until a node has said what it is
 _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
 _WARN_AFTER_SECONDS = 3.0
-_NEWER_FIELDS = ("type_modules", "supports_files", "resources")
 
 
 class Session:
@@ -149,7 +148,7 @@ class Registration:
         self._nodes = Nodes(settings.urls)
         self._connections = BlockingConnections(settings, self._nodes, allows_slow_link=True)
         self._timeouts: Dict[str, float] = {}
-        self._spec = dict(spec)
+        self.offer = Offer(spec)
         self._lifetime_ms: int = spec.get("lifetime_ms", 0)
         self._began_at = time.monotonic()
         encode(spec)  # a value that is not JSON raises here, in the caller's thread
@@ -170,9 +169,13 @@ class Registration:
         Raises what the nodes refuse the worker for, and UnavailableError once this is closed.
         """
         session = self._session
-        if session is not None:
+        if session is None:
+            session = self._open()
+        elif (upgraded := self._upgrade(session)) is None:
             return session
-        session = self._open()
+        else:
+            session = upgraded
+        self.offer.note_accepted()
         self._on_opened(session.kept)
         with self._changed:
             if not self.is_closed:
@@ -335,27 +338,46 @@ class Registration:
         finally:
             session.abandon()
 
+    def _upgrade(self, session: Session) -> Optional[Session]:
+        """Offers the workflows that the cluster has refused before, if it is time. A refusal leaves ``session`` in
+        use."""
+        if self.offer.seconds_to_retry() > 0:
+            return None
+        self.offer.postpone_retry()
+        if session.is_draining or session.is_drained:
+            return None
+        self.offer.restore()
+        try:
+            upgraded = self._open_at(session.url, self._patience_now())
+        except HiveError as failure:
+            _log.debug("the cluster still refuses the worker's workflows or version: %s", failure)
+            return None
+        self._leave(session, NotFoundError("the cluster has been upgraded"))
+        return upgraded
+
     def _open(self) -> Session:
+        self.offer.restore()
         began = time.monotonic()
         pause = 0.0
         patience = self._patience_now()
         is_warned = False
-        for count in itertools.count(1):
-            if self.is_closed:
-                break
+        count = 0
+        while not self.is_closed:
             url = self._nodes.current
             try:
                 return self._open_at(url, patience)
             except HiveError as failure:
-                unknown = next((name for name in _NEWER_FIELDS if failure.field.startswith(name)), "")
-                if isinstance(failure, InvalidArgumentError) and self._spec.pop(unknown, None):  # an older node
+                if self.offer.reduce(failure):
                     continue
-                if _is_refused_for_good(failure):
+                if self.offer.awaits_upgrade(failure):
+                    is_warned = True  # the offer has said why
+                elif _is_refused_for_good(failure):
                     raise
                 self._nodes.leave(url)
                 if not is_warned and time.monotonic() - began > _WARN_AFTER_SECONDS:
                     is_warned = True
                     _log.warning("the worker cannot register with any node; retrying: %s", failure)
+                count += 1
                 if count % len(self._nodes.urls) == 0:
                     pause = min(max(pause * 2, _PAUSE_FIRST), _PAUSE_MAX)
                     patience = min(patience + self._patience, max(_ANSWER_SECONDS, self._patience_now()))
@@ -368,9 +390,10 @@ class Registration:
         connections = BlockingConnections(self._settings, self._nodes, connect_seconds, allows_slow_link=True)
         try:
             probe_seconds = self._probe(connections, url, patience) if self.can_move else 0.0
+            spec = self.offer.spec()
             if self._lifetime_ms:  # the node counts from the registration
-                self._spec["lifetime_ms"] = max(1, self._lifetime_ms - int(self.age * 1000))
-            body = encode({**self._spec, "running": json.loads(held_text(self._held()))})
+                spec["lifetime_ms"] = max(1, self._lifetime_ms - int(self.age * 1000))
+            body = encode({**spec, "running": json.loads(held_text(self._held()))})
             sent_at = time.monotonic()
             reply = connections.send_to(url, Request("POST", f"{API}/sessions", body), _ANSWER_SECONDS)
             session = Session(connections, url, reply.json(), self._timeouts)

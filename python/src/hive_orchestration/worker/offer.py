@@ -1,0 +1,120 @@
+"""What a worker registers with, and what it leaves out for a cluster that runs an older release."""
+
+from __future__ import annotations
+
+import logging
+import math
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from ..authoring.tasks import TaskFunction
+from ..errors import FailedPreconditionError, HiveError, InvalidArgumentError
+from ..messages.entries import JOURNAL_LEVEL
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_NEWER_FIELDS = ("journal_level", "type_modules", "supports_files", "resources")
+_WORKFLOW_FIELDS = frozenset(("workflows", "version"))
+_RETRY_SECONDS_FIRST = 1.0
+_RETRY_SECONDS_MAX = 30.0
+
+
+def spec_of_functions(functions: Mapping[str, TaskFunction[Any, Any, Any]]) -> dict[str, Any]:
+    """The part of a registration that the worker's functions decide."""
+    modules = {name: one.type_module or "__main__" for name, one in functions.items() if one.is_default_type}
+    workflows = [
+        {"type": name, "is_structured": one.durable.structured, "keeps_limits": one.durable.keep_limits}
+        for name, one in functions.items()
+        if one.durable.is_workflow
+    ]
+    spec = {"task_types": list(functions), "type_modules": modules, "workflows": workflows}
+    return {"journal_level": JOURNAL_LEVEL, **{name: value for name, value in spec.items() if value}}
+
+
+class Offer:
+    """A worker's WorkerSpec, without the fields that its cluster has refused. Only one thread may use it."""
+
+    def __init__(self, spec: Mapping[str, Any]) -> None:
+        self._whole = dict(spec)
+        self._refused: set[str] = set()
+        self._has_warned = False
+        self._retry_seconds = _RETRY_SECONDS_FIRST
+        self._retry_at = math.inf
+
+    def spec(self) -> dict[str, Any]:
+        """What to register with now."""
+        spec = {name: value for name, value in self._whole.items() if name not in self._refused}
+        if "workflows" in self._refused and (withheld := self._workflow_types()):
+            spec["task_types"] = [name for name in spec["task_types"] if name not in withheld]
+            if modules := spec.get("type_modules"):
+                spec["type_modules"] = {name: module for name, module in modules.items() if name not in withheld}
+        return spec
+
+    def restore(self) -> None:
+        """Offers everything again, because the cluster may have been upgraded."""
+        self._refused.clear()
+
+    def reduce(self, refusal: HiveError) -> bool:
+        """Leaves out what an older node has refused. Returns whether there is a smaller offer to try."""
+        refused = self._fields_in(refusal) & (self._whole.keys() - self._refused)
+        if refused & _WORKFLOW_FIELDS:
+            self._warn(refused)
+        if self._lacks_types_without(refused):  # A worker without task types would get tasks of any type.
+            return False
+        self._refused |= refused
+        return bool(refused)
+
+    def awaits_upgrade(self, refusal: HiveError) -> bool:
+        """Whether the worker has only workflows, and the node does not support them yet."""
+        return self._lacks_types_without(self._fields_in(refusal))
+
+    def note_accepted(self) -> None:
+        """The node has registered the worker with :meth:`spec`."""
+        if self._refused & _WORKFLOW_FIELDS:
+            self.postpone_retry()
+            return
+        self._retry_at = math.inf
+        if self._has_warned:
+            self._has_warned = False
+            _log.info("the cluster now supports workflows and versions name=%s", self._whole["name"])
+
+    def postpone_retry(self) -> None:
+        """Sets the time at which to offer everything again."""
+        self._retry_at = time.monotonic() + self._retry_seconds
+        self._retry_seconds = min(2 * self._retry_seconds, _RETRY_SECONDS_MAX)
+
+    def seconds_to_retry(self) -> float:
+        """Until the worker should offer everything again; infinite if it is registered with all that matters."""
+        return max(self._retry_at - time.monotonic(), 0.0)
+
+    def _workflow_types(self) -> list[str]:
+        return [one["type"] for one in self._whole.get("workflows", ())]
+
+    def _lacks_types_without(self, refused: frozenset[str]) -> bool:
+        return "workflows" in refused and 0 < len(self._workflow_types()) == len(self._whole["task_types"])
+
+    @staticmethod
+    def _fields_in(refusal: HiveError) -> frozenset[str]:
+        """An invalid ``version`` is the user's mistake. A node that does not know the field refuses ``journal_level``
+        first, because that comes first in the request."""
+        if isinstance(refusal, FailedPreconditionError) and refusal.field in _WORKFLOW_FIELDS:
+            return _WORKFLOW_FIELDS
+        if not isinstance(refusal, InvalidArgumentError):
+            return frozenset()
+        unknown = frozenset(name for name in _NEWER_FIELDS if refusal.field.startswith(name))
+        return unknown | _WORKFLOW_FIELDS if "journal_level" in unknown else unknown
+
+    def _warn(self, refused: frozenset[str]) -> None:
+        if self._has_warned:
+            return
+        self._has_warned = True
+        effects = [f"takes no {', '.join(self._workflow_types())} tasks"] if "workflows" in refused else []
+        if "version" in refused:
+            effects.append(f"pins no run to its version {self._whole['version']}")
+        _log.warning(
+            "the cluster does not support workflows and versions yet name=%s: the worker %s until all members run"
+            " release 1.2.0 or later",
+            self._whole["name"],
+            ", and ".join(effects),
+        )
