@@ -73,7 +73,9 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.options, self._own_options = split_options(options)
         self.durable = DurableOptions.among(self._own_options)
         self.signature = Signature(function, self._own_options.get("strict", False))
-        self.fails_on_change = self.durable.on_change == "fail"
+        self.no_retry_on = self._own_options.get("no_retry_on", ())
+        self.has_used_journal = False
+        """Whether a worker in this process has seen the function make a journal call."""
         self.call_name = ""
         """Its name in the journal or plan that calls it; empty for the task type."""
         self.is_async = inspect.iscoroutinefunction(function)
@@ -142,7 +144,7 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def is_retryable(self, failure: BaseException) -> Optional[bool]:
         """What ``retry_on`` and ``no_retry_on`` say of an exception; None if they leave it to the default."""
-        if isinstance(failure, self._own_options.get("no_retry_on", ())):
+        if isinstance(failure, self.no_retry_on):
             return False
         return isinstance(failure, self._own_options["retry_on"]) if "retry_on" in self._own_options else None
 

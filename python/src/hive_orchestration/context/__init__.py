@@ -229,7 +229,9 @@ class Context(DurableCalls):
         """Whether the task is to stop: it was canceled, its time is over, its worker stops, or another worker has it.
 
         A function that has seen this true and then returns None or raises was stopped. Any other value completes the
-        task."""
+        task. Inside a step, it also shows the step's own timeout and the cancel of its handle."""
+        if self._durable is not None and (own := self._durable.stop_flag()) is not None:
+            return bool(own.is_canceled)
         is_canceled = self._is_canceled
         if is_canceled:
             self._was_stop_seen = True
@@ -239,6 +241,9 @@ class Context(DurableCalls):
     def canceled(self) -> threading.Event:
         """The same as an event, for plain functions that wait: ``if ctx.canceled.wait(10): return``. An ``async def``
         gets CancelledError instead."""
+        if self._durable is not None and (own := self._durable.stop_flag()) is not None:
+            event: threading.Event = own.canceled
+            return event
         with _event_lock:
             if self._canceled is None:
                 self._canceled = _StopEvent()
@@ -248,12 +253,19 @@ class Context(DurableCalls):
 
     def raise_if_canceled(self) -> None:
         """Ends the function here if the task is to stop."""
-        if self._is_canceled:
+        if self._durable is not None and (own := self._durable.stop_flag()) is not None:
+            own.raise_if_canceled()
+        elif self._is_canceled:
             self._was_stop_seen = True
             raise TaskStoppedError
 
     def cancel(self) -> None:
         """Asks the function to stop. For workers, and for tests of task functions."""
+        self._set_canceled()
+        if self._durable is not None:
+            self._durable.show_cancel()
+
+    def _set_canceled(self) -> None:
         with _event_lock:
             self._is_canceled = True
             if self._canceled is not None:

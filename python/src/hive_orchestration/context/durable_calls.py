@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 from typing import Any, Callable, NoReturn, Union
 
@@ -35,8 +36,10 @@ class DurableCalls:
 
         The result travels as JSON, and is rebuilt by the function's return annotation or by ``result_type=``. An
         exception is retried by the task's policy, or by ``max_attempts``, ``backoff``, ``backoff_multiplier``,
-        ``backoff_max`` and ``backoff_jitter``. After the last try this raises :class:`StepFailed`. All other
-        keywords go to the function."""
+        ``backoff_max`` and ``backoff_jitter``. After the last try this raises :class:`StepFailed`.
+
+        ``step_timeout`` limits each try to so many seconds. The body is interrupted like a canceled task, and the try
+        fails with the type ``StepTimeout``. All other keywords go to the function."""
         return self._front().step(name, function, args, kwargs, waits=True)
 
     def sleep(self, name: str, duration: Duration | datetime) -> Any:
@@ -65,7 +68,9 @@ class DurableCalls:
 
     def start(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
         """Like :meth:`call`, but returns a handle at once, also in a plain function. ``child`` can also be
-        ``ctx.step``, ``ctx.sleep``, ``ctx.signal`` or ``ctx.approval``, followed by its arguments."""
+        ``ctx.step``, ``ctx.sleep``, ``ctx.signal`` or ``ctx.approval``, followed by its arguments.
+
+        A handle has ``result()`` and ``cancel()``. A child's handle also has ``id()`` and ``signal(name, value)``."""
         front = self._front()
         if getattr(child, "__self__", None) is not self:
             return front.call(child, args, kwargs, waits=False)
@@ -81,6 +86,12 @@ class DurableCalls:
         others go on, and a signal that loses is not taken. In ``async def``, tasks and coroutines are handles too."""
         is_list = len(handles) == 1 and isinstance(handles[0], Iterable) and not hasattr(handles[0], "wait")
         return self._front().first(list(handles[0] if is_list else handles))
+
+    def shield(self) -> AbstractContextManager[None]:
+        """``with ctx.shield():`` protects the calls in the block, with their retries and children, from the task's
+        cancel and total timeout, and from any ``cancel()`` outside the block. The task's end waits for them. A cancel
+        that arrives meanwhile reaches the next call after the block."""
+        return self._front().shield()
 
     def changed(self, name: str) -> Any:
         """False in runs that had passed this point before the call was added, and true in all others."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, Callable, NoReturn, Protocol
@@ -21,6 +22,12 @@ class Front(Protocol):
     """Carries out the journal calls that :class:`DurableCalls` describes. ``durable.front`` implements it."""
 
     def step_key(self) -> str: ...
+
+    def stop_flag(self) -> Any: ...
+
+    def show_cancel(self) -> None: ...
+
+    def shield(self) -> AbstractContextManager[None]: ...
 
     def step(
         self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool

@@ -7,58 +7,89 @@ from typing import Any
 
 from ..context import TaskStoppedError
 from ..messages.entries import STEP
-from .journal import Journal, Work
+from .closing import Closing
+from .handles import Handle
+from .journal import Journal
+from .outside import GEVENT_TIMEOUT_TEXT, is_outer_gevent_timeout
 from .waits import Agenda, CancelReached, Wait
+from .work import Call, Work
 
 
-class Started:
+class Started(Handle):
     """What ``ctx.start`` gives a plain function. Pass it to ``ctx.all`` or ``ctx.first``, or call :meth:`result`."""
 
-    def __init__(self, journal: Journal, wait: Wait) -> None:
+    def __init__(self, journal: Journal, call: Call) -> None:
         self.journal = journal
-        self.wait = wait
+        self.call = call
+        self.wait = call.wait
 
     def result(self) -> Any:
-        """Waits for the result. Raises as the blocking call does."""
+        """Waits for the result. Raises as the blocking call does, or TaskCanceledError after :meth:`cancel`."""
         return result_of(self.journal, self.wait)
 
+    def cancel(self) -> None:
+        """Cancels the step, wait or child, without waiting. If it ends first, :meth:`result` still gives its result."""
+        journal = self.journal
+        journal.rules.require_level("cancel() of a handle")
+        with journal.lock:
+            journal.check_call("cancel of another entry")
+            self._withdraw()
+        if not journal.has_entries_ahead:
+            journal.start_work()
 
-def result_of(journal: Journal, wait: Wait, work: Work | None = None) -> Any:
-    """Blocks until ``wait`` has its result. The tries of ``work`` run on this thread."""
+
+def result_of(journal: Journal, wait: Wait, call: Call | None = None) -> Any:
+    """Blocks until ``wait`` has its result. The tries of ``call`` run on this thread."""
     with journal.lock:
         journal.check_call("result of another entry")
     if not wait.number:
-        _drive(journal, wait, work)
+        try:
+            _drive(journal, wait, call)
+        except BaseException as failure:
+            if not journal.rules.is_strict or not is_outer_gevent_timeout(failure):
+                raise
+            journal.misuse(GEVENT_TIMEOUT_TEXT)
+            raise journal.unwinding() from None
     try:
         return wait.value()
     except CancelReached:
         raise TaskStoppedError from None
 
 
-def start_work(journal: Journal) -> None:
-    """Starts queued work that belongs to no thread."""
+def finish(journal: Journal, closing: Closing) -> None:
+    """After the function's end: waits for its unfinished work, and for the records of that work."""
+    changed = threading.Condition(journal.lock)
+    agenda = Agenda(changed.notify)
     with journal.lock:
-        taken = journal.take_work(None) if journal.ending is None else []
-    for work in taken:
-        work.start()
-
-
-def finish(journal: Journal) -> None:
-    """Waits for the steps that still run, and for their records."""
-    woken = threading.Event()
-    agenda = Agenda(woken.set)
-    with journal.lock:
-        journal.is_finishing = True
         journal.agendas.add(agenda)
-    start_work(journal)
-    while journal.busy:
-        woken.wait()
-        woken.clear()
-    with journal.lock:
-        journal.agendas.discard(agenda)
+        if journal.ending is None:
+            closing.begin()
+    try:
+        while taken := _last_work(journal, closing, agenda, changed):
+            journal.start(taken)
+    finally:
+        with journal.lock:
+            journal.agendas.discard(agenda)
 
 
-def _drive(journal: Journal, wait: Wait, work: Work | None) -> None:
+def _last_work(journal: Journal, closing: Closing, agenda: Agenda, changed: threading.Condition) -> list[Work]:
+    """Waits until there is work to start. Returns none once all work has ended."""
+    with changed:
+        while True:
+            if journal.ending is None and not journal.is_finishing:
+                if closing.advance(agenda):
+                    closing.conclude()
+                elif journal.hand_over(agenda):
+                    continue
+            if taken := journal.take_work(agenda):
+                return taken
+            seconds = journal.idle() if journal.ending is None and not journal.is_finishing else None
+            if not journal.busy and (journal.is_finishing or journal.ending is not None):
+                return []
+            changed.wait(seconds)
+
+
+def _drive(journal: Journal, wait: Wait, call: Call | None) -> None:
     changed = threading.Condition(journal.lock)
     agenda = Agenda(changed.notify)
 
@@ -66,19 +97,19 @@ def _drive(journal: Journal, wait: Wait, work: Work | None) -> None:
         """The loop below reads the number."""
 
     with journal.lock:
-        if work is not None:
-            work.agenda = agenda if work.key.kind == STEP else None
-            journal.add_work(work)
+        if call is not None and call.work is not None:
+            call.work.agenda = agenda if call.wait.key.kind == STEP else None
+            journal.add_work(call)
         journal.agendas.add(agenda)
         journal.add_root(wait, listener, agenda)
     try:
         while taken := _next_work(journal, wait, agenda, changed):
-            for one in taken:
-                one.start()
+            journal.start(taken)
     finally:
         with journal.lock:
             journal.agendas.discard(agenda)
             journal.remove_root(wait, listener)
+        journal.log_warnings()
 
 
 def _next_work(journal: Journal, wait: Wait, agenda: Agenda, changed: threading.Condition) -> list[Work]:

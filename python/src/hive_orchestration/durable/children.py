@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Callable, NamedTuple
 
 from ..authoring.plan_builder import PlanBuilder
@@ -20,6 +20,9 @@ class Child(NamedTuple):
     name: str
     codec: Codec | None
     call: Callable[[], dict[str, Any]]
+    arguments: tuple[Sequence[Any], Mapping[str, Any]]
+    """What its digest covers."""
+    is_detached: bool
 
 
 def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_modules: bool = False) -> Child:
@@ -35,21 +38,32 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_mo
             with_module(made["task"], target.type_module if has_modules else "")
             return {**made, **flags}
 
-        return Child(target.call_name or target.task_type, target.signature.result_codec, call)
+        arguments = args, _with_items(kwargs, target.options)
+        return Child(target.call_name or target.task_type, target.signature.result_codec, call, arguments, bool(flags))
     if isinstance(target, str):
-        return Child(target, None, lambda: {**_task(target, *args, **kwargs), **flags})
+        arguments = args or [kwargs.get("payload")], _with_items({}, kwargs)
+        return Child(target, None, lambda: {**_task(target, *args, **kwargs), **flags}, arguments, bool(flags))
     if isinstance(target, PlanBuilder) and not args and not kwargs:
         document = target._document_with_modules() if has_modules else target.document()
-        return Child(document.get("name") or "plan", None, lambda: {"plan": document, **flags})
+        arguments = [step["payload"] for step in target._steps if step.get("payload") is not None], {}
+        return Child(document.get("name") or "plan", None, lambda: {"plan": document, **flags}, arguments, bool(flags))
     if target is None and not args and kwargs.keys() - {"params"} == {"definition"}:
         wanted = definition_call(kwargs["definition"], kwargs.get("params"))
         body = {"definition": kwargs["definition"], "arguments": wanted.get("arguments", {}), **flags}
-        return Child(wanted["name"], None, lambda: body)
+        return Child(wanted["name"], None, lambda: body, ([body["arguments"]], {}), bool(flags))
     raise InvalidArgumentError(
         f"must be a task function, a task type, a plan without arguments, or definition=, got {target!r:.200}",
         field="child",
         next_step="decorate the function with @task, or run it with ctx.step",
     )
+
+
+def _with_items(kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """An array's items are given as an option, but they are arguments."""
+    items = options.get("items")
+    if items is None:
+        return kwargs
+    return {**kwargs, "#items": repr(items) if isinstance(items, range) else items}
 
 
 def _task(task_type: str, payload: Any = None, **options: Any) -> dict[str, Any]:

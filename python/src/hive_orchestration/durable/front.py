@@ -3,33 +3,46 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import functools
 import json
 import threading
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from ..base.running_loop import running_loop
+from ..context import Context, TaskStoppedError
 from ..context.durable_calls import Duration
 from ..errors import InvalidArgumentError
 from ..files.renewal import renew_for_journal
-from ..messages.entries import APPROVAL, CALL, CANCELED, SLEEP, STEP, TIMEOUT, Key
+from ..messages.entries import APPROVAL, CALL, SLEEP, STEP, TIMEOUT, Key, check_name, derived_name
 from ..messages.exchange import encode, milliseconds
 from ..messages.specs import _names, _put_payload, _retry, _time_text
-from . import blocking, values
+from ..values.hints import signature_of
+from . import blocking, groups, values
 from .blocking import Started
+from .bugs import Fate
 from .children import child_of
-from .journal import Journal, Work, in_step
-from .looping import LoopDriver, Pending
-from .outcomes import Restarted, Suspended
-from .steps import Change, LoopStep, Step, ThreadStep
-from .waits import CancelReached, Group, Outcome, Signal, Single, Wait
+from .closing import Closing
+from .digests import fingerprint
+from .handles import Handle
+from .journal import Journal
+from .looping import LoopDriver
+from .outcomes import Restarted
+from .pending import Pending, PendingCall
+from .places import in_step
+from .shields import Shield, shield_here
+from .steps import Body, LoopStep, Step, ThreadStep
+from .waits import CancelReached, Group, Outcome, Signal, Single
+from .work import Call, ChildStart, Marker, Send, Work
 
 if TYPE_CHECKING:
     from ..authoring.signatures import Signature
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
+_NO_ARGUMENTS = fingerprint((), {})
 
 
 class Front:
@@ -37,7 +50,8 @@ class Front:
     handle."""
 
     def __init__(self, journal: Journal, signature: Signature | None = None, thread: int = 0) -> None:
-        """``thread``: the one that runs a plain function."""
+        """``thread``: the one that runs a plain function. With a ``signature``, the caller promises to call
+        :meth:`finish` or :meth:`finish_async`."""
         self.journal = journal
         self.main: asyncio.Task[Any] | None = None
         """The task that runs an async function."""
@@ -47,11 +61,23 @@ class Front:
 
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
-        step = in_step.get()
-        if step is None or step[0] is not self.journal:
+        journal, step = self.journal, self._step_here()
+        if step is None:
             return ""
-        key = step[1]
-        return f"{self.journal.context.task_id or 'local'}/{self.journal.generation}/{key.name}#{key.ordinal}"
+        prefix = journal.rules.key_prefix or f"{journal.context.task_id or 'local'}/{journal.generation}"
+        return f"{prefix}/{step.key.name}#{step.key.ordinal}"
+
+    def stop_flag(self) -> Context | None:
+        """Inside a step, the context that shows whether this try is to stop."""
+        step = self._step_here()
+        return None if step is None else step.stop_flag()
+
+    def show_cancel(self) -> None:
+        """Passes :meth:`Context.cancel` on to the running steps."""
+        with self.journal.lock:
+            for step in self.journal.running:
+                if isinstance(step, Step):
+                    step.show_cancel()
 
     def step(
         self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool
@@ -66,19 +92,20 @@ class Front:
             )
         hint = kwargs.pop("result_type", None)
         retry = _retry(*(kwargs.pop(option, 0) for option in _RETRY_OPTIONS)) if kwargs else {}
+        timeout = _take_timeout(function, kwargs) if "step_timeout" in kwargs else 0.0
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
-        driver = self._driver()
-        kind = LoopStep if driver else Step if waits else ThreadStep
-
-        def work(key: Key) -> Work:
+        journal, driver = self.journal, self._driver()
+        outcome = functools.partial(values.step_outcome, codec)
+        call = Call(Single(Key(STEP, name, 0), outcome), self._fingerprint(args, kwargs))
+        if self._begin(driver, call):
             bound: Callable[[], Any] = function
             if args or kwargs:
                 bound = functools.partial(function, *args, **kwargs)
-            return kind(self.journal, key, bound, codec, retry)
-
-        key = self._next_key(STEP, name)
-        wait = Single(key, functools.partial(values.step_outcome, codec))
-        return self._give(driver, wait, None if key in self.journal.ledger.closed else work(key), waits)
+            kind = LoopStep if driver else Step if waits and not timeout else ThreadStep
+            call.work = kind(journal, call, Body(bound, codec, retry, timeout, contextvars.copy_context()))
+            if driver is None and not waits and (args or kwargs) and journal.rules.is_strict:
+                call.work.must_open |= journal.rules.has_digests  # it starts before its rivals are known
+        return self._give(driver, call, waits)
 
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
         """See :meth:`Context.sleep`."""
@@ -86,7 +113,7 @@ class Front:
             body: dict[str, Any] = {"until_at": _time_text(duration, "duration")}
         else:
             body = {"duration_ms": _milliseconds(duration, "duration")}
-        return self._wait(SLEEP, name, body, lambda _: None, waits)
+        return self._wait(Single(Key(SLEEP, name, 0), lambda _: None), body, waits)
 
     def approval(
         self, name: str, *, prompt: str = "", by: Iterable[str] = (), timeout: Duration | None = None, waits: bool
@@ -94,29 +121,55 @@ class Front:
         """See :meth:`Context.approval`."""
         body = {"prompt": prompt, "approvers": _names(by if isinstance(by, str) else list(by), "by")}
         limit = {} if timeout is None else {"duration_ms": max(_milliseconds(timeout, "timeout"), 1)}
-        return self._wait(APPROVAL, name, _snapshot({**body, **limit}), values.approval_outcome, waits)
+        return self._wait(Single(Key(APPROVAL, name, 0), values.approval_outcome), _snapshot({**body, **limit}), waits)
 
     def signal(
         self, name: str, *, timeout: Duration | None = None, default: Any = None, result_type: Any = None, waits: bool
     ) -> Any:
         """See :meth:`Context.signal`."""
-        body = None if timeout is None else {"wait": {"duration_ms": _milliseconds(timeout, "timeout")}}
-        outcome = functools.partial(values.signal_outcome, values.codec_for(result_type), default)
-        wait = Signal(self._next_key(TIMEOUT, name), outcome, self.journal.seen_number)
-        work = None if body is None or self._is_recorded(wait.key) else Work(self.journal, wait.key, body, wait)
-        return self._give(self._driver(), wait, work, waits)
+        body = None if timeout is None else {"duration_ms": _milliseconds(timeout, "timeout")}
+        is_checked = self.journal.rules.checks_signals
+        codec = values.codec_for(result_type, is_strict=is_checked)
+        outcome: Outcome = functools.partial(values.signal_outcome, codec, default)
+        if is_checked and codec is not None:
+            outcome = functools.partial(
+                values.checked_signal_outcome, codec, default, self.journal.recorder.note_misfit
+            )
+        return self._wait(Signal(Key(TIMEOUT, name, 0), outcome), body, waits)
 
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
         """See :meth:`Context.call`."""
+        journal, driver = self.journal, self._driver()
         # A cluster that counts the attempts left has no member of release 1.1.0, which would refuse a module.
-        has_modules = bool(self.journal.context._assignment.get("attempts_left"))
+        has_modules = bool(journal.context._assignment.get("attempts_left"))
         child = child_of(target, args, kwargs, has_modules=has_modules)
-        key = self._next_key(CALL, child.name)
-        work = None
-        if not self._is_recorded(key):
-            work = Work(self.journal, key, {"call": _snapshot(child.call(), self.journal)})
-            self.journal.link.introduce(key, target)
-        return self._give(self._driver(), Single(key, functools.partial(values.call_outcome, child.codec)), work, waits)
+        outcome = functools.partial(values.call_outcome, child.codec)
+        call = Call(Single(Key(CALL, child.name, 0), outcome), self._fingerprint(*child.arguments))
+        call.is_detached = child.is_detached
+        if self._begin(driver, call):
+            try:
+                call.work = ChildStart(journal, call, _snapshot(child.call(), journal), target)
+            except Exception:
+                with journal.lock:  # a recorded call needs no encoding, and its files may be long gone
+                    journal.decide()
+                    if not journal.is_recorded(call.wait.key):
+                        raise
+        return self._give(driver, call, waits)
+
+    def send(self, child: Call, signal: str | None, value: Any) -> Any:
+        """``signal()`` of a child's handle, or ``id()`` if ``signal`` is None."""
+        journal, driver = self.journal, self._driver()
+        journal.rules.require_level("id() and signal() of a child's handle")
+        body: dict[str, Any] = {}
+        if signal is not None:
+            check_name(signal)
+            body = _snapshot({"signal": signal, "value": value}, journal)
+        name = derived_name(child.wait.key.name, ".id" if signal is None else f".signal:{signal}")
+        outcome = functools.partial(values.send_outcome, signal is None)
+        call = Call(Single(Key(STEP, name, 0), outcome), self._fingerprint((child.digest, signal, value), {}))
+        if self._begin(driver, call, must_defer=child.is_deferred):
+            call.work = Send(journal, call, body, child)
+        return self._give(driver, call, waits=True)
 
     def start(self, method: str, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
         """Makes the call of a context's method without waiting."""
@@ -131,17 +184,25 @@ class Front:
 
     def changed(self, name: str) -> Any:
         """See :meth:`Context.changed`."""
-        key = self._next_key(STEP, name)
-        work = None if key in self.journal.ledger.closed else Change(self.journal, key)
-        return self._give(self._driver(), Single(key, functools.partial(values.step_outcome, None)), work, waits=True)
+        driver = self._driver()
+        call = Call(Single(Key(STEP, name, 0), functools.partial(values.step_outcome, None)), is_marker=True)
+        if self._begin(driver, call):
+            call.work = Marker(self.journal, call, {})
+        return self._give(driver, call, waits=True)
+
+    def shield(self) -> Shield:
+        """See :meth:`Context.shield`."""
+        self.journal.rules.require_level("ctx.shield()")
+        self.journal.has_shields = True
+        driver = self._driver()
+        return Shield(self.journal, None if driver is None else driver.guards)
 
     def all(self, handles: Sequence[Any], *, return_exceptions: bool) -> Any:
         """See :meth:`Context.all`."""
         driver = self._driver()
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
-            return _gathered([asyncio.ensure_future(handle) for handle in handles], return_exceptions)
-        outcome = functools.partial(_all_values, return_exceptions)
-        return self._give(driver, Group(self._waits_of(handles), outcome, is_all=True), None, waits=True)
+            return groups.gathered(_futures_of(handles), return_exceptions)
+        return self._group(driver, handles, functools.partial(groups.all_values, return_exceptions), is_all=True)
 
     def first(self, handles: Sequence[Any]) -> Any:
         """See :meth:`Context.first`."""
@@ -149,15 +210,75 @@ class Front:
             raise InvalidArgumentError("must not be empty", field="handles")
         driver = self._driver()
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
-            return _raced([asyncio.ensure_future(handle) for handle in handles])
-        group = Group(self._waits_of(handles), functools.partial(_winner, handles), is_all=False)
-        return self._give(driver, group, None, waits=True)
+            return groups.Race(_futures_of(handles), is_structured=self.journal.rules.is_structured)
+        return self._group(driver, handles, functools.partial(groups.winner_of, handles), is_all=False)
 
     def restart(self, payload: Any, arguments: Mapping[str, Any]) -> NoReturn:
         """See :meth:`Context.restart`."""
+        given = arguments or payload
+        body = self._restart_body(payload, arguments)
+        journal, driver = self.journal, self._driver()
+        rules = journal.rules
+        with journal.lock:
+            try:
+                shield = journal.admit("restart")
+            except CancelReached:
+                raise _cancel_in(driver) from None
+            if self._signature is not None and (rules.is_structured or rules.is_strict or journal.has_shields):
+                journal.restart = journal.restart or (body, given)
+                if shield is not None:
+                    shield.cut()
+                journal.wake()
+                raise Restarted(given)
+            taken = journal.take_work(driver.agenda if driver else None)  # such as a detached child
+        journal.start(taken)
+        journal.end("restarted", body, functools.partial(Restarted, given))
+        raise journal.unwinding()
+
+    def finish(self, failure: BaseException | None, fate_of: Callable[[BaseException], Fate]) -> BaseException | None:
+        """Deals with the work that a plain function has left behind. ``failure``: what the function has raised.
+        Returns the exception that ends it, which can be that of a step that nobody has awaited."""
+        closing = Closing(self.journal, failure, fate_of)
+        blocking.finish(self.journal, closing)
+        return self._end(closing)
+
+    async def finish_async(
+        self, failure: BaseException | None, fate_of: Callable[[BaseException], Fate]
+    ) -> BaseException | None:
+        """The same for an async function."""
+        journal, driver = self.journal, self._driver()
+        assert driver is not None
+        is_canceled = isinstance(failure, asyncio.CancelledError) and journal.ledger.canceled_number > 0
+        closing = Closing(journal, failure, fate_of)
+        is_canceled |= journal.rules.is_structured and journal.progress.has_met_cancel
+        await driver.finish(closing, is_canceled=is_canceled)
+        return self._end(closing)
+
+    def wake_main(self) -> None:
+        """Unwinds an async function after :meth:`Journal.end`, even if it has made no call. For any thread."""
+        if (main := self.main) is not None and not main.done():
+            with suppress(RuntimeError):  # the loop is closed
+                main.get_loop().call_soon_threadsafe(self._wake_driver)
+
+    def _wake_driver(self) -> None:
+        if (driver := self._driver()) is not None:
+            driver.wake()
+
+    def _end(self, closing: Closing) -> BaseException | None:
+        journal = self.journal
+        is_canceled = journal.rules.is_structured and journal.ledger.canceled_number > 0
+        if journal.restart is not None and closing.failure is None and not is_canceled:
+            journal.end("restarted", journal.restart[0], functools.partial(Restarted, journal.restart[1]))
+        journal.log_warnings()
+        failure, withdrawn = closing.failure, journal.progress.last_withdrawn
+        if isinstance(failure, asyncio.CancelledError) and withdrawn is not None and not journal.ledger.canceled_number:
+            return values.withdrawal(withdrawn).with_traceback(failure.__traceback__)
+        return failure
+
+    def _restart_body(self, payload: Any, arguments: Mapping[str, Any]) -> Mapping[str, Any]:
         if arguments and payload is not None:
             raise InvalidArgumentError("cannot be combined with keyword arguments", field="payload")
-        given = payload = arguments or payload
+        payload = arguments or payload
         if (signature := self._signature) is not None:
             if signature.is_whole and not arguments:
                 payload = signature.payload_of((payload,), {})
@@ -165,53 +286,57 @@ class Front:
                 payload = signature.payload_of((), payload)
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)
-        body = _snapshot(body, self.journal)
-        journal, driver = self.journal, self._driver()
-        with journal.lock:
-            journal.check_call("restart")
-            taken = journal.take_work(driver.agenda if driver else None)  # such as a detached child
-        for work in taken:
-            work.start()
-        journal.end("restarted", body, functools.partial(Restarted, given))
-        raise journal.unwinding()
+        return _snapshot(body, self.journal)
 
-    def finish(self) -> None:
-        """Waits for the work that a plain function has left behind."""
-        blocking.finish(self.journal)
+    def _step_here(self) -> Step | None:
+        step = in_step.get()
+        return step if isinstance(step, Step) and step.journal is self.journal else None
 
-    async def finish_async(self, failure: BaseException | None = None) -> None:
-        """The same for an async function, which may have ended with ``failure``."""
-        driver = self._driver()
-        assert driver is not None
-        is_canceled = isinstance(failure, asyncio.CancelledError) and self.journal.ledger.canceled_number > 0
-        await driver.finish(is_canceled=is_canceled)
+    def _fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
+        if not self.journal.rules.has_digests:
+            return b""
+        return fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
 
-    def _next_key(self, kind: str, name: str) -> Key:
-        with self.journal.lock:
-            if threading.get_ident() != self._thread:
-                self.journal.is_threaded = True
-            return self.journal.next_key(kind, name)
+    def _begin(self, driver: LoopDriver | None, call: Call, *, must_defer: bool = False) -> bool:
+        """Counts the call. Returns whether it may need work."""
+        journal = self.journal
+        if driver is not None and driver.guards.released and not shield_here(journal) and driver.guards.take_cancel():
+            raise asyncio.CancelledError
+        try:
+            with journal.lock:
+                if threading.get_ident() != self._thread:
+                    journal.is_threaded = True
+                journal.begin_call(call, must_defer=must_defer)
+                return not journal.is_recorded(call.wait.key)
+        except CancelReached:
+            pass
+        journal.log_warnings()
+        raise _cancel_in(driver)
 
-    def _is_recorded(self, key: Key) -> bool:
-        with self.journal.lock:
-            return key in self.journal.ledger.closed or key in self.journal.ledger.open
+    def _wait(self, wait: Single, body: Mapping[str, Any] | None, waits: bool) -> Any:
+        driver, call = self._driver(), Call(wait)
+        if self._begin(driver, call) and body is not None:
+            call.work = Work(self.journal, call, {"wait": body})
+        return self._give(driver, call, waits)
 
-    def _wait(self, kind: str, name: str, body: Mapping[str, Any], outcome: Outcome, waits: bool) -> Any:
-        key = self._next_key(kind, name)
-        work = None if self._is_recorded(key) else Work(self.journal, key, {"wait": body})
-        return self._give(self._driver(), Single(key, outcome), work, waits)
-
-    def _waits_of(self, handles: Sequence[Any]) -> list[Wait]:
+    def _group(
+        self, driver: LoopDriver | None, handles: Sequence[Any], outcome: Callable[[Group], Any], *, is_all: bool
+    ) -> Any:
         with self.journal.lock:
             self.journal.check_call("result of another entry")
         for handle in handles:
-            if not isinstance(handle, (Pending, Started)) or handle.journal is not self.journal:
+            if not isinstance(handle, Handle) or handle.journal is not self.journal:
                 raise InvalidArgumentError(
                     f"must be handles of this task's journal, got {handle!r:.200}",
                     field="handles",
                     next_step="in a plain function, get them from ctx.start",
                 )
-        return [handle.wait for handle in handles]
+        group = Group([handle.wait for handle in handles], outcome, is_all=is_all)
+        if driver is None:
+            return blocking.result_of(self.journal, group)
+        pending = _pending(driver, group)
+        pending.members = handles
+        return pending
 
     def _driver(self) -> LoopDriver | None:
         """The driver of the running event loop; None where no loop runs."""
@@ -225,24 +350,53 @@ class Front:
             driver.main = self.main if self.main is not None and self.main.get_loop() is loop else None
         return driver
 
-    def _give(self, driver: LoopDriver | None, wait: Wait, work: Work | None, waits: bool) -> Any:
-        """Queues the work, and returns the result or a handle."""
+    def _give(self, driver: LoopDriver | None, call: Call, waits: bool) -> Any:
+        """Queues the call's work, and returns the result or a handle."""
         journal = self.journal
-        if isinstance(wait, Single) and wait.key.kind != STEP:
+        if call.wait.key.kind != STEP:
             journal.has_waits = True
         if driver is None and waits:
-            return blocking.result_of(journal, wait, work)
-        if work is not None:
-            work.agenda = None if driver is None else driver.agenda
-            with journal.lock:
-                journal.add_work(work)
+            return blocking.result_of(journal, call.wait, call)
+        with journal.lock:
+            if call.shield is not None or journal.rules.is_structured:
+                journal.loose.append(call)
+            if call.work is not None:
+                call.work.agenda = None if driver is None else driver.agenda
+                journal.add_work(call)
         if driver is None:
             if not journal.has_entries_ahead:
-                blocking.start_work(journal)
-            return Started(journal, wait)
-        driver.note_caller()
-        driver.wake()
-        return Pending(driver, wait)
+                journal.start_work()
+            return Started(journal, call)
+        pending = _pending(driver, call.wait)
+        pending.call = call
+        return pending
+
+
+def _pending(driver: LoopDriver, wait: Single | Group) -> Pending:
+    driver.note_caller()
+    driver.wake()
+    return PendingCall(driver, wait)
+
+
+def _futures_of(handles: Sequence[Any]) -> list[asyncio.Future[Any]]:
+    return [handle if isinstance(handle, Pending) else asyncio.ensure_future(handle) for handle in handles]
+
+
+def _cancel_in(driver: LoopDriver | None) -> BaseException:
+    return TaskStoppedError() if driver is None else asyncio.CancelledError()
+
+
+def _take_timeout(function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
+    """Removes ``step_timeout``, unless the function declares it. Returns it in seconds; 0 for none."""
+    try:
+        is_declared = "step_timeout" in signature_of(function).parameters
+    except (TypeError, ValueError):  # many built-in functions have no signature
+        is_declared = False
+    if is_declared or (timeout := kwargs.pop("step_timeout")) is None:
+        return 0.0
+    if (limit_ms := _milliseconds(timeout, "step_timeout")) <= 0:
+        raise InvalidArgumentError(f"must be more than 0 seconds, got {timeout!r}", field="step_timeout")
+    return min(limit_ms / 1000, threading.TIMEOUT_MAX)
 
 
 def _milliseconds(duration: Duration, field: str) -> int:
@@ -259,66 +413,3 @@ def _snapshot(body: Mapping[str, Any], journal: Journal | None = None) -> dict[s
         renew_for_journal(journal.context, text)
     copy: dict[str, Any] = json.loads(text)
     return copy
-
-
-def _all_values(return_exceptions: bool, group: Group) -> list[Any]:
-    results: list[Any] = []
-    failures: list[Exception] = []
-    for member in group.members:  # a cancel passes, and goes before any failure
-        try:
-            results.append(member.value())
-        except Exception as failure:
-            results.append(failure)
-            failures.append(failure)
-    if failures and not return_exceptions:
-        values.note_earliest(failures)
-        raise failures[0]
-    return results
-
-
-def _winner(handles: Sequence[Any], group: Group) -> Any:
-    winner = group.winner
-    if isinstance(winner, Single) and winner.entry is not None and winner.entry.outcome == CANCELED:
-        raise CancelReached
-    handle = next(handle for handle in handles if handle.wait is winner)
-    if isinstance(handle, Pending):
-        handle.resolve()
-    return handle
-
-
-def _gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) -> asyncio.Future[list[Any]]:
-    """``ctx.all`` over coroutines of the function's own."""
-
-    async def gather() -> list[Any]:
-        results: list[Any] = await asyncio.gather(*futures, return_exceptions=True)
-        failed = [one for one, future in zip(results, futures) if future.cancelled() or future.exception() is not None]
-        urgent = [one for one in failed if isinstance(one, (Suspended, asyncio.CancelledError))]
-        if urgent or (failed and not return_exceptions):
-            raise (urgent or failed)[0]
-        return results
-
-    return asyncio.ensure_future(gather())
-
-
-def _raced(futures: Sequence[asyncio.Future[Any]]) -> asyncio.Future[Any]:
-    """``ctx.first`` over coroutines of the function's own. Results come one at a time, so a replay has the same
-    winner."""
-    winner = futures[0].get_loop().create_future()
-
-    def settle(ended: asyncio.Future[Any]) -> None:
-        if winner.done():
-            return
-        failure = asyncio.CancelledError() if ended.cancelled() else ended.exception()
-        if isinstance(failure, (Suspended, asyncio.CancelledError)):
-            winner.set_exception(failure)
-        else:
-            winner.set_result(ended)
-
-    def release(_: object) -> None:
-        for future in futures:
-            future.remove_done_callback(settle)
-
-    for future in futures:
-        future.add_done_callback(settle)
-    winner.add_done_callback(release)
-    return winner

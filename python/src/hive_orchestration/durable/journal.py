@@ -1,4 +1,4 @@
-"""One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend."""
+"""One attempt of a durable function: replays what is recorded, starts what is new, and decides when to suspend."""
 
 from __future__ import annotations
 
@@ -7,113 +7,93 @@ import functools
 import math
 import threading
 import time
+from collections import deque
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..context import TaskError
-from ..errors import HiveError
-from ..files.renewal import renew_for_journal
-from ..messages.entries import CALL, SIGNAL, STEP, TIMEOUT, Key, check_name
-from ..reports.advice import FAIL_STEP, STOP_ATTEMPT
-from ..reports.encoding import Report, name_of
+from ..messages.entries import CALL, SIGNAL, STEP, TIMEOUT, Key
+from .changes import Changes
+from .findings import USAGE, Finding, kind_text
 from .ledger import Ledger
-from .link import Item, Link, answer_of, in_background, refusal_of
-from .outcomes import Suspended
-from .waits import Agenda, Single, Wait, Waits
+from .link import Link
+from .matching import Matcher
+from .outcomes import Restarted, Suspended
+from .places import in_step
+from .progress import Progress
+from .recorder import Recorder
+from .rules import Rules
+from .shields import Shield, shield_here
+from .waits import Agenda, CancelReached, Signal, Single, Wait, Waits
+from .work import WITHDRAW, Call, Work
 
 if TYPE_CHECKING:
     from ..context import Context
 
 _LINGER_SECONDS = 1.0  # how long a function may keep its slot while it only waits
 _SIGNAL_LINGER_SECONDS = 0.25
-_POLL_PAUSE_SECONDS = 0.02
-_NAMES_TOLD = 20
+_REFUSED_CALLS_MAX = 1000  # after a structured function has met its cancel
+_WARNINGS_MAX = 20
 
-in_step: contextvars.ContextVar[tuple[Journal | None, Key] | None] = contextvars.ContextVar("hive_step", default=None)
-"""The step whose body runs here."""
-
-
-class Work:
-    """An entry that has to be opened, or a step that has to run."""
-
-    def __init__(self, journal: Journal, key: Key, body: Mapping[str, Any], wait: Wait | None = None) -> None:
-        """With ``wait``, the work is dropped once that has its result."""
-        self.journal = journal
-        self.wait = wait
-        self.key = key
-        self.body = body
-        self.seen_number = journal.seen_number
-        self.agenda: Agenda | None = None
-        """Who starts it; None: whoever comes first."""
-        self.is_new_work = True
-
-    def start(self) -> None:
-        """Called without the lock, after :meth:`Journal.take_work` has counted it as busy."""
-        self.journal.send(self, self.body, is_quiet=True)
-
-    def interrupt(self) -> None:
-        """Asks a running step to stop."""
-
-    def after_refusal(self, message: str) -> Mapping[str, Any] | None:  # noqa: ARG002 - steps use it
-        """What to record instead when the node advises to fail the step; None: the task fails."""
-        return None
-
-
-class _Warning(Work):
-    """A line for the task's log. Logging can block, so it must not happen under the lock."""
-
-    def start(self) -> None:
-        self.journal.context.log(self.body["text"], "stderr")
-        self.journal.release(None)
+_is_warning = contextvars.ContextVar("hive_warning", default=False)
 
 
 class Journal:
     """Shared by all threads and event loops of one attempt. Methods need ``lock`` unless they say otherwise."""
 
-    def __init__(self, context: Context, link: Link, page: Mapping[str, Any], *, fails_on_change: bool = False) -> None:
+    def __init__(self, context: Context, link: Link, page: Mapping[str, Any], rules: Rules | None = None) -> None:
         self.context = context
         self.link = link
+        self.rules = rules = rules or Rules()
         self.lock = threading.RLock()
         self.ledger = Ledger(page)
         self.waits = Waits(self.ledger.closed)
+        self.progress = Progress(self.ledger, page.get("first_new_number", 0))
+        self.matcher = Matcher(self.ledger, rules, self.note)
+        self.unasked = self.matcher.unasked
+        self.changes = Changes(self.ledger, self.unasked, page, rules)
+        self.recorder = Recorder(self)
         self.generation: int = page.get("generation", 0)
-        self.unasked = self.ledger.recorded()
-        self.seen_number = 0
         self.roots: dict[Wait, int] = {}
         """What the function is waiting for now, and how many of its parts wait for each."""
         self.agendas: set[Agenda] = set()
         self.running: set[Work] = set()
         self.busy = 0
         """Running steps and unanswered records."""
+        self.loose: list[Call] = []
+        """The calls that the function's end may have to await or cancel."""
+        self.findings: list[Finding] = []
         self.ending: tuple[str, Mapping[str, Any]] | None = None
         """The kind and body of the report that ends the attempt, whatever the function does from now on."""
+        self.restart: tuple[Mapping[str, Any], Any] | None = None
+        """The report and the payload of a restart that waits for unfinished work."""
+        self.is_closing = False
+        """The function has ended, and only shielded code goes on."""
         self.is_finishing = False
+        """No more results are handed over."""
+        self.is_halted = False
+        """No more work starts."""
         self.is_dry = False
         """New work ends the attempt instead of starting."""
-        self.is_threaded = False
-        self.has_waits = False
-        self.has_begun_work = False
-        self._name = name_of({"task_id": context.task_id, "attempt": context.attempt})
-        self._fails_on_change = fails_on_change
+        self.is_threaded = self.has_waits = self.has_shields = self.has_begun_work = False
+        self.call_count = 0
+        self.active_at = time.monotonic()
         self._unwinding: Callable[[], BaseException] = Suspended
-        self._counts: dict[tuple[str, str], list[int]] = {}  # the count, and the thread that uses the name
         self._queue: dict[Key, Work] = {}
+        self._markers: list[Key] = []  # those that were started, and may not have closed
+        self._warnings: deque[str] = deque()
         self._horizon = self.ledger.known_number if link.replays_always else math.inf
-        self._first_new_number: int = page.get("first_new_number", 0)  # 0 once the replay has passed the suspension
-        self._told_signals: dict[str, int] = {}
-        self._active_at = time.monotonic()
-        self._loud_records = 0
-        self._is_polling = False
-        self._is_withholding = False
-        self._has_met_cancel = self.ledger.canceled_number > 0
-        self._has_taken_work = False
+        self._refused_calls = 0
+        self._is_withholding = self._is_judged = self._has_taken_work = False
+        self._has_heeded_cancel = self.ledger.canceled_number > 0
 
     # ---- for the function's calls
 
     @property
     def is_replaying(self) -> bool:
         """Whether the code that runs now has run before. Needs no lock."""
-        return self.has_entries_ahead or (self._first_new_number > 0 and not self.is_finishing)
+        is_repeated = self.has_entries_ahead or (self.progress.first_new_number > 0 and not self.is_finishing)
+        return is_repeated and not _is_warning.get()
 
     @property
     def has_entries_ahead(self) -> bool:
@@ -128,30 +108,51 @@ class Journal:
                 return False
             return (self.busy > 0 and self._has_taken_work) or not all(map(self._is_obsolete, self._queue.values()))
 
-    def _is_obsolete(self, work: Work) -> bool:
-        return work.key in self.ledger.closed or (work.wait is not None and work.wait.number > 0)
-
-    def next_key(self, kind: str, name: str) -> Key:
-        """Counts a call. Raises if the attempt is over, or if the call is not allowed here."""
-        counted = self._counts.get((kind, name)) if type(name) is str else None
-        if counted is None:
-            check_name(name)
-            counted = self._counts.setdefault((kind, name), [0, threading.get_ident()])
-        self.check_call(f"{_kind_text(kind)} {name!r}")
-        if counted[1] != threading.get_ident():
-            self.fail(f"two threads use the {_kind_text(kind)} name {name!r}, so a replay could swap their results")
+    def begin_call(self, call: Call, *, must_defer: bool = False) -> None:
+        """Counts a call, and looks for its entry. Raises as :meth:`admit`, or InvalidArgumentError for a bad name."""
+        wait, progress = call.wait, self.progress
+        is_own_name = self.matcher.claim_name(wait.key)
+        what = f"{kind_text(wait.key.kind)} {wait.key.name!r}"
+        call.shield = self.admit(what)
+        if not is_own_name:
+            name = f"{kind_text(wait.key.kind)} name {wait.key.name!r}"
+            self.misuse(f"two threads use the {name}, so a replay could swap their results")
             self.raise_if_over()
-        counted[0] += 1
-        key = Key(kind, name, counted[0])
-        self.unasked.discard(key)
-        return key
+        self.call_count += 1
+        self.recorder.misfit = None
+        call.position, call.seen_number = progress.position, progress.seen_by_call()
+        self.matcher.match(call, must_defer=must_defer)
+        self.raise_if_over()
+        if isinstance(wait, Signal):
+            wait.is_shielded = call.shield is not None
+            wait.seen_number = 0 if self.rules.is_structured else progress.passed_number
+
+    def admit(self, what: str) -> Shield | None:
+        """The shield around a call that would start something. Raises as :meth:`check_call`, or CancelReached."""
+        self.check_call(what)
+        shield = shield_here(self) if self.has_shields else None
+        if shield is not None:
+            return shield
+        if self.is_closing:
+            raise CancelReached
+        if self.rules.is_structured and self.progress.has_met_cancel:
+            self._refused_calls += 1
+            if self._refused_calls == 1 and not self.is_replaying:
+                self.warn(f"the task is canceled, so the {what} does not start; put cleanup inside ctx.shield()")
+            elif self._refused_calls >= _REFUSED_CALLS_MAX:
+                self.end("canceled", {})
+                self.raise_if_over()
+            raise CancelReached
+        return None
 
     def check_call(self, what: str) -> None:
         """Raises if the attempt is over, and ends it if a step's body makes this call."""
         step = in_step.get()
-        if step is not None and step[0] is self:
-            self.fail(f"the step {str(step[1])!r} calls the {what}, but a step cannot use the journal")
+        if isinstance(step, Work) and step.journal is self:
+            self.misuse(f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal")
         self.raise_if_over()
+        if self.restart is not None and ((shield := shield_here(self)) is None or shield.is_cut):
+            raise Restarted(self.restart[1])
 
     def raise_if_over(self) -> None:
         """Unwinds the function once the attempt has an ending."""
@@ -162,9 +163,40 @@ class Journal:
         """A new exception to unwind the function with."""
         return self._unwinding()
 
-    def add_work(self, work: Work) -> None:
-        """Queues work. It starts when the function has nothing recorded left to receive."""
-        self._queue[work.key] = work
+    def is_recorded(self, key: Key) -> bool:
+        """Whether the entry needs no more work from this attempt."""
+        return key in self.ledger.closed or (key.kind != STEP and key in self.ledger.open)
+
+    def add_work(self, call: Call) -> None:
+        """Queues the call's work. It starts when the function has nothing recorded left to receive."""
+        key = call.wait.key
+        if call.is_deferred or key in self.ledger.closed:
+            return
+        if call.is_withdrawn and key.kind != STEP:
+            if key not in self.ledger.open or not self.ledger.open[key].fields.get("is_withdrawing"):
+                self._queue[key] = Work(self, call, WITHDRAW)
+        elif call.work is not None and not self.is_recorded(key):
+            self._queue[key] = call.work
+
+    def withdraw(self, call: Call) -> None:
+        """Cancels a call. Its entry closes when its work has ended."""
+        if call.is_withdrawn or call.wait.number:
+            return
+        call.is_withdrawn = True
+        call.position = self.progress.position
+        if isinstance(call.wait, Signal):
+            call.wait.is_withdrawn = True
+        if call.wait.key.kind != STEP:
+            self.add_work(call)
+        elif call.work is not None and call.work in self.running:
+            call.work.withdraw()
+        self.wake()
+
+    def cancels(self, call: Call) -> bool:
+        """Whether the task's cancel closes this call instead of letting it run."""
+        first = self.ledger.first_canceled_number
+        is_reached = call.seen_number < first or (first > 0 and self.rules.is_structured)
+        return (is_reached or self.ledger.is_cancel_pending) and call.shield is None
 
     def add_root(self, wait: Wait, listener: Callable[[Wait], None], agenda: Agenda) -> None:
         """The function begins to wait."""
@@ -179,75 +211,146 @@ class Journal:
 
     # ---- for whoever drives an agenda: hand over, else start work, else idle
 
+    def decide(self) -> None:
+        """Chooses the entries of the deferred calls. The code must be at rest."""
+        for call, interim_key in self.matcher.decide():
+            self.waits.note_closed(interim_key)
+            self.add_work(call)
+
     def hand_over(self, agenda: Agenda) -> bool:
         """Gives the function its next result, if there is one."""
-        number = self.waits.next_number(agenda)
+        if self.matcher.deferred:
+            self.decide()
+        number = self.waits.next_number(agenda) if self.ending is None else 0
         if not number:
             return False
         if number > self._horizon:
             self._is_withholding = True
             return False
-        self.seen_number = max(self.seen_number, number)
-        if number >= self._first_new_number:
-            self._first_new_number = 0
-        self._active_at = time.monotonic()
-        self.waits.hand_over(agenda)
+        self.active_at = time.monotonic()
+        if (entry := self.waits.hand_over(agenda)) is not None:
+            self.progress.receive(entry)
         return True
+
+    def is_about_to_judge(self) -> bool:
+        """Whether :meth:`take_work` could draw conclusions from the entries that are still unasked."""
+        return bool(self.unasked) and any(work.call.is_marker or not self._is_judged for work in self._queue.values())
 
     def take_work(self, agenda: Agenda | None) -> list[Work]:
         """The work that may start now. The caller starts each, without the lock."""
-        if not self._queue:
+        if self.matcher.deferred:
+            self.decide()
+        if not self._queue or self.is_halted or self.ending is not None:
             return []
-        ledger, now = self.ledger, time.monotonic()
-        is_canceled = ledger.is_cancel_pending
-        is_draining = not (self.is_finishing or is_canceled) and self.link.is_draining()
-        taken = []
-        for key, work in list(self._queue.items()):
-            if self._is_obsolete(work):
-                del self._queue[key]
-            elif work.agenda not in (None, agenda) or (ledger.due.get(key, 0.0) > now and not is_canceled):
-                continue
-            elif is_draining and key.kind == STEP:
-                self._is_withholding = True
-            else:
-                taken.append(self._queue.pop(key))
-        if taken:
-            self._first_new_number = 0
-        if not self.has_begun_work and any(work.is_new_work for work in taken):
-            taken[:0] = self._begin_work()
-        if self.is_dry and taken:
-            self.end("suspended", {"awaited": [work.key.json() for work in taken]})
-        if self.ending is not None:
+        taken = self._due_work(agenda)
+        if self.unasked and not self._is_judged:
+            taken = self._judged(taken)
+        if self.is_dry and (unknown := [work for work in taken if not work.call.is_marker]):
+            if not self.is_finishing:
+                self.end("suspended", {"awaited": [work.key.json() for work in unknown]})
             return []
+        if self.ending is not None or not taken:
+            return []
+        for work in taken:
+            call = work.call
+            del self._queue[call.wait.key]
+            work.is_inserted = self.changes.is_inserted(call.position, is_marker=call.is_marker)
+            self.has_begun_work |= work.is_new_work
+            if not (call.is_marker and work.is_inserted):
+                self.progress.first_new_number = 0
+        if len(taken) > 1 and self.rules.is_strict and self.rules.has_digests:
+            _open_rivals_first(taken)
         self.busy += len(taken)
-        self._has_taken_work |= bool(taken)
+        self._has_taken_work = True
         return taken
 
-    def idle(self) -> float | None:
+    def start_work(self) -> None:
+        """Starts queued work that belongs to no thread. Takes the lock."""
+        with self.lock:
+            taken = self.take_work(None)
+        self.start(taken)
+
+    def start(self, taken: list[Work]) -> None:
+        """Logs the warnings, and starts what :meth:`take_work` has returned. Needs the lock to be free."""
+        self.log_warnings()
+        for work in taken:
+            work.start()
+
+    def _is_obsolete(self, work: Work) -> bool:
+        return work.call.wait.number > 0 or work.key in self.ledger.closed
+
+    def _due_work(self, agenda: Agenda | None) -> list[Work]:
+        ledger, now = self.ledger, time.monotonic()
+        is_draining = not (self.is_finishing or ledger.is_cancel_pending) and self.link.is_draining()
+        due = []
+        for key, work in list(self._queue.items()):
+            call = work.call
+            is_ended_at_once = call.is_withdrawn or (ledger.is_cancel_pending and call.shield is None)
+            if self._is_obsolete(work):
+                del self._queue[key]
+            elif work.agenda not in (None, agenda) or (ledger.due.get(key, 0.0) > now and not is_ended_at_once):
+                continue
+            elif is_draining and key.kind == STEP and not (call.is_marker or call.is_withdrawn):
+                self._is_withholding = True
+            else:
+                due.append(work)
+        return due
+
+    def _judged(self, due: list[Work]) -> list[Work]:
+        """What may start while entries are unasked. The branch behind a false marker may still ask for them."""
+        markers = [work for work in due if work.call.is_marker]
+        if self.rules.has_digests and self.roots and not self.is_finishing:
+            self._markers = [key for key in self._markers if key not in self.ledger.closed]
+            self._markers += [work.key for work in markers]
+            if self._markers or self._is_withholding:
+                return markers
+        if len(markers) == len(due):
+            return due
+        self._is_judged = True
+        if not self.is_threaded and (divergence := self.changes.before_work()) is not None:
+            self.recorder.tell_passed_by(divergence[1])
+            self.note(divergence[0])
+        return due
+
+    def idle(self, hold: Callable[[], float | None] | None = None) -> float | None:
         """Nothing can be handed over or started. Suspends the function, or returns the seconds after which to look
-        again; None: only when woken."""
+        again; None: only when woken. ``hold`` gives the seconds for which other work postpones a suspension."""
         now = time.monotonic()
         retries = [self.ledger.due[key] - now for key in self._queue if self.ledger.due.get(key, 0.0) > now]
         if self.busy or not self.roots or self.is_finishing:
             if self.running and self.has_waits and any(_needs_news(wait) for wait in self.roots):
-                self._poll()
+                self.recorder.poll()
             return min(retries, default=None)
-        if self._is_withholding:
-            self.end("suspended", {})
-            return None
-        if self.link.is_local and self.is_threaded and self._active_at + _LINGER_SECONDS > now:
-            return self._active_at + _LINGER_SECONDS - now
-        keys, needs_all = self.waits.awaited(list(self.roots), list(self._queue))
+        if self.link.is_local and self.is_threaded and self.active_at + _LINGER_SECONDS > now:
+            return self.active_at + _LINGER_SECONDS - now
+        keys, needs_all = (
+            ([], False) if self._is_withholding else self.waits.awaited(list(self.roots), list(self._queue))
+        )
         keys = [key for key in keys if key.kind != TIMEOUT or key in self.ledger.open or key in self.ledger.closed]
-        if not self.is_dry and (page := self.link.skip_time(keys)) is not None:
-            self._heed(self.ledger.add_page(page))
-            return None
-        left = self._active_at + self._patience(keys, needs_all) - now
-        if left <= 0:
-            self.end("suspended", {"awaited": [key.json() for key in keys], "needs_all": needs_all})
-            return None
-        self._poll()
-        return min([left, *retries])
+        left = 0.0 if self._is_withholding else self.active_at + self._patience(keys, needs_all) - now
+        if left <= 0 and hold is not None:
+            left = hold() or 0.0
+        if left > 0:
+            self.recorder.poll()
+            return min([left, *retries])
+        if self.ending is None and not self.is_dry and (page := self.link.skip_time(keys)) is not None:
+            self.heed(self.ledger.add_page(page))
+        else:
+            self._suspend(keys, needs_all)
+        return None
+
+    def _suspend(self, keys: list[Key], needs_all: bool) -> None:
+        if self.link.is_local and not self.is_dry:
+            names = ", ".join(f"the {key.kind} {key.name!r}" for key in keys[:1])
+            self.misuse(f"the function waits for {names}, which cannot arrive without a node")
+            return
+        body = {"awaited": [key.json() for key in keys], "needs_all": needs_all}
+        body["seen_number"] = self.progress.seen_number
+        if self.rules.has_digests:
+            body["position"] = self.progress.position
+        if keys and self.has_shields and (shielded := self.waits.shielded_signals(list(self.roots))):
+            body["shielded_signals"] = [key.json() for key in shielded]
+        self.end("suspended", body)
 
     def _patience(self, keys: list[Key], needs_all: bool) -> float:
         """How long waiting in place is worth a slot."""
@@ -263,195 +366,110 @@ class Journal:
     def _patience_for(self, key: Key) -> float:
         if key.kind == SIGNAL:
             return _SIGNAL_LINGER_SECONDS
-        ends_soon = key.kind == CALL or self.ledger.due.get(key, math.inf) < self._active_at + _LINGER_SECONDS
+        ends_soon = key.kind == CALL or self.ledger.due.get(key, math.inf) < self.active_at + _LINGER_SECONDS
         return _LINGER_SECONDS if ends_soon else 0.0
 
-    def _begin_work(self) -> list[Work]:
-        self.has_begun_work = True
-        if not self.unasked or self.is_threaded or self.is_dry:
-            return []
-        names = self.passed_by()
-        message = f"the code has changed: it starts new work, but has not asked for {', '.join(names)}"
-        self.link.ask_soon(self.report({"known_number": self.ledger.known_number, "passed_by": names}))
-        if self._fails_on_change:
-            self.fail(message)
-        return [_Warning(self, Key(STEP, "", 0), {"text": f"hive: {message}"})]
+    # ---- warnings, bugs and endings; these take the lock
 
-    def passed_by(self) -> list[str]:
-        """The first recorded entries that the function has not asked for."""
-        closed = self.ledger.closed
-        keys = sorted(self.unasked, key=lambda key: (closed[key].number if key in closed else math.inf, key))
-        return [str(key) for key in keys[:_NAMES_TOLD]]
+    def note(self, finding: Finding) -> None:
+        """Ends the attempt for a bug, and otherwise warns. Only a caller without a node gets an ordinary exception."""
+        with self.lock:
+            if self.ending is not None:
+                return
+            self.findings.append(finding)
+            if not finding.is_bug:
+                if len(self.findings) <= _WARNINGS_MAX:
+                    self.warn(finding.message)
+                return
+            unwinding: Callable[[], BaseException] = Suspended
+            if self.link.is_local and not self.is_dry:
+                unwinding = functools.partial(TaskError, finding.message, is_retryable=False)
+            self.end(
+                "parked" if self.rules.parks else "failed",
+                {"message": finding.message, "is_retryable": False},
+                unwinding,
+            )
 
-    # ---- endings; these take the lock
+    def misuse(self, message: str) -> None:
+        """Ends the attempt, because the function does what no replay could repeat."""
+        self.note(Finding(message, is_bug=True, kind=USAGE))
+
+    def warn(self, message: str) -> None:
+        """Keeps a line for :meth:`log_warnings`. Logging can block, so it must not happen under the lock."""
+        self._warnings.append(message)
+
+    def log_warnings(self) -> None:
+        """Writes the warnings to the task's log, also during a replay. Needs the lock to be free."""
+        while self._warnings:
+            with self.lock:
+                messages = list(self._warnings)
+                self._warnings.clear()
+            token = _is_warning.set(True)
+            try:
+                for message in messages:
+                    self.context.log(f"hive: {message}", "stderr")
+            finally:
+                _is_warning.reset(token)
 
     def end(self, kind: str, body: Mapping[str, Any], unwinding: Callable[[], BaseException] = Suspended) -> None:
         """Decides how the attempt ends. The first decision counts."""
         with self.lock:
-            if self.ending is not None:
-                return
-            if self.link.is_local and kind == "suspended" and not self.is_dry:
-                names = ", ".join(f"the {key['kind']} {key['name']!r}" for key in body["awaited"][:1])
-                self.fail(f"the function waits for {names}, which cannot arrive without a node")
-                return
-            if kind == "suspended":
-                body = {**body, "seen_number": self.seen_number}
-            self.ending, self._unwinding = (kind, body), unwinding
-            self._wake()
-
-    def fail(self, message: str) -> None:
-        """Fails the task for good. Only a caller without a node gets an ordinary exception."""
-        unwinding: Callable[[], BaseException] = Suspended
-        if self.link.is_local:
-            unwinding = functools.partial(TaskError, message, is_retryable=False)
-        self.end("failed", {"message": message, "is_retryable": False}, unwinding)
+            if self.ending is None:
+                self.ending, self._unwinding = (kind, body), unwinding
+                self.wake()
 
     def stop(self) -> None:
         """The attempt is over for the node, or for the worker."""
         with self.lock:
             self.end("stopped", {})
-            self._interrupt()
+            for work in list(self.running):
+                work.interrupt()
+
+    # ---- news
 
     def note_cancel(self, last_number: int) -> None:
-        """The node has said that a cancel is pending."""
+        """The node has said that a cancel is pending. Takes the lock."""
         with self.lock:
             self.ledger.note_cancel(last_number)
-            self._heed([])
-
-    # ---- records; these take the lock
-
-    def report(self, record: Mapping[str, Any], note: Mapping[str, Any] | None = None) -> bytes:
-        """A record as a report. Raises TypeError, ValueError or RecursionError for what JSON cannot hold."""
-        report = Report("record", record)
-        report.journal = note
-        return report.encode(self._name)
-
-    def send(self, work: Work, body: Mapping[str, Any], *, is_quiet: bool = False, blocks: bool = False) -> None:
-        """Records the opening or the end of busy work. Raises as :meth:`report`; the work stays busy then."""
-        is_quiet = is_quiet or self._loud_records > 0  # or a thousand answers would each list the others
-        record: dict[str, Any] = {**body, "key": work.key.json(), "seen_number": work.seen_number}
-        if is_quiet:
-            record["is_quiet"] = True
-        else:
-            record["known_number"] = self.ledger.known_number
-        with self.lock:
-            taken = self.waits.signals_taken.items()
-            untold = {name: count for name, count in taken if self._told_signals.get(name) != count} if taken else None
-        report = self.report(record, _note(untold) if untold else None)
-        if "value" in body.get("step", ()):
-            renew_for_journal(self.context, report)
-        with self.lock:
-            self._loud_records += not is_quiet
-            if untold:
-                self._told_signals.update(untold)
-        if not blocks:
-            self._ask_soon(work, report, is_quiet)
-            return
-        try:
-            item = self.link.ask(report)
-        except HiveError as failure:
-            item = refusal_of(failure)
-        self._answered(work, item, is_quiet)
-
-    def last_note(self, failed_number: int) -> Mapping[str, Any] | None:
-        """The JournalNote for the attempt's last report, if there is anything to note."""
-        with self.lock:
-            taken = self.waits.signals_taken
-            return _note(taken, failed_number) if taken or failed_number else None
+            self.heed([])
 
     def release(self, work: Work | None) -> None:
-        """Busy work has ended."""
+        """Busy work has ended. Takes the lock."""
         with self.lock:
             self.busy -= 1
-            self._active_at = time.monotonic()
+            self.active_at = time.monotonic()
             if work is not None and work.key.kind == STEP and work.key in self.ledger.open:
-                self._queue[work.key] = work  # for its next try
-            self._heed([])
+                self._queue[work.key] = work.call.work = work.again()
+            self.heed([])
 
-    def _ask_soon(self, work: Work | None, report: bytes, is_quiet: bool) -> None:
-        asked = self.link.ask_soon(report)
-        asked.add_done_callback(lambda done: self._answered(work, answer_of(done), is_quiet))
-
-    def _answered(self, work: Work | None, item: Item, is_quiet: bool) -> None:
-        if "status" not in item:
-            with self.lock:
-                self._loud_records -= not is_quiet
-                self._heed(self.ledger.add_answer(item.get("journal", {}), is_quiet=is_quiet), wakes=False)
-                self.release(work)
-            return
-        with self.lock:
-            self._loud_records -= not is_quiet
-            self._told_signals.clear()  # the node has ignored the record's note too
-        advice = item["advice"]
-        if work and advice["action"] == FAIL_STEP and (instead := work.after_refusal(advice.get("message", ""))):
-            self.send(work, instead)
-            return
-        if advice["action"] == STOP_ATTEMPT:
-            self.stop()
-        else:
-            what = f"the {work.key.kind} {work.key}" if work else "the journal"
-            message = f"the node refused {what}: {item['status'].get('message', '')}"
-            self.end("failed", {"message": message, "is_retryable": bool(advice.get("is_retryable"))})
-        self.release(None)
-
-    def _heed(self, closed: list[Key], *, wakes: bool = True) -> None:
+    def heed(self, closed: list[Key], *, wakes: bool = True) -> None:
+        """Call after the ledger has changed, with the keys that have closed."""
         ledger = self.ledger
-        if ledger.is_cancel_pending or (ledger.canceled_number and not self._has_met_cancel):
-            self._has_met_cancel = ledger.canceled_number > 0
-            self._interrupt()
+        if ledger.is_cancel_pending or (ledger.canceled_number and not self._has_heeded_cancel):
+            self._has_heeded_cancel = ledger.canceled_number > 0
+            for work in list(self.running):
+                if work.call.shield is None:
+                    work.interrupt()
         for key in closed:
             self.waits.note_closed(key)
-        if not wakes:
-            return
-        if ledger.last_number > ledger.known_number and not self._loud_records and self._may_catch_up():
-            self.busy += 1
-            self._loud_records += 1
-            self._ask_soon(None, self.report({"known_number": ledger.known_number}), is_quiet=False)
-        self._wake()
+        if wakes:
+            self.recorder.catch_up()
+            self.wake()
 
-    def _may_catch_up(self) -> bool:
-        return self.ending is None and not self.is_finishing and not self.is_dry
-
-    def _interrupt(self) -> None:
-        for work in list(self.running):
-            work.interrupt()
-
-    def _wake(self) -> None:
+    def wake(self) -> None:
+        """Has all drivers look at the journal again."""
         for agenda in self.agendas:
             agenda.wake()
 
-    # ---- entries that others close
 
-    def _poll(self) -> None:
-        if not self._is_polling and not self.link.is_local:
-            self._is_polling = True
-            in_background("hive-journal", self._poll_while_waiting)
-
-    def _poll_while_waiting(self) -> None:
-        while True:
-            try:
-                page = self.link.read({"after": self.ledger.known_number, "wait_ms": 1000, "only_closed": True})
-            except HiveError:  # the suspension, or the next record, finds out what is wrong
-                page = {}
-            with self.lock:
-                closed = self.ledger.add_page(page)
-                self._is_polling = self._may_catch_up() and not closed and bool(self.roots)
-                is_polling = self._is_polling
-                self._heed(closed)
-            if not is_polling:
-                return
-            time.sleep(_POLL_PAUSE_SECONDS)
-
-
-def _note(taken: Mapping[str, int], failed_number: int = 0) -> Mapping[str, Any]:
-    """A JournalNote, from the number of signals that the function has taken of each name."""
-    keys = [Key(SIGNAL, name, count).json() for name, count in taken.items()]
-    return {"taken_signals": keys, "failed_number": failed_number}
-
-
-def _kind_text(kind: str) -> str:
-    """A wait for a signal is counted by its timeout."""
-    return SIGNAL if kind == TIMEOUT else kind
+def _open_rivals_first(taken: list[Work]) -> None:
+    """Steps of one name that differ in their arguments could swap their keys in a crash, unless they are recorded."""
+    arguments: dict[str, set[bytes]] = {}
+    steps = [work for work in taken if work.key.kind == STEP]
+    for work in steps:
+        arguments.setdefault(work.key.name, set()).add(work.call.arguments)
+    for work in steps:
+        work.must_open |= len(arguments[work.key.name]) > 1
 
 
 def _needs_news(wait: Wait) -> bool:

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
+from ..messages.entries import CANCELED, FIRST_CANCEL, Entry, Key
 
 
 class Ledger:
@@ -24,11 +24,11 @@ class Ledger:
         self.known_number = self.last_number = 0
         self.canceled_number = 0
         """The highest number of an entry that a cancel has closed."""
+        self.first_canceled_number = 0
         self.attempts_left = 0
         """How many more attempts may fail, as the node has last said; 0 if it has not."""
         self._early: dict[Key, Entry] = {}
         self._pending_since = -1
-        self._first_canceled_number = 0
         self.add_page(page)
 
     @property
@@ -36,17 +36,9 @@ class Ledger:
         """Whether the task was canceled, and no entry says so yet."""
         return self._pending_since >= self.canceled_number
 
-    def cancels(self, seen_number: int) -> bool:
-        """Whether a cancel closes an entry that the function asked for when it had seen this number."""
-        return self.is_cancel_pending or seen_number < self._first_canceled_number
-
     def note_cancel(self, last_number: int) -> None:
         """A cancel was pending when the journal ended at this number. Answers can overtake each other."""
         self._pending_since = max(self._pending_since, last_number)
-
-    def recorded(self) -> set[Key]:
-        """The entries that the function has asked for in earlier attempts."""
-        return {key for key in (*self.closed, *self.open) if key.kind != SIGNAL}
 
     def add_page(self, page: Mapping[str, Any]) -> list[Key]:
         """Takes in a JournalPage that continues from ``known_number`` or earlier. Returns the newly closed keys."""
@@ -70,7 +62,7 @@ class Ledger:
                 self._early[entry.key] = entry
                 if entry.outcome == CANCELED:
                     self.canceled_number = max(self.canceled_number, entry.number)
-                    self._first_canceled_number = min(self._first_canceled_number or entry.number, entry.number)
+                    self.first_canceled_number = min(self.first_canceled_number or entry.number, entry.number)
             else:
                 self._add_open(entry, source.get("now_at", ""))
         self.last_number = max(self.last_number, source.get("last_number", 0))

@@ -12,15 +12,16 @@ from typing import Any, Callable
 from ..authoring.tasks import TaskFunction
 from ..base.running_loop import separate_loop
 from ..messages.answers import Task
-from ..messages.entries import APPROVAL, CALL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, Key
+from ..messages.entries import APPROVAL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, WITHDRAWN, Key
 from ..messages.exchange import QueryValue
 from ..messages.specs import Spec
-from .journal import in_step
 from .link import Item
 from .outcomes import Approval
+from .places import in_step
 from .values import encoded
 
 _TRIES = 3  # the node's default
+_KEPT_FIELDS = ("digest", "position", "is_marker", "is_inserted", "is_shielded")
 
 
 class LocalLink:
@@ -43,6 +44,7 @@ class LocalLink:
         self._approvals = {name: list(answers) for name, answers in (approvals or {}).items()}
         self._tries_max = max_attempts or _TRIES
         self._closed: list[dict[str, Any]] = []
+        self._entries: dict[Key, dict[str, Any]] = {}
         self._timers: dict[Key, int] = {}
         self._now_ms = 0
         self._generation = 0
@@ -58,7 +60,7 @@ class LocalLink:
 
     def restart(self) -> None:
         """Empties the journal."""
-        self._closed, self._timers = [], {}
+        self._closed, self._entries, self._timers = [], {}, {}
         self._generation += 1
 
     def introduce(self, key: Key, child: Any) -> None:
@@ -67,8 +69,10 @@ class LocalLink:
     def ask(self, report: bytes) -> Item:
         record = json.loads(report)["record"]
         key = Key.of(record["key"]) if "key" in record else None
-        child = self._run_child(key, record["call"]) if key is not None and key.kind == CALL else {}
+        child = self._run_child(key, record["call"]) if key is not None and "call" in record else {}
         with self._lock:
+            if key is not None and key not in self._entries:
+                self._entries[key] = {name: record[name] for name in _KEPT_FIELDS if name in record}
             entry = {} if key is None else {"entry": self._close(key, **child) if child else self._apply(key, record)}
             closed = [] if record.get("is_quiet") else self._closed[record.get("known_number", 0) :]
             last = len(self._closed)
@@ -101,16 +105,38 @@ class LocalLink:
         return True
 
     def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
-        self._closed.append({**fields, "key": key.json(), "number": len(self._closed) + 1})
-        return self._closed[-1]
+        flags = self._entries.get(key) or {}
+        entry = {**flags, **fields, "key": key.json(), "number": len(self._closed) + 1}
+        self._closed.append(entry)
+        self._entries[key] = entry
+        self._timers.pop(key, None)
+        return entry
 
     def _apply(self, key: Key, record: Mapping[str, Any]) -> Mapping[str, Any]:
-        if key.kind == STEP:
-            step = record["step"]
-            tries_max = step.get("retry", {}).get("max_attempts") or self._tries_max
-            if step.get("is_retryable") and step["try_number"] < tries_max:
-                return {"key": key.json(), "tries": step["try_number"]}
-            return self._close(key, **step)
+        if "number" in self._entries[key]:
+            return self._entries[key]
+        if "withdraw" in record:
+            return self._close(key, outcome=WITHDRAWN)
+        if "send" in record:
+            return self._close(key, **self._sent(record["send"]))
+        return self._apply_step(key, record.get("step")) if key.kind == STEP else self._apply_wait(key, record)
+
+    def _sent(self, send: Mapping[str, Any]) -> Mapping[str, Any]:
+        child = self._entries[Key.of(send["call"])].get("child_task_id")
+        if child and not send.get("signal"):
+            return {"outcome": COMPLETED, "value": child}
+        why = "has ended: without a node, it runs to its end when it is started" if child else "was never started"
+        return {"outcome": FAILED, "message": f"the child {why}"}
+
+    def _apply_step(self, key: Key, step: Mapping[str, Any] | None) -> Mapping[str, Any]:
+        if step is None:
+            return {"key": key.json()}
+        tries_max = step.get("retry", {}).get("max_attempts") or self._tries_max
+        if step.get("is_retryable") and step["try_number"] < tries_max:
+            return {"key": key.json(), "tries": step["try_number"]}
+        return self._close(key, **step)
+
+    def _apply_wait(self, key: Key, record: Mapping[str, Any]) -> Mapping[str, Any]:
         if key.kind == APPROVAL and key.ordinal <= len(self._approvals.get(key.name, ())):
             answer = self._approvals[key.name][key.ordinal - 1]
             value = vars(answer) if isinstance(answer, Approval) else {"approved": answer}

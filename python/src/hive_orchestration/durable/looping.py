@@ -3,97 +3,24 @@
 from __future__ import annotations
 
 import asyncio
-import contextvars
-import weakref
-from collections.abc import Generator
-from typing import TYPE_CHECKING, Any, Callable
+import functools
+from typing import Any
 
 from ..context import current
+from ..messages.entries import STEP
+from .closing import Closing
+from .findings import described
 from .journal import Journal
-from .outcomes import Suspended
-from .turns import owner_of, turns_of
-from .waits import Agenda, CancelReached, Wait
-
-if TYPE_CHECKING:
-    _Future = asyncio.Future[Any]
-else:
-    _Future = asyncio.Future
+from .outcomes import Restarted, Suspended
+from .outside import OutsideWork
+from .pending import Pending
+from .shields import Guards, Shield, shield_here
+from .turns import Survey, turns_of
+from .waits import Agenda
 
 _ROUNDS_MAX = 1000  # code that spins on sleep(0) never comes to rest
 _BLIND_ROUNDS = 50  # for event loops that do not show what is ready to run
 _UNWIND_SECONDS = 1.0
-_TIMEOUT_CALLBACKS = (  # of asyncio's wait, wait_for, timeout and as_completed, in several versions
-    "_release_waiter",
-    "Timeout._on_timeout",
-    "as_completed.<locals>._on_timeout",
-    "_AsCompletedIterator._handle_timeout",
-)
-_TIMEOUT_TEXT = (
-    "the function uses an asyncio timeout outside a step, and a replay cannot repeat it: move it into the step,"
-    " pass timeout= to the signal or approval, or use ctx.first(call, ctx.sleep(name, seconds))"
-)
-
-
-class Pending(_Future):
-    """The result of a journal call in an async function: a future, which ``create_task`` accepts too."""
-
-    def __init__(self, driver: LoopDriver, wait: Wait) -> None:
-        super().__init__(loop=driver.loop)
-        self.journal = driver.journal
-        self.wait = wait
-        self._driver = driver
-        self._awaiters = 0
-        self._steps: Generator[Any, None, Any] | None = None
-
-    def add_done_callback(self, callback: Callable[[Any], object], /, *, context: Any = None) -> None:
-        """Every way of awaiting a future comes here."""
-        super().add_done_callback(callback, context=contextvars.copy_context() if context is None else context)
-        if not self.done():
-            self._awaiters += 1
-            self._driver.listen(self)
-
-    def remove_done_callback(self, callback: Callable[[Any], object], /) -> int:
-        removed = super().remove_done_callback(callback)
-        self._awaiters -= removed
-        if self._awaiters <= 0:
-            self._driver.withdraw(self)
-        return removed
-
-    def cancel(self, msg: Any = None) -> bool:
-        """Stops waiting. The step, wait or child goes on."""
-        if self._driver.is_spreading_cancel:
-            return False  # asyncio then cancels the waiting task when the entry has closed
-        self._driver.withdraw(self)
-        return super().cancel(msg)
-
-    def resolve(self, _: object = None) -> None:
-        """Takes the result that has been handed over."""
-        self._driver.withdraw(self)
-        if self.done():
-            return
-        try:
-            self.set_result(self.wait.value())
-        except CancelReached:
-            self.reject(asyncio.CancelledError())
-        except Exception as failure:
-            self.reject(failure)
-
-    def reject(self, failure: BaseException) -> None:
-        """Raises ``failure`` in whoever waits. The journal has it, so asyncio need not warn if nobody does."""
-        self.set_exception(failure)
-        self.exception()
-
-    def send(self, _: None) -> Any:
-        if self._steps is None:
-            self._steps = self.__await__()
-            self._driver.note_caller()
-        return next(self._steps)
-
-    def throw(self, failure: Any, *_: Any) -> Any:
-        raise failure
-
-    def close(self) -> None:
-        """Part of the coroutine protocol."""
 
 
 class LoopDriver:
@@ -103,41 +30,52 @@ class LoopDriver:
         self.journal = journal
         self.loop = loop
         self.agenda = Agenda(self.wake, self._spread_cancel)
+        self.guards = Guards(self.wake)
         self.is_spreading_cancel = False
         self.main: asyncio.Task[Any] | None = None
         """The task that runs the function, while it has not ended."""
         self._owner = current.get(None)
+        # In a direct call, the function's timers and tasks cannot be told from its caller's.
+        is_alone = not journal.link.is_local or journal.is_dry or bool(journal.context.task_id)
+        self._outside = OutsideWork(journal, id(self._owner)) if is_alone else None
         self._turns = turns_of(loop)
-        self._listening: dict[Pending, None] = {}
-        self._tasks: weakref.WeakSet[asyncio.Task[Any]] = weakref.WeakSet()
+        self._listening: dict[Pending, Shield | None] = {}
+        self._tasks: dict[asyncio.Task[Any], bool] = {}  # with whether somebody was seen to await it
         self._is_scheduled = False
-        self._is_unwinding = False
         self._rounds = 0
         self._timer: asyncio.TimerHandle | None = None
+        self._unwind_timer: asyncio.TimerHandle | None = None
+        self._closing: Closing | None = None
+        self._awaits_cleanup = False
         self._finished: asyncio.Future[None] | None = None
         journal.agendas.add(self.agenda)
 
     def listen(self, pending: Pending) -> None:
         """The function awaits ``pending``."""
         if pending not in self._listening:
-            self._listening[pending] = None
+            journal = self.journal
+            self._listening[pending] = shield_here(journal) if journal.has_shields else None
             self.note_caller()
-            with self.journal.lock:
-                self.journal.add_root(pending.wait, pending.resolve, self.agenda)
+            with journal.lock:
+                journal.add_root(pending.wait, pending.resolve, self.agenda)
             self.wake()
 
-    def withdraw(self, pending: Pending) -> None:
-        """Ends :meth:`listen`."""
-        if pending in self._listening:
-            del self._listening[pending]
-            with self.journal.lock:
-                self.journal.remove_root(pending.wait, pending.resolve)
+    def withdraw(self, pending: Pending) -> bool:
+        """Ends :meth:`listen`. Returns whether the function was awaiting ``pending``."""
+        if pending not in self._listening:
+            return False
+        del self._listening[pending]
+        with self.journal.lock:
+            self.journal.remove_root(pending.wait, pending.resolve)
+        return True
 
     def note_caller(self) -> None:
         """Remembers the task that makes or awaits a journal call, to end it with the attempt."""
         task = asyncio.current_task(self.loop)
         if task is not self.main and task is not None:
-            self._tasks.add(task)
+            self._tasks[task] = self._tasks.get(task) or bool(getattr(task, "_callbacks", True))
+            if self.journal.has_shields and (shield := shield_here(self.journal)) is not None:
+                self.guards.adopt(task, shield)
 
     def wake(self) -> None:
         """Has the driver look at the journal again."""
@@ -146,53 +84,122 @@ class LoopDriver:
         self._is_scheduled = True
         self._turns.add(self._turn)
 
-    async def finish(self, *, is_canceled: bool) -> None:
-        """After the function's end: waits for the steps that it has started, and ends the tasks that it has left.
+    async def finish(self, closing: Closing, *, is_canceled: bool) -> None:
+        """After the function's end: waits for its unfinished work, and ends the tasks that it has left.
 
         ``gather`` passes a cancel on as soon as one branch has ended. So after a cancel, the other tasks may first
         complete their cleanup."""
         self.main = None
-        self.journal.is_finishing = not is_canceled
+        self._closing, self._awaits_cleanup = closing, is_canceled
         self._finished = self.loop.create_future()
         self.wake()
         try:
             await self._finished
         finally:
-            self._cancel_timer()
-            for task in self._tasks - {asyncio.current_task()}:
-                task.cancel()
-                task.add_done_callback(_retrieve)
+            self.journal.is_finishing = True
+            self._look_again_after(None)
+            if self._unwind_timer is not None:
+                self._unwind_timer.cancel()
+            self._tasks.pop(asyncio.current_task(), None)  # type: ignore[arg-type]
+            for task in self._tasks:
+                if not task.done() or getattr(task, "_log_traceback", False):
+                    type(task).cancel(task)  # past its shield
+                    task.add_done_callback(_retrieve)
+            self._tasks.clear()
 
-    def _turn(self, ready: set[int] | None) -> None:
+    def _turn(self, survey: Survey) -> None:
         self._is_scheduled = False
         journal = self.journal
-        if journal.ending is None and self._rounds < _ROUNDS_MAX and not self._is_at_rest(ready):
+        if journal.ending is None and self._rounds < _ROUNDS_MAX and not self._is_at_rest(survey):
             self._rounds += 1
             self.wake()
             return
         self._rounds = 0
         self.is_spreading_cancel = False
-        if self._finished is not None and not self._listening:
-            journal.is_finishing = True
         with journal.lock:
-            is_live = journal.ending is None
-            if is_live and not journal.is_finishing and journal.hand_over(self.agenda):
-                self.wake()
-                return
-            if is_live and self._listening and not journal.is_finishing and self._has_timeout():
-                journal.fail(_TIMEOUT_TEXT)
-            taken = journal.take_work(self.agenda) if journal.ending is None else []
-        for work in taken:
-            work.start()
+            is_live = journal.ending is None and not journal.is_finishing
+            is_postponed = is_live and not self._has_nothing_to_hand_over(survey)
+            taken = [] if is_postponed else journal.take_work(self.agenda)
+        journal.start(taken)
+        if is_postponed:
+            return
         with journal.lock:
             if journal.ending is None and not self._is_scheduled:
-                self._look_again_after(journal.idle())
+                hold = None if self._outside is None else functools.partial(self._outside.hold, survey)
+                self._look_again_after(journal.idle(hold))
             is_quiet = not journal.busy
+        journal.log_warnings()
         if journal.ending is not None:
             self._unwind()
         is_over = journal.is_finishing or journal.ending is not None
         if is_quiet and is_over and self._finished is not None and not self._finished.done():
             self._finished.set_result(None)
+
+    def _has_nothing_to_hand_over(self, survey: Survey) -> bool:
+        """Does what must precede new work. If this returns False, the driver is woken again."""
+        journal, outside = self.journal, self._outside
+        if (self.guards.released and self.guards.deliver()) or (journal.restart and self._unwind_for_restart()):
+            self.wake()
+            return False
+        if outside is not None and journal.unasked:
+            outside.check_racers()
+            if self._is_held(self._hold_decision(outside, survey)):
+                return False
+            if journal.rules.on_change == "warn":
+                outside.note_racers(survey)
+        if self._closing is not None and self._close(self._closing):
+            return True
+        if journal.hand_over(self.agenda):
+            self.wake()
+            return False
+        if outside is None:
+            return True
+        if self._listening:
+            outside.check_timers(survey)
+        return not (journal.ending is None and journal.is_about_to_judge() and self._is_held(outside.hold(survey)))
+
+    def _hold_decision(self, outside: OutsideWork, survey: Survey) -> float | None:
+        journal = self.journal
+        if self._closing is not None and journal.rules.is_strict and not self._closing.has_begun:
+            return outside.hold(survey) if self._closing.failure is None and journal.changes.passed_by() else None
+        return outside.hold_result(survey) if journal.matcher.deferred else None
+
+    def _is_held(self, seconds: float | None) -> bool:
+        if seconds is not None:
+            self._look_again_after(seconds)
+        return seconds is not None
+
+    def _close(self, closing: Closing) -> bool:
+        """Returns whether the function's end has nothing left to wait for."""
+        journal = self.journal
+        if self._awaits_cleanup and self._listening:
+            return False
+        if not closing.has_begun:
+            closing.add_branch_errors(self._branch_errors())
+            if not closing.begin():
+                return True
+            if journal.rules.is_structured and closing.failure is None:
+                self._warn_of_left_branches()
+        for pending in [pending for pending, shield in self._listening.items() if shield is None]:
+            self.withdraw(pending)
+        if not closing.advance(self.agenda) or self._listening:
+            return False
+        closing.add_branch_errors(self._branch_errors())
+        closing.conclude()
+        return True
+
+    def _warn_of_left_branches(self) -> None:
+        """Canceling the loser of a race is expected. Canceling a branch that nobody has awaited may be a surprise."""
+        for task, was_awaited in self._tasks.items():
+            waiter = None if was_awaited else getattr(task, "_fut_waiter", None)
+            call = waiter.call if isinstance(waiter, Pending) else None
+            if call is not None and call.wait.key.kind == STEP and call.shield is None and not call.is_forgotten:
+                self.journal.warn(f"the function has ended, so its branch is canceled at {described(call.wait.key)}")
+                return
+
+    def _branch_errors(self) -> list[BaseException]:
+        unhandled = [task.exception() for task in self._tasks if getattr(task, "_log_traceback", False)]
+        return [error for error in unhandled if error is not None and not isinstance(error, Suspended)]
 
     def _spread_cancel(self) -> None:
         """Cancels the function's own task. ``TaskGroup`` and ``gather`` would swallow a cancel that only their branches
@@ -201,39 +208,36 @@ class LoopDriver:
             self.is_spreading_cancel = True
             self.main.cancel()
 
-    def _has_timeout(self) -> bool:
-        """Whether code of the function is within ``asyncio.timeout``, ``wait_for`` or the like."""
-        timers = getattr(self.loop, "_scheduled", ())
-        if not timers or self.journal.link.is_local:  # there, the timeout may be the caller's
-            return False
-        return any(
-            owner_of(timer) == id(self._owner) and getattr(timer._callback, "__qualname__", "") in _TIMEOUT_CALLBACKS
-            for timer in timers
-            if not timer._cancelled
-        )
-
-    def _is_at_rest(self, ready: set[int] | None) -> bool:
+    def _is_at_rest(self, survey: Survey) -> bool:
         """Whether no code of the function is ready to run. The loop is shared with other functions and with steps."""
-        return self._rounds >= _BLIND_ROUNDS if ready is None else id(self._owner) not in ready
+        return self._rounds >= _BLIND_ROUNDS if survey.ready is None else id(self._owner) not in survey.ready
 
     def _look_again_after(self, seconds: float | None) -> None:
-        self._cancel_timer()
-        if seconds is not None and not self.journal.is_finishing:
-            self._timer = self.loop.call_later(seconds, self.wake, context=self._turns.variables)
-
-    def _cancel_timer(self) -> None:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
+        if seconds is not None and not self.journal.is_finishing:
+            self._timer = self.loop.call_later(seconds, self.wake, context=self._turns.variables)
 
     def _unwind(self) -> None:
         for pending in list(self._listening):
             self.withdraw(pending)
             pending.reject(self.journal.unwinding())
-        if not self._is_unwinding and self.main is not None:
-            self._is_unwinding = True
-            self._cancel_timer()
-            self._timer = self.loop.call_later(_UNWIND_SECONDS, self._cancel_main, context=self._turns.variables)
+        self._cancel_main_soon()
+
+    def _unwind_for_restart(self) -> bool:
+        """Unwinds all code but that in other shields. Returns whether there was any."""
+        assert self.journal.restart is not None
+        unwound = [pending for pending, shield in self._listening.items() if shield is None or shield.is_cut]
+        for pending in unwound:
+            self.withdraw(pending)
+            pending.reject(Restarted(self.journal.restart[1]))
+        self._cancel_main_soon()
+        return bool(unwound)
+
+    def _cancel_main_soon(self) -> None:
+        if self._unwind_timer is None and self.main is not None:
+            self._unwind_timer = self.loop.call_later(_UNWIND_SECONDS, self._cancel_main, context=self._turns.variables)
 
     def _cancel_main(self) -> None:
         """The function waits for something else, such as a queue that an unwound task would have filled."""

@@ -56,8 +56,8 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
         variables = contextvars.copy_context()
         ended = thread.submit(lambda: variables.run(run))
         failure = ended.exception()
-    if state.unasked:
-        raise DivergedError(f"the function does not ask for {', '.join(state.passed_by())}") from failure
+    if names := state.changes.passed_by():
+        raise DivergedError(f"the function does not ask for {', '.join(names)}") from failure
     kind, body = state.ending or ("", {})
     if kind == "suspended":
         return Replay(is_finished=False, next=tuple(dict.fromkeys(str(Key.of(key)) for key in body["awaited"])))

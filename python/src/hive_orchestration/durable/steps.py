@@ -5,56 +5,95 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import inspect
+import threading
 import time
 from collections.abc import Awaitable, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any, Callable
+from typing import Any, Callable, NamedTuple
 
-from ..context import TaskError
+from ..base.running_loop import running_loop
+from ..context import Context, TaskError
 from ..errors import InvalidArgumentError
 from ..files.renewal import FileGoneError
-from ..messages.entries import CANCELED, COMPLETED, FAILED, Key
+from ..messages.entries import CANCELED, COMPLETED, FAILED
 from ..reports.failures import failure_report, sendable, traceback_of
 from ..values.codec import Codec, MissingAnnotationError
-from .journal import Journal, Work, in_step
+from .journal import Journal
 from .link import in_background
+from .outside import GEVENT_TIMEOUT_TEXT, is_outer_gevent_timeout
+from .places import in_step
 from .values import encoded
+from .work import WITHDRAW, Call, Work
+
+_ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
+_STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
+
+
+class Body(NamedTuple):
+    """What all tries of a step share."""
+
+    function: Callable[[], Any]
+    codec: Codec | None
+    retry: Mapping[str, int]
+    timeout_seconds: float
+    variables: contextvars.Context
 
 
 class Step(Work):
-    """A step that runs on the thread that starts it. ``body`` holds its retry policy."""
+    """One try of a step, which runs on the thread that starts it. Its flags need the journal's lock."""
 
-    def __init__(
-        self, journal: Journal, key: Key, function: Callable[[], Any], codec: Codec | None, retry: Mapping[str, int]
-    ) -> None:
-        super().__init__(journal, key, {"retry": retry} if retry else {})
-        self._function = function
-        self._codec = codec
-        self._variables = contextvars.copy_context()
+    def __init__(self, journal: Journal, call: Call, step: Body) -> None:
+        super().__init__(journal, call, {"retry": step.retry} if step.retry else {})
+        self.must_open = call.shield is not None  # the node must know of the shield before a cancel comes
+        self._step = step
         self._began_at = 0.0
-        self._is_interrupted = False
-        self._is_refused = False
+        self._is_canceled = self._is_timed_out = self._is_asked_to_stop = False
+        self._is_refused = self._has_ended = False
         self._task: asyncio.Future[Any] | None = None
+        self._stop: Context | None = None
+        self._alarm: Any = None
+
+    def again(self) -> Work:
+        following = type(self)(self.journal, self.call, self._step)
+        following.agenda = self.agenda
+        return following
 
     def start(self) -> None:
-        if not self._begin():
+        if not self._begin(blocks=True):
             return
         try:
-            value = self._variables.run(self._call)
+            value = self._step.variables.copy().run(self._call)
         except BaseException as failure:
             self._end(self._failed(failure), blocks=True)
         else:
             self._end(self._completed(value), blocks=True)
 
     def interrupt(self) -> None:
-        if self._is_interrupted:
-            return
-        self._is_interrupted = True
-        self.journal.context.cancel()
-        if (task := self._task) is not None:
-            with suppress(RuntimeError):  # the loop is closed
-                task.get_loop().call_soon_threadsafe(task.cancel)
+        if not self._is_canceled:
+            self._is_canceled = True
+            self.journal.context._set_canceled()  # threads that the body has started see only this
+            self._ask_to_stop()
+
+    def withdraw(self) -> None:
+        self._ask_to_stop()
+        self._set_alarm(_ABANDON_SECONDS, self._abandon)
+
+    def stop_flag(self) -> Context:
+        """What ``ctx.is_canceled`` and ``ctx.canceled`` show inside the body. Takes the lock."""
+        journal = self.journal
+        with journal.lock:
+            if self._stop is None:
+                self._stop = Context()
+                is_canceled_by_hand = journal.context._is_canceled and not any(map(_is_canceled, journal.running))
+                if self._is_asked_to_stop or (is_canceled_by_hand and self.call.shield is None):
+                    self._stop.cancel()
+            return self._stop
+
+    def show_cancel(self) -> None:
+        """Passes on a call of :meth:`Context.cancel`."""
+        if self._stop is not None and self.call.shield is None:
+            self._stop.cancel()
 
     def after_refusal(self, message: str) -> Mapping[str, Any] | None:
         if self._is_refused:
@@ -62,52 +101,99 @@ class Step(Work):
         self._is_refused = True
         return self._record(_final(message))
 
+    def _ask_to_stop(self) -> None:
+        if self._is_asked_to_stop:
+            return
+        self._is_asked_to_stop = True
+        if self._stop is not None:
+            self._stop.cancel()
+        if (task := self._task) is not None:
+            with suppress(RuntimeError):  # the loop is closed
+                task.get_loop().call_soon_threadsafe(task.cancel)
+
+    def _set_alarm(self, seconds: float, action: Callable[[], None]) -> None:
+        self._clear_alarm()
+        self._alarm = threading.Timer(seconds, action)
+        self._alarm.name, self._alarm.daemon = "hive-step-timer", True
+        self._alarm.start()
+
+    def _clear_alarm(self) -> None:
+        if self._alarm is not None:
+            self._alarm.cancel()
+            self._alarm = None
+
+    def _time_out(self) -> None:
+        with self.journal.lock:
+            if not self._has_ended:
+                self._is_timed_out = True
+                self.withdraw()
+
+    def _abandon(self) -> None:
+        cause = "cancel" if self.call.is_withdrawn else "timeout"
+        message = f"the step {self.key} has ignored its {cause} for {_ABANDON_SECONDS:g} s, and its result is dropped"
+        self._end(_STOPPED, blocks=False, warning=message)
+
     def _call(self) -> Any:
-        in_step.set((self.journal, self.key))
-        value = self._function()
+        in_step.set(self)
+        value = self._step.function()
         return asyncio.run(self._interruptible(value)) if inspect.isawaitable(value) else value
 
     async def _interruptible(self, value: Awaitable[Any]) -> Any:
         self._task = asyncio.current_task()
         try:
-            if self._is_interrupted:
+            if self._is_asked_to_stop:
                 getattr(value, "close", bool)()
                 raise asyncio.CancelledError
             return await value
         finally:
             self._task = None
 
-    def _begin(self) -> bool:
-        """Whether the body is to run. A cancel that the function had not met closes the entry instead."""
+    def _begin(self, *, blocks: bool) -> bool:
+        """Whether the body is to run. Otherwise the entry is closed by a cancel, or must be opened first."""
         journal = self.journal
         self._began_at = time.monotonic()
         with journal.lock:
             if journal.ending is not None:
                 journal.release(None)
                 return False
-            if not journal.ledger.cancels(self.seen_number):
+            is_stopped = self.call.is_withdrawn or journal.cancels(self.call)
+            if not is_stopped and (not self.must_open or self.key in journal.ledger.open):
                 journal.running.add(self)
+                if self._step.timeout_seconds:
+                    self._set_alarm(self._step.timeout_seconds, self._time_out)
                 return True
-        journal.send(self, self._record({"outcome": CANCELED}))
+        if is_stopped:
+            journal.recorder.send(self, WITHDRAW if self.call.is_withdrawn else self._record(_STOPPED))
+            return False
+        journal.recorder.send(self, {"open": {}}, is_quiet=True, blocks=blocks)
+        if self.agenda is None:  # the function may be busy, and not look at the journal for long
+            journal.start_work()
         return False
 
     def _completed(self, value: Any) -> Mapping[str, Any]:
-        if value is None and self._is_interrupted and self.journal.context._has_seen_stop():
-            return {"outcome": CANCELED}
+        if self._has_ended or (value is None and self._is_asked_to_stop and self._has_seen_stop()):
+            return _STOPPED
         try:
-            return {"outcome": COMPLETED, **encoded(value, self._codec)}
+            return {"outcome": COMPLETED, **encoded(value, self._step.codec)}
         except InvalidArgumentError as failure:
             return _final(f"the result does not fit its annotation: {failure}")
         except Exception as failure:  # such as the upload of a file
             return self._failed(failure)
 
+    def _has_seen_stop(self) -> bool:
+        if self._stop is not None and self._stop._has_seen_stop():
+            return True
+        return self._is_canceled and self.journal.context._has_seen_stop()
+
     def _failed(self, failure: BaseException) -> Mapping[str, Any]:
-        context = self.journal.context
-        if self._is_interrupted or self.journal.ending is not None:
-            return {"outcome": CANCELED}
-        if isinstance(failure, KeyboardInterrupt) and self.journal.link.is_local:
-            self.journal.end("stopped", {}, KeyboardInterrupt)
-            return {"outcome": CANCELED}
+        journal, context = self.journal, self.journal.context
+        if journal.rules.is_strict and not self._is_asked_to_stop and is_outer_gevent_timeout(failure):
+            journal.misuse(GEVENT_TIMEOUT_TEXT)
+        if self._is_asked_to_stop or journal.ending is not None:
+            return _STOPPED
+        if isinstance(failure, KeyboardInterrupt) and journal.link.is_local:
+            journal.end("stopped", {}, KeyboardInterrupt)
+            return _STOPPED
         text = traceback_of(failure)
         context.log(f"hive: a try of the step {self.key} failed\n{text}", "stderr")
         is_retryable = None if isinstance(failure, TaskError) else context._is_retryable(failure)
@@ -115,26 +201,41 @@ class Step(Work):
         report.pop("hold_limits_ms", None)
         return {"outcome": FAILED, **report, **self.body}
 
-    def _end(self, end: Mapping[str, Any], *, blocks: bool) -> None:
+    def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> None:
         journal = self.journal
         with journal.lock:
+            if self._has_ended:  # it was abandoned, or has ended just before that
+                return
+            self._has_ended = True
+            self._clear_alarm()
             journal.running.discard(self)
-            if self._is_interrupted and journal.ending is None and not any(map(_is_interrupted, journal.running)):
+            if self._is_canceled and journal.ending is None and not any(map(_is_canceled, journal.running)):
                 journal.context._forget_cancel()  # so that the steps that undo things can run
             if journal.ending is not None and end["outcome"] != COMPLETED:
                 journal.release(None)
                 return
+        if warning:
+            journal.warn(warning)
+            journal.log_warnings()
+        send = journal.recorder.send
         try:
-            journal.send(self, self._record(end), blocks=blocks)
+            send(self, self._record(end), blocks=blocks)
         except FileGoneError as failure:  # a retry can store the file anew
-            journal.send(self, self._record(self._failed(TaskError(str(failure)))))
+            send(self, self._record(self._failed(TaskError(str(failure)))))
         except (TypeError, ValueError, RecursionError) as failure:
             hint = ", or pass result_type= to the step" if isinstance(failure, MissingAnnotationError) else ""
-            journal.send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}{hint}")))
+            send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}{hint}")))
         except Exception as failure:  # such as the upload of a file in the result
-            journal.send(self, self._record(self._failed(failure)))
+            send(self, self._record(self._failed(failure)))
 
     def _record(self, end: Mapping[str, Any]) -> Mapping[str, Any]:
+        if end is _STOPPED and self.call.is_withdrawn:
+            return WITHDRAW
+        if end is _STOPPED and self._is_timed_out and not self._is_canceled:
+            message = f"StepTimeout: the try did not end within {self._step.timeout_seconds:g} s"
+            self.journal.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
+            error = {"type": "StepTimeout"}
+            end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self.body}
         entry = self.journal.ledger.open.get(self.key)
         tries = 0 if entry is None else entry.fields.get("tries", 0)
         return {"step": {**end, "try_number": tries + 1, "ran_ms": int((time.monotonic() - self._began_at) * 1000)}}
@@ -151,10 +252,20 @@ class LoopStep(Step):
     """A step of an async function. A plain body runs on a thread, so that it does not hold up the event loop."""
 
     def start(self) -> None:
-        if self._begin():
-            task = self._variables.run(self._create_task)
+        self._loop = asyncio.get_running_loop()
+        if self._begin(blocks=False):
+            task = self._step.variables.copy().run(self._create_task)
             _tasks.add(task)
             task.add_done_callback(self._forget)
+
+    def _set_alarm(self, seconds: float, action: Callable[[], None]) -> None:
+        if running_loop() is not self._loop:  # another thread has canceled the handle
+            super()._set_alarm(seconds, action)
+            return
+        self._clear_alarm()
+        variables = self._step.variables.copy()
+        variables.run(in_step.set, self)  # so that it does not count as a timer of the function
+        self._alarm = self._loop.call_later(seconds, action, context=variables)
 
     def _forget(self, task: asyncio.Future[None]) -> None:
         _tasks.discard(task)
@@ -162,12 +273,13 @@ class LoopStep(Step):
             self._end(self._failed(asyncio.CancelledError()), blocks=False)
 
     def _create_task(self) -> asyncio.Future[None]:
-        in_step.set((self.journal, self.key))
-        return asyncio.get_running_loop().create_task(self._run())
+        in_step.set(self)
+        return self._loop.create_task(self._run())
 
     async def _run(self) -> None:
+        function = self._step.function
         try:
-            value = self._function() if inspect.iscoroutinefunction(self._function) else await self._on_thread()
+            value = function() if inspect.iscoroutinefunction(function) else await self._on_thread()
             if inspect.isawaitable(value):
                 value = await self._interruptible(value)
         except BaseException as failure:
@@ -181,7 +293,7 @@ class LoopStep(Step):
 
         def call() -> None:
             try:
-                result.set_result((self._function(), None))
+                result.set_result((self._step.function(), None))
             except BaseException as failure:  # a future cannot carry StopIteration
                 result.set_result((None, failure))
 
@@ -193,22 +305,11 @@ class LoopStep(Step):
         return value
 
 
-class Change(Work):
-    """The step behind ``ctx.changed``. Its value is decided when the replay has caught up."""
-
-    def __init__(self, journal: Journal, key: Key) -> None:
-        super().__init__(journal, key, {})
-        self.is_new_work = False
-
-    def start(self) -> None:
-        self.journal.send(self, {"step": {"outcome": COMPLETED, "value": not self.journal.unasked}})
-
-
 _tasks: set[asyncio.Future[None]] = set()  # an event loop holds its tasks only weakly
 
 
-def _is_interrupted(work: Work) -> bool:
-    return isinstance(work, Step) and work._is_interrupted
+def _is_canceled(work: Work) -> bool:
+    return isinstance(work, Step) and work._is_canceled
 
 
 def _final(message: str) -> Mapping[str, Any]:

@@ -10,21 +10,60 @@ import contextvars
 import weakref
 from collections import deque
 from contextlib import suppress
-from typing import Any, Callable, Optional
+from functools import cached_property
+from typing import Any, Callable
 
 from ..base.running_loop import running_loop
 from ..context import current
-from ..messages.entries import STEP, Key
-from .journal import in_step
-
-Turn = Callable[[Optional[set[int]]], None]
-"""Receives the ``id`` of each context whose function has code ready to run; None if the loop does not show that."""
+from .places import in_hook, in_step
 
 
-def owner_of(handle: Any) -> int:
-    """The ``id`` of the task context whose function an event loop's callback belongs to. 0 for steps and drivers."""
-    variables = handle._context
-    return id(variables.get(current)) if variables.get(in_step) is None else 0
+def owner_of(variables: contextvars.Context) -> int:
+    """The ``id`` of the task context whose function runs with these variables. 0 for steps and drivers."""
+    context = variables.get(current)
+    return id(context) if variables.get(in_step) is None else 0
+
+
+class Survey:
+    """What an event loop holds, by :func:`owner_of`. Each part is read once for all drivers that share a turn."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        handles = getattr(loop, "_ready", None)  # other threads add to it
+        self.ready = None if handles is None else {owner_of(handle._context) for handle in handles.copy()}
+        """The functions that have code ready to run; None if the loop does not show that."""
+        self.size = 0
+        """How many timers and tasks were read."""
+
+    @cached_property
+    def timers(self) -> dict[int, list[Any]]:
+        """The pending TimerHandles. Empty if the loop does not show them."""
+        found: dict[int, list[Any]] = {}
+        for timer in getattr(self._loop, "_scheduled", ()):
+            self.size += 1
+            if not timer._cancelled and (owner := owner_of(timer._context)):
+                found.setdefault(owner, []).append(timer)
+        return found
+
+    @cached_property
+    def waiting_tasks(self) -> dict[int, list[Any]]:
+        """The tasks that wait for a future, without those of hooks."""
+        found: dict[int, list[Any]] = {}
+        for task in asyncio.all_tasks(self._loop):
+            self.size += 1
+            variables = _variables_of(task)
+            if variables is not None and not variables.get(in_hook) and (owner := owner_of(variables)):
+                found.setdefault(owner, []).append(task)
+        return found
+
+
+def _variables_of(task: Any) -> contextvars.Context | None:
+    """Before Python 3.12, only the callback that wakes a task shows its variables."""
+    callbacks = getattr(getattr(task, "_fut_waiter", None), "_callbacks", None) or ()
+    return next((variables for wake, variables in callbacks if getattr(wake, "__self__", None) is task), None)
+
+
+Turn = Callable[[Survey], None]
 
 
 class Turns:
@@ -36,7 +75,7 @@ class Turns:
         self._is_scheduled = False
         self.variables = contextvars.Context()
         """The context of callbacks that are not function code."""
-        self.variables.run(in_step.set, (None, Key(STEP, "", 0)))
+        self.variables.run(in_step.set, self)
 
     def add(self, turn: Turn) -> None:
         """Calls ``turn`` on the loop soon."""
@@ -56,19 +95,13 @@ class Turns:
     def _run(self) -> None:
         self._is_scheduled = False
         count = len(self._waiting)  # those that join later have made code ready since the queue was read
-        ready = self._ready_owners()
+        survey = Survey(self._loop)
         try:
             for _ in range(count):
-                self._waiting.popleft()(ready)
+                self._waiting.popleft()(survey)
         finally:
             if self._waiting:
                 self._schedule()
-
-    def _ready_owners(self) -> set[int] | None:
-        handles = getattr(self._loop, "_ready", None)
-        if handles is None:
-            return None
-        return {owner_of(handle) for handle in handles.copy()}  # other threads add to it
 
 
 # A value keeps its loop alive, so the loop's id stays unique while the entry exists.

@@ -8,12 +8,13 @@ import inspect
 from collections.abc import Iterator, Sequence
 from typing import Any, Callable, TypeVar, get_args, get_origin
 
-from ..errors import TaskCanceledError, TaskFailedError
+from ..errors import InvalidArgumentError, TaskCanceledError, TaskFailedError
 from ..messages.answers import JSON_TYPE, Task, decoded
-from ..messages.entries import COMPLETED, FAILED, SIGNAL, Entry
+from ..messages.entries import COMPLETED, FAILED, SIGNAL, Entry, Key
 from ..messages.records import Id, Record
 from ..values.codec import Codec
 from ..values.hints import Hints, signature_of
+from .findings import described
 from .outcomes import Approval, StepFailed
 
 BINARY_TYPE = "application/octet-stream"
@@ -40,19 +41,19 @@ def codec_of(function: Callable[..., Any]) -> Codec | None:
     return codec
 
 
-def codec_for(hint: Any) -> Codec | None:
+def codec_for(hint: Any, *, is_strict: bool = False) -> Codec | None:
     """The codec for a type that the caller names."""
     if hint is None:
         return None
     try:
-        return _cached_codec(hint)
+        return _cached_codec(hint, is_strict)
     except TypeError:  # not hashable
-        return Codec.of(hint, "result", is_strict=False)
+        return Codec.of(hint, "result", is_strict=is_strict)
 
 
 @functools.lru_cache(maxsize=_CODECS_MAX)
-def _cached_codec(hint: Any) -> Codec | None:
-    return Codec.of(hint, "result", is_strict=False)
+def _cached_codec(hint: Any, is_strict: bool) -> Codec | None:
+    return Codec.of(hint, "result", is_strict=is_strict)
 
 
 def _declared_codec(function: Callable[..., Any]) -> Codec | None:
@@ -89,8 +90,15 @@ def rebuilt(entry: Entry, codec: Codec | None) -> Any:
 def step_outcome(codec: Codec | None, entry: Entry) -> Any:
     """A step's value. Raises StepFailed."""
     if entry.outcome == FAILED:
-        raise _from(entry, StepFailed(entry.fields.get("message", ""), str(entry.key), entry.fields.get("error")))
+        failure = StepFailed(entry.fields.get("message", ""), str(entry.key), entry.fields.get("error"))
+        raise standing_for(entry, failure)
     return rebuilt(entry, codec)
+
+
+def send_outcome(gives_id: bool, entry: Entry) -> Id | None:
+    """The result of a handle's ``id()`` or ``signal()``. Raises StepFailed."""
+    child = step_outcome(None, entry)
+    return Id(child) if gives_id else None
 
 
 def call_outcome(codec: Codec | None, entry: Entry) -> Any:
@@ -107,12 +115,44 @@ def call_outcome(codec: Codec | None, entry: Entry) -> Any:
     status = {"state": state, "reason": reason, "reason_text": fields.get("message", ""), "error": fields.get("error")}
     task = Task.of({"id": child, "spec": {"type": entry.key.name}, "status": status, "items": fields.get("items", {})})
     told = f"{entry.key} ({child or 'refused'}): {task.message or reason}"
-    raise _from(entry, (TaskCanceledError if state == "canceled" else TaskFailedError)(told, task))
+    raise standing_for(entry, (TaskCanceledError if state == "canceled" else TaskFailedError)(told, task))
 
 
 def signal_outcome(codec: Codec | None, default: Any, entry: Entry) -> Any:
     """A signal's value, or ``default`` if the entry is its timeout."""
     return rebuilt(entry, codec) if entry.key.kind == SIGNAL else default
+
+
+def checked_signal_outcome(codec: Codec, default: Any, note_misfit: Callable[[Key], None], entry: Entry) -> Any:
+    """The same with a strict codec. Raises InvalidArgumentError if the value does not fit."""
+    if entry.key.kind != SIGNAL:
+        return default
+    try:
+        return codec.decode_result(rebuilt(entry, None))
+    except InvalidArgumentError as cause:
+        failure = InvalidArgumentError(f"{described(entry.key)} does not fit its result_type: {cause.message}")
+        failure.field = cause.field
+    vars(failure)["_signal"] = entry.key
+    note_misfit(entry.key)
+    raise failure
+
+
+def misfit_signal(failure: BaseException) -> Key | None:
+    """The signal whose value has caused ``failure``, if any."""
+    return next(filter(None, (vars(one).get("_signal") for one in _parts(failure, False, set()))), None)
+
+
+def withdrawal(entry: Entry) -> TaskCanceledError:
+    """The exception for an entry that the function has canceled."""
+    task = {"id": Id(entry.fields.get("child_task_id", "")), "status": {"state": "canceled"}}
+    failure = TaskCanceledError(f"the function has canceled {described(entry.key)}", Task.of(task))
+    vars(failure)["_is_withdrawal"] = True
+    return standing_for(entry, failure)
+
+
+def is_withdrawal(failure: BaseException) -> bool:
+    """Whether :func:`withdrawal` has made it."""
+    return "_is_withdrawal" in vars(failure)
 
 
 def approval_outcome(entry: Entry) -> Approval:
@@ -136,17 +176,22 @@ def note_earliest(failures: Sequence[BaseException]) -> None:
     vars(failures[0])["_entry_number"] = min(filter(None, numbers), default=0)
 
 
+def members_of(failure: BaseException) -> Sequence[BaseException]:
+    """The exceptions in an exception group; none for any other exception."""
+    return tuple(failure.args[1]) if type(failure).__name__.endswith("ExceptionGroup") else ()
+
+
 def _parts(failure: BaseException, with_causes: bool, seen: set[int]) -> Iterator[BaseException]:
     if id(failure) in seen:
         return
     seen.add(id(failure))
     yield failure
-    members = failure.args[1] if type(failure).__name__.endswith("ExceptionGroup") else ()
-    for part in (*members, *((failure.__cause__, failure.__context__) if with_causes else ())):
+    for part in (*members_of(failure), *((failure.__cause__, failure.__context__) if with_causes else ())):
         if isinstance(part, BaseException):
             yield from _parts(part, with_causes, seen)
 
 
-def _from(entry: Entry, failure: Failure) -> Failure:
+def standing_for(entry: Entry, failure: Failure) -> Failure:
+    """Marks ``failure`` as the outcome of ``entry``."""
     vars(failure)["_entry_number"] = entry.number
     return failure

@@ -11,7 +11,8 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Callable, Optional
 
-from ..messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
+from ..messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, WITHDRAWN, Entry, Key
+from .values import withdrawal
 
 _ALL_AWAITED_MAX = 10_000  # of a larger group, a suspension names the last ones; the function then waits for the rest
 
@@ -26,10 +27,11 @@ class CancelReached(BaseException):
 class Wait:
     """A result that a function can wait for. ``number`` is 0 until the result has been handed over."""
 
-    __slots__ = ("listeners", "number")
+    __slots__ = ("listeners", "number", "was_awaited")
 
     def __init__(self) -> None:
         self.number = 0
+        self.was_awaited = False
         self.listeners: list[Callable[[Wait], None]] = []
 
     def value(self) -> Any:
@@ -52,6 +54,8 @@ class Single(Wait):
         assert self.entry is not None
         if self.entry.outcome == CANCELED:
             raise CancelReached
+        if self.entry.outcome == WITHDRAWN:
+            raise withdrawal(self.entry)
         return self.outcome(self.entry)
 
 
@@ -60,11 +64,14 @@ class Signal(Single):
 
     The node does not know of this wait, so it cannot cancel it. The first cancel after ``seen_number`` ends it too."""
 
-    __slots__ = ("seen_number",)
+    __slots__ = ("is_shielded", "is_withdrawn", "seen_number")
 
-    def __init__(self, key: Key, outcome: Outcome, seen_number: int) -> None:
+    def __init__(self, key: Key, outcome: Outcome) -> None:
         super().__init__(key, outcome)
-        self.seen_number = seen_number
+        self.seen_number = 0
+        self.is_shielded = False
+        self.is_withdrawn = False
+        """The function has canceled this wait, so it takes no signal any more."""
 
 
 class Group(Wait):
@@ -108,6 +115,7 @@ class Waits:
     def listen(self, wait: Wait, listener: Callable[[Wait], None], agenda: Agenda) -> None:
         """Calls ``listener`` when the result has its turn on ``agenda``, also if it was handed over before."""
         wait.listeners.append(listener)
+        wait.was_awaited = True
         if isinstance(wait, Group) and not wait.number and wait.members:
             if len(wait.listeners) == 1:
                 wait.left = dict.fromkeys(wait.members)
@@ -124,7 +132,7 @@ class Waits:
             self._release(wait)
 
     def note_closed(self, key: Key) -> None:
-        """Call after adding an entry to ``closed``."""
+        """Call after adding an entry to ``closed``, and after giving the waits for ``key`` another key."""
         for (wait, agenda), turn in self._watching.pop(key, {}).items():
             if wait.listeners:
                 self._place(turn, wait, agenda)
@@ -141,26 +149,29 @@ class Waits:
                 self._place(turn, wait, agenda)
         return 0
 
-    def hand_over(self, agenda: Agenda) -> None:
-        """Hands over the result that :meth:`next_number` has found, or announces that it is a cancel."""
+    def hand_over(self, agenda: Agenda) -> Optional[Entry]:
+        """Hands over the result that :meth:`next_number` has found, or announces that it is a cancel. Returns its
+        entry, unless the function has received that before."""
         number, _, wait = agenda.ready[0]
+        entry = None
         if isinstance(wait, Single) and not wait.number and (entry := self._entry_of(wait)) is not None:
             if entry.outcome == CANCELED and (announce := agenda.before_cancel) is not None:
                 agenda.before_cancel = None
                 announce()
-                return
+                return entry
             wait.entry = entry
             if entry.key.kind == SIGNAL and entry.outcome != CANCELED:
                 self.signals_taken[entry.key.name] = entry.key.ordinal
         heapq.heappop(agenda.ready)
         self._settle(wait, number)
+        return entry
 
     def keys_of(self, wait: Single) -> tuple[Key, ...]:
         """The entries of which any ends the wait."""
-        if not isinstance(wait, Signal):
+        if not isinstance(wait, Signal) or wait.is_withdrawn:
             return (wait.key,)
         signal = Key(SIGNAL, wait.key.name, self.signals_taken.get(wait.key.name, 0) + 1)
-        while signal in self._closed and self._closed[signal].outcome == CANCELED:
+        while (entry := self._closed.get(signal)) and (entry.outcome == CANCELED or entry.fields.get("is_rejected")):
             signal = signal._replace(ordinal=signal.ordinal + 1)
         return signal, wait.key
 
@@ -170,21 +181,32 @@ class Waits:
             members = [member for member in roots[0].left if type(member) is Single]
             if len(members) == len(roots[0].left):
                 return [member.key for member in members[-_ALL_AWAITED_MAX:]], True
-        return list(dict.fromkeys([*self._deciding_keys(roots), *retries])), False
+        keys = [key for wait in self._deciding(roots) for key in self.keys_of(wait)]
+        return list(dict.fromkeys([*keys, *retries])), False
 
-    def _deciding_keys(self, waits: Iterable[Wait]) -> Iterator[Key]:
+    def shielded_signals(self, roots: Sequence[Wait]) -> list[Key]:
+        """The signals in :meth:`awaited` for which only shielded code waits."""
+        are_shielded: dict[Key, bool] = {}
+        for wait in self._deciding(roots):
+            if isinstance(wait, Signal) and not wait.is_withdrawn:
+                signal = self.keys_of(wait)[0]
+                are_shielded[signal] = wait.is_shielded and are_shielded.get(signal, True)
+        return [signal for signal, is_shielded in are_shielded.items() if is_shielded]
+
+    def _deciding(self, waits: Iterable[Wait]) -> Iterator[Single]:
         for wait in waits:
             if isinstance(wait, Single):
-                yield from self.keys_of(wait)
+                yield wait
             elif isinstance(wait, Group):
                 # A group that needs all its members cannot end before the last one, so the others need not wake it.
-                yield from self._deciding_keys(itertools.islice(reversed(wait.left), 1 if wait.is_all else None))
+                yield from self._deciding(itertools.islice(reversed(wait.left), 1 if wait.is_all else None))
 
     def _entry_of(self, wait: Single) -> Optional[Entry]:
         if not isinstance(wait, Signal):
             return self._closed.get(wait.key)
         found = [self._closed[key] for key in self.keys_of(wait) if key in self._closed]
-        if (cancel := self._closed.get(FIRST_CANCEL)) is not None and cancel.number > wait.seen_number:
+        cancel = self._closed.get(FIRST_CANCEL)
+        if cancel is not None and cancel.number > wait.seen_number and not wait.is_shielded:
             found.append(cancel)
         return min(found, key=lambda entry: entry.number) if found else None
 

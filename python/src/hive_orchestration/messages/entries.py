@@ -12,7 +12,7 @@ from .exchange import QueryValue, Request, Steps, get, in_path, once
 from .records import Items, Record
 
 STEP, SLEEP, APPROVAL, SIGNAL, CALL, TIMEOUT = "step", "sleep", "approval", "signal", "call", "timeout"
-COMPLETED, FAILED, TIMED_OUT, CANCELED = "completed", "failed", "timed_out", "canceled"
+COMPLETED, FAILED, TIMED_OUT, CANCELED, WITHDRAWN = "completed", "failed", "timed_out", "canceled", "withdrawn"
 
 JOURNAL_LEVEL = 21
 """The journal protocol that this package implements."""
@@ -57,6 +57,16 @@ class Entry:
         self.number: int = fields.get("number", 0)
         self.outcome: str = fields.get("outcome", "")
 
+    @property
+    def is_marker(self) -> bool:
+        """Whether it records the answer of ``ctx.changed``."""
+        return bool(self.fields.get("is_marker"))
+
+    @property
+    def position(self) -> int:
+        """The function's position when it asked for this entry."""
+        return int(self.fields.get("position", 0))
+
     def seconds_to_due(self, now: str) -> float | None:
         """How long until the wait ends or the next try is due, by the node's clock ``now``; None: it has no time."""
         due = self.fields.get("due_at")
@@ -87,6 +97,11 @@ def check_name(name: str) -> None:
             f"must be a string of 1 to {_NAME_BYTES_MAX} bytes without '#' or control characters, got {name!r:.200}",
             field="name",
         )
+
+
+def derived_name(name: str, suffix: str) -> str:
+    """The name of a step about the entry ``name``, cut to fit."""
+    return (name + suffix).encode()[:_NAME_BYTES_MAX].decode(errors="ignore")
 
 
 def page_request(task_id: str, query: Mapping[str, QueryValue]) -> Request:

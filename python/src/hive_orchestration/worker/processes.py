@@ -410,7 +410,7 @@ def _take_end(run: Run, process: _Process, details: Sequence[Any]) -> Report:
     report = Report.unpack(packed)
     if is_last:
         process.is_spent = True
-    if report.kind == "failed":
+    if report.kind in ("failed", "parked"):
         run.failure_message = report.body["message"]
         run.is_failure_final = is_failure_final
         if failure is not None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import functools
 import logging
 import os
 import threading
@@ -12,8 +13,11 @@ from collections.abc import Coroutine
 from contextlib import AsyncExitStack, ExitStack, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
-from ..context import Context, TaskError, TaskStoppedError
+from ..context import Context, TaskError
 from ..durable.link import Link, NodeLink, Services
+from ..durable.places import in_hook
+from ..durable.rules import Rules
+from ..durable.stalls import stalls
 from ..durable.values import failed_number
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
@@ -21,6 +25,7 @@ from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
 from .empty_results import missing_bytes, with_empty_bytes
+from .endings import STOPS, fate_of, is_parking, last_report
 from .hooks import Around, OnLoop, SwallowWatch
 
 if TYPE_CHECKING:
@@ -32,7 +37,6 @@ _log = logging.getLogger("hive_orchestration.worker")
 
 DEFAULT_ATTEMPTS = 3  # the node's default
 LEASE_POLL_SECONDS = 0.02
-_STOPS = (TaskStoppedError, asyncio.CancelledError)
 _SWALLOWED: Any = object()
 
 # Why a task is asked to stop.
@@ -142,13 +146,9 @@ class Run(Context):
                     value = self._begin()
             else:
                 value = self._begin()
-            if self._durable is not None:
-                self._durable.finish()
-            report = self._last_report(value, None)
+            report = self._finish(value, None) if self.function.has_used_journal else self._completed(value)
         except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
-            if self._durable is not None and self._tell is not None:
-                self._durable.finish()
-            report = self._last_report(None, failure)
+            report = self._finish(None, failure)
         if self._has_files(report):
             report = self._with_files(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
@@ -168,14 +168,9 @@ class Run(Context):
                     value = await self._begin()
             else:
                 value = await self._begin()
-            if self._durable is not None:
-                await self._durable.finish_async()
-            report = self._last_report(value, None)
+            report = await self._finish_async(value, None) if self.function.has_used_journal else self._completed(value)
         except BaseException as failure:
-            if self._durable is not None:
-                with suppress(asyncio.CancelledError):
-                    await self._durable.finish_async(failure)
-            report = self._last_report(None, failure)
+            report = await self._finish_async(None, failure)
         finally:
             self.task = None
         if self._has_files(report):
@@ -185,7 +180,7 @@ class Run(Context):
     def _warn_of_swallowed(self, failure: BaseException) -> None:
         """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
         is_suspended = self._durable is not None and self._durable.journal.ending is not None
-        if is_suspended or (self._is_canceled and isinstance(failure, _STOPS)):
+        if is_suspended or (self._is_canceled and isinstance(failure, STOPS)):
             return
         _log.warning(
             "an around_task hook swallowed an exception, so the task completes; raise it again to fail the task %s: %s",
@@ -242,25 +237,24 @@ class Run(Context):
             if self._files is not None:
                 self._files.close()
 
-    def _last_report(self, value: Any, failure: Optional[BaseException]) -> Report:
-        if self._durable is None:
+    def _finish(self, value: Any, failure: Optional[BaseException]) -> Report:
+        stalls.forget(self)
+        if (front := self._durable) is None:
             return self._completed(value) if failure is None else self.failed(failure)
-        journal = self._durable.journal
-        kind, body = journal.ending or ("", {})
-        number = 0
-        if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
-            report = self.failed(failure)
-        elif kind == "stopped" or (not kind and journal.ledger.canceled_number and isinstance(failure, _STOPS)):
-            report = self.stopped()
-        elif kind:
-            report = self._failed(body) if kind == "failed" else Report(kind, body)
-        elif failure is None:
-            report = self._completed(value)
-        else:
-            report, number = self.failed(failure), failed_number(failure, with_causes=True)
-        journal.stop()  # for threads and tasks that the function has left behind
-        report.journal = journal.last_note(number)
-        return report
+        if self._tell is not None:
+            failure = front.finish(failure, functools.partial(fate_of, self, front.journal))
+        return last_report(self, front.journal, value, failure)
+
+    async def _finish_async(self, value: Any, failure: Optional[BaseException]) -> Report:
+        stalls.forget(self)
+        if (front := self._durable) is None:
+            return self._completed(value) if failure is None else self.failed(failure)
+        try:
+            failure = await front.finish_async(failure, functools.partial(fate_of, self, front.journal))
+        except asyncio.CancelledError:
+            if failure is None:
+                raise
+        return last_report(self, front.journal, value, failure)
 
     def _attempts_allowed(self) -> int:
         return int(self._assignment["spec"].get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS)
@@ -294,7 +288,13 @@ class Run(Context):
         from ..durable.journal import Journal
 
         page = self._assignment.get("journal", {})
-        journal = Journal(self, self._new_link(), page, fails_on_change=self.function.fails_on_change)
+        link, options = self._new_link(), self.function.durable
+        journal = Journal(
+            self, link, page, Rules.local(options) if link.is_local else Rules.of(self._assignment, options)
+        )
+        self.function.has_used_journal = True
+        if not link.is_local:
+            stalls.watch(self)
         front = self._durable = Front(journal, self.function.signature, self.thread_id)
         front.main = self.task
         self.note_cancel = journal.note_cancel
@@ -344,6 +344,7 @@ class Run(Context):
     async def _enter_async(self, hooks: AsyncExitStack) -> None:
         watch = SwallowWatch(self._warn_of_swallowed)
         hooks.push(watch.outside_hooks)
+        in_hook.set(True)
         for hook in self._around:
             manager = hook(self)
             if isinstance(manager, OnLoop):
@@ -351,12 +352,15 @@ class Run(Context):
             else:
                 hooks.enter_context(manager)
             hooks.push(watch.inside_hook)
+        in_hook.set(False)
 
     def _begin(self) -> Any:
         self.raise_if_canceled()
         function = self.function
         if "journal" in self._assignment and has_history(self._assignment):
             self._front()
+        elif function.has_used_journal and self.settings is not None:
+            stalls.watch(self)
         return function.function(**function.signature.call_arguments(self, self.payload, self.inputs))
 
     def _lacks_inputs(self) -> bool:
@@ -383,7 +387,9 @@ class Run(Context):
             return self.stopped()
         if isinstance(value, Coroutine):
             value.close()
-            return self.refused("the function returned a coroutine: declare it as async def, or await what it calls")
+            return self._bad_result(
+                "the function returned a coroutine: declare it as async def, or await what it calls"
+            )
         try:
             if value is None:
                 self.function.signature.check_no_result()
@@ -391,14 +397,17 @@ class Run(Context):
                 return Report("completed", {})
             value = self.function.signature.encode_result(value)
         except InvalidArgumentError as failure:  # whatever retry_on says
-            return self.refused(f"the result does not fit its annotation: {failure}")
+            return self._bad_result(f"the result does not fit its annotation: {failure}")
         if isinstance(value, (bytes, bytearray)):
             encoded = to_json({"base64": base64.b64encode(value).decode()})
             return Report("completed", {"content_type": "application/octet-stream"}, encoded)
         try:
             return Report("completed", {}, to_json(value))
         except (TypeError, ValueError, RecursionError) as failure:
-            return self.refused(f"the result cannot be serialized as JSON: {failure}")
+            return self._bad_result(f"the result cannot be serialized as JSON: {failure}")
+
+    def _bad_result(self, message: str) -> Report:
+        return self._failed({"message": sendable(message), "is_retryable": False}, parks=is_parking(self, None))
 
     def refused(self, message: str) -> Report:
         """The report of a failure that another attempt would repeat."""
@@ -414,7 +423,7 @@ class Run(Context):
             return Report("failed", {"message": self.failure_message, "is_retryable": True})
 
     def _report_of(self, failure: BaseException) -> Report:
-        if self._is_canceled and isinstance(failure, _STOPS):
+        if self._is_canceled and isinstance(failure, STOPS):
             return self.stopped()
         text = traceback_of(failure)
         is_expected = isinstance(failure, TaskError) and failure.__cause__ is None
@@ -423,13 +432,23 @@ class Run(Context):
         if self.stop_reason == TIMED_OUT or self._has_seen_stop():
             return self.stopped()
         is_retryable = None if isinstance(failure, TaskError) else self._is_retryable(failure)
-        return self._failed(failure_report(failure, text, is_retryable), failure, is_expected=is_expected)
+        body = failure_report(failure, text, is_retryable)
+        return self._failed(body, failure, is_expected=is_expected, parks=is_parking(self, failure))
 
     def _failed(
-        self, body: Mapping[str, Any], failure: Optional[BaseException] = None, *, is_expected: bool = False
+        self,
+        body: Mapping[str, Any],
+        failure: Optional[BaseException] = None,
+        *,
+        is_expected: bool = False,
+        parks: bool = False,
     ) -> Report:
         message = body["message"]
         self.failure, self.remote_failure, self.failure_message = failure, None, message
+        if parks:  # the node fails a task instead that has never used its journal
+            self.is_failure_final = False
+            _log.error("a workflow has met a bug %s: %s", self.describe(), message, exc_info=failure)
+            return Report("parked", body)
         # Only the node knows what follows a request to stop, or the death of a process that may have used its journal.
         is_last = failure is not None and 1 in (self._attempts_left_by_node(), self._attempts_allowed())
         self.is_failure_final = not self.stop_reason and (is_last or not body.get("is_retryable"))
@@ -444,9 +463,9 @@ class Run(Context):
         """The report of a function that ended because it was asked to."""
         if self.stop_reason == TIMED_OUT:
             message = "the task exceeded its run timeout"
-            return self._failed({"message": message, "is_retryable": True, "is_time_over": True})
+            return self._noted(self._failed({"message": message, "is_retryable": True, "is_time_over": True}))
         if self.stop_reason == SHUT_DOWN:
-            return Report("returned", {"why": "the worker stopped", "is_workers_cause": True})
+            return self._noted(Report("returned", {"why": "the worker stopped", "is_workers_cause": True}))
         return Report("canceled", {})
 
     def was_stopped(self, report: Report) -> bool:
@@ -457,7 +476,13 @@ class Run(Context):
 
     def crashed(self, message: str) -> Report:
         """The report of a function whose process died."""
-        return self._failed({"message": message, "is_retryable": True})
+        return self._noted(self._failed({"message": message, "is_retryable": True}))
+
+    def _noted(self, report: Report) -> Report:
+        """A process that was killed sends no note, but the node must know that its steps may have used their keys."""
+        if self.note_cancel is not None and "step_key_prefix" in self._assignment:
+            report.journal = {"taken_signals": []}
+        return report
 
     def describe(self) -> str:
         """The task, for the worker's log."""

@@ -1,0 +1,95 @@
+"""What happens to unfinished work between a function's end and its report."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterable
+from typing import Callable
+
+from ..messages.entries import CALL, FAILED, STEP
+from .bugs import Fate
+from .journal import Journal
+from .waits import Agenda, Group, Wait
+from .work import Call
+
+
+class Closing:
+    """Awaits shielded work. For a structured function, it also awaits the steps that nobody has awaited, and cancels
+    the other steps. The caller holds the journal's lock, and drives the journal as for any other wait."""
+
+    def __init__(
+        self, journal: Journal, failure: BaseException | None, fate_of: Callable[[BaseException], Fate]
+    ) -> None:
+        self.failure = None if journal.restart is not None else failure
+        """The function's exception, or the one that has taken the place of its result."""
+        self.has_begun = False
+        self._journal = journal
+        self._fate_of = fate_of
+        self._unawaited: list[Call] = []
+        self._waits = 0
+
+    def add_branch_errors(self, errors: Iterable[BaseException]) -> None:
+        """These exceptions have ended branches of the function, and nobody has handled them."""
+        for error in errors:
+            if self.failure is None and self._journal.rules.is_structured:
+                self.failure = error
+            else:
+                self._journal.warn(f"nobody has handled the error of a branch: {type(error).__name__}: {error!s:.1000}")
+
+    def begin(self) -> bool:
+        """Returns False if the task is parked. Everything then stays as it is for the fixed code."""
+        journal = self._journal
+        if self.failure is not None and self._fate_of(self.failure) is Fate.PARKED:
+            journal.is_halted = journal.is_finishing = True
+        journal.is_closing = journal.rules.is_structured or journal.has_shields
+        self.has_begun = True
+        return not journal.is_halted
+
+    def advance(self, agenda: Agenda) -> bool:
+        """Call whenever the code is at rest. Returns whether nothing is left to wait for."""
+        journal = self._journal
+        journal.decide()
+        calls, journal.loose = journal.loose, []
+        if waits := [call.wait for call in calls if not call.wait.number and self._must_wait_for(call)]:
+            group = Group(waits, lambda _: None, is_all=True)
+            self._waits += 1
+            journal.add_root(group, self._note_closed, agenda)
+        return not self._waits
+
+    def conclude(self) -> None:
+        """Call when nothing is left to wait for."""
+        journal = self._journal
+        for call in self._unawaited:
+            if self.failure is None and call.wait.entry is not None and call.wait.entry.outcome == FAILED:
+                try:
+                    call.wait.value()
+                except Exception as failure:
+                    self.failure = failure
+        if self.failure is None and (
+            finding := journal.changes.before_end("restarts" if journal.restart else "returns")
+        ):
+            journal.note(finding)
+        journal.is_finishing = True
+
+    def _must_wait_for(self, call: Call) -> bool:
+        journal, key = self._journal, call.wait.key
+        is_unawaited = key.kind == STEP and (call.is_forgotten or not call.wait.was_awaited) and not call.is_withdrawn
+        if is_unawaited and self.failure is None and journal.rules.is_structured:
+            self._unawaited.append(call)
+            return True
+        if call.shield is not None:
+            return key.kind == STEP or (key.kind == CALL and not call.is_detached)
+        if key.kind != STEP or key in journal.ledger.closed or not journal.rules.is_structured:
+            return False
+        if self.failure is not None and not self._is_final:
+            return False
+        journal.withdraw(call)
+        return True
+
+    @functools.cached_property
+    def _is_final(self) -> bool:
+        return self.failure is None or self._fate_of(self.failure) is Fate.FINAL
+
+    def _note_closed(self, group: Wait) -> None:
+        self._waits -= 1
+        self._journal.remove_root(group, self._note_closed)

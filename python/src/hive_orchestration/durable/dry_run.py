@@ -1,0 +1,136 @@
+"""Replays a journal without a node. No step runs, and nothing is recorded or logged."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import json
+from collections.abc import Mapping, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass
+from typing import Any
+
+from ..authoring.tasks import TaskFunction
+from ..context import Context
+from ..messages.entries import Key
+from .bugs import Fate, is_bug
+from .findings import EXCEPTION, Finding
+from .front import Front
+from .journal import Journal
+from .link import Item, in_background
+from .local import LocalLink
+from .places import in_step
+from .rules import Rules
+
+Arguments = tuple[Sequence[Any], Mapping[str, Any]]
+
+
+@dataclass(frozen=True)
+class DryRun:
+    """What a real attempt would do with a journal."""
+
+    findings: tuple[Finding, ...]
+    """Its warnings. A bug, if there is one, comes last."""
+    is_finished: bool
+    """The function has returned, raised or restarted."""
+    result: Any = None
+    failure: BaseException | None = None
+    """The function's uncaught exception."""
+    next: tuple[str, ...] = ()
+    """If it has not finished: the entries that it would start or wait for."""
+    unasked: tuple[str, ...] = ()
+    """The first recorded entries that it has not asked for, without markers."""
+
+
+class _SilentContext(Context):
+    __slots__ = ()
+
+    def log(self, text: str, stream: str = "stdout") -> None:
+        """A replay logs nothing."""
+
+
+class _DryLink(LocalLink):
+    """Answers the records of markers, which are the only ones that a dry journal sends."""
+
+    def __init__(self, page: Mapping[str, Any]) -> None:
+        super().__init__(run_in_place=None)
+        self._last_number = max((entry.get("number", 0) for entry in page.get("entries", ())), default=0)
+
+    def ask_soon(self, report: bytes) -> Future[Any]:
+        answer: Future[Any] = Future()
+        answer.set_result(self.ask(report))
+        return answer
+
+    def ask(self, report: bytes) -> Item:
+        record = json.loads(report)["record"]
+        if "key" not in record:
+            return {"journal": {"known_number": self._last_number}}
+        self._last_number += 1
+        entry = {**record, **record["step"], "number": self._last_number}
+        return {"journal": {"entry": entry, "known_number": self._last_number, "last_number": self._last_number}}
+
+
+def dry_run(
+    function: TaskFunction[Any, Any, Any], assignment: Mapping[str, Any], arguments: Arguments | None = None
+) -> DryRun:
+    """Runs ``function`` as far as the assignment's ``journal`` goes, which must be a whole one.
+
+    ``arguments``: positional and keyword arguments that replace the assignment's payload."""
+    page = assignment.get("journal", {})
+    context = _SilentContext({"spec": {}, **assignment})
+    rules = Rules.of(assignment, function.durable)._replace(has_level=True, parks=False)
+    journal = Journal(context, _DryLink(page), {**page, "last_number": 0}, rules)
+    journal.is_dry = True
+    variables = contextvars.copy_context()
+    attempt: Future[tuple[Any, BaseException | None]] = Future()
+
+    def run() -> None:
+        try:
+            attempt.set_result(variables.run(_attempt, function, journal, arguments))
+        except BaseException as failure:
+            attempt.set_result((None, failure))
+
+    in_background("hive-replay", run)  # this thread may be running an event loop
+    result, failure = attempt.result()
+    kind, body = journal.ending or ("", {})
+    findings = journal.findings
+    if kind:
+        result = failure = None
+    elif failure is not None and is_bug(failure, function.no_retry_on):
+        findings.append(Finding(f"{type(failure).__name__}: {failure}", is_bug=True, kind=EXCEPTION))
+    following = tuple(dict.fromkeys(str(Key.of(key)) for key in body.get("awaited", ())))
+    is_finished = kind in ("", "restarted", "canceled")
+    return DryRun(tuple(findings), is_finished, result, failure, following, tuple(journal.changes.passed_by()))
+
+
+def _attempt(
+    function: TaskFunction[Any, Any, Any], journal: Journal, arguments: Arguments | None
+) -> tuple[Any, BaseException | None]:
+    in_step.set(None)
+    context = journal.context
+    front = context._durable = Front(journal, function.signature)
+
+    def call() -> Any:
+        if arguments is not None:
+            return function.signature.call(function.function, context, tuple(arguments[0]), arguments[1])
+        return function.function(**function.signature.call_arguments(context, context.payload, context.inputs))
+
+    def fate_of(failure: BaseException) -> Fate:
+        return Fate.PARKED if is_bug(failure, function.no_retry_on) else Fate.RETRIED
+
+    async def call_async() -> tuple[Any, BaseException | None]:
+        front.main = asyncio.current_task()
+        try:
+            result = await call()
+        except BaseException as failure:
+            return None, await front.finish_async(failure, fate_of)
+        return result, await front.finish_async(None, fate_of)
+
+    with context:
+        if function.is_async:
+            return asyncio.run(call_async())
+        try:
+            result = call()
+        except BaseException as failure:
+            return None, front.finish(failure, fate_of)
+        return result, front.finish(None, fate_of)

@@ -1,0 +1,28 @@
+"""What an attempt finds wrong with its function."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from ..messages.entries import SIGNAL, TIMEOUT, Key
+
+UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
+OUTSIDE, USAGE, EXCEPTION = "outside", "usage", "exception"
+
+
+class Finding(NamedTuple):
+    """A warning for the task's log, or a bug that ends the attempt. ``kind`` is one of this module's constants."""
+
+    message: str
+    is_bug: bool
+    kind: str
+
+
+def kind_text(kind: str) -> str:
+    """A kind of entry as the function knows it. A wait for a signal is counted by its timeout."""
+    return SIGNAL if kind == TIMEOUT else kind
+
+
+def described(key: Key) -> str:
+    """An entry in a message, such as ``the step charge#2``."""
+    return f"the {kind_text(key.kind)} {key}"

@@ -1,0 +1,164 @@
+"""Finds the journal entry of each call: by the digest of its arguments, and otherwise by its count."""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+from typing import Callable
+
+from ..messages.entries import SIGNAL, Entry, Key, check_name
+from .digests import digest
+from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, Finding, described
+from .ledger import Ledger
+from .rules import Rules
+from .work import Call
+
+_UNSTABLE_ADVICE = "sort sets, move clocks and random numbers into steps, and do not change arguments inside steps"
+_RENAME_ADVICE = "give the new call another name, or guard it with ctx.changed"
+_WORKFLOW_ADVICE = "with @workflow, the run would stop here"
+
+
+class _Name:
+    """The calls and entries of one kind and name."""
+
+    __slots__ = ("calls", "deferred", "digests", "equal", "free", "markers", "thread", "unasked", "used")
+
+    def __init__(self) -> None:
+        self.calls = self.deferred = 0
+        self.thread = 0
+        self.equal: dict[bytes, int] = {}
+        """How many calls have had each fingerprint."""
+        self.used: set[int] = set()
+        """The counts that an entry or a call has."""
+        self.free = 1
+        """All lower counts are used."""
+        self.unasked: dict[int, Entry] = {}
+        """Without markers."""
+        self.markers: deque[int] = deque()
+        self.digests: dict[str, list[int]] = {}
+
+    def new_count(self, own: int) -> int:
+        if own not in self.used:
+            return own
+        while self.free in self.used:
+            self.free += 1
+        return self.free
+
+
+class Matcher:
+    """Gives each call of one attempt its key. The caller holds the journal's lock.
+
+    A call whose digest no entry has is *deferred* while entries of its name are unasked: a call that follows it may
+    still claim the entry at its count. :meth:`decide` settles it once the code has come to rest.
+    """
+
+    def __init__(self, ledger: Ledger, rules: Rules, note: Callable[[Finding], None]) -> None:
+        self.unasked: dict[Key, Entry] = {}
+        """The entries that earlier attempts have asked for, and this one has not."""
+        self.deferred: list[Call] = []
+        self._rules = rules
+        self._note = note
+        self._names: dict[tuple[str, str], _Name] = {}
+        self._mismatched: set[Key] = set()
+        self._told: set[tuple[str, str, str]] = set()
+        for key, entry in sorted([*ledger.closed.items(), *ledger.open.items()], key=lambda item: item[0].ordinal):
+            if key.kind != SIGNAL:
+                self._add(key, entry)
+
+    def _add(self, key: Key, entry: Entry) -> None:
+        self.unasked[key] = entry
+        name = self._names.get(key[:2]) or self._names.setdefault(key[:2], _Name())
+        name.used.add(key.ordinal)
+        if entry.is_marker and self._rules.has_digests:
+            name.markers.append(key.ordinal)
+            return
+        name.unasked[key.ordinal] = entry
+        if text := entry.fields.get("digest"):
+            name.digests.setdefault(text, []).append(key.ordinal)
+
+    def claim_name(self, key: Key) -> bool:
+        """Whether this thread may use the key's name. Raises InvalidArgumentError if it cannot name an entry."""
+        name = self._names.get(key[:2]) if type(key.name) is str else None
+        if name is None:
+            check_name(key.name)
+            name = self._names.setdefault(key[:2], _Name())
+        name.thread = name.thread or threading.get_ident()
+        return name.thread == threading.get_ident()
+
+    def match(self, call: Call, *, must_defer: bool = False) -> None:
+        """Counts the call, and gives it its key or defers it. Call :meth:`claim_name` first."""
+        key = call.wait.key
+        name = self._names[key[:2]]
+        own = name.calls = name.calls + 1
+        if not self._rules.has_digests or not (call.arguments or call.is_marker):
+            count = own
+        elif call.is_marker:
+            count = name.markers.popleft() if name.markers else name.new_count(own)
+        else:
+            earlier = name.equal.get(call.arguments, 0)
+            name.equal[call.arguments] = earlier + 1
+            call.digest = digest(call.arguments, earlier)
+            count = self._by_digest(call, name) if name.digests else 0
+            if not count and (name.unasked or name.deferred or must_defer):
+                name.deferred += 1
+                call.wait.key = Key(key.kind, key.name, -own)
+                self.deferred.append(call)
+                return
+        self._give(call, name, count or name.new_count(own))
+
+    def decide(self) -> list[tuple[Call, Key]]:
+        """Gives the deferred calls their keys. Returns each with the key that it had meanwhile."""
+        decided = [(call, call.wait.key) for call in self.deferred]
+        self.deferred = []
+        for call, key in decided:
+            name = self._names[key[:2]]
+            name.deferred -= 1
+            self._give(call, name, self._by_count(key._replace(ordinal=-key.ordinal), name))
+        return decided
+
+    def _give(self, call: Call, name: _Name, count: int) -> None:
+        key = call.wait.key = Key(call.wait.key.kind, call.wait.key.name, count)
+        name.used.add(count)
+        if self.unasked:
+            self.unasked.pop(key, None)
+            name.unasked.pop(count, None)
+
+    def _by_digest(self, call: Call, name: _Name) -> int:
+        counts = name.digests.get(call.digest, ())
+        for count in counts:
+            if count in name.unasked:
+                return count
+        for count in counts:
+            if (key := call.wait.key._replace(ordinal=count)) in self._mismatched:
+                problem = f"an earlier call has received the result of {described(key)}, which belongs to a later one"
+                self._find(key, SWAPPED, f"the code has changed: {problem}; {_RENAME_ADVICE}")
+        return 0
+
+    def _by_count(self, own: Key, name: _Name) -> int:
+        if own.ordinal in name.unasked:
+            if name.unasked[own.ordinal].fields.get("digest"):
+                self._mismatched.add(own)
+                problem = f"{described(own)} was recorded with other arguments"
+                self._find(own, ARGUMENTS, f"{problem}; if the code has not changed, {_UNSTABLE_ADVICE}")
+            return own.ordinal
+        if own.ordinal not in name.used or not name.unasked:
+            return name.new_count(own.ordinal)
+        lowest = own._replace(ordinal=next(iter(name.unasked)))
+        self._mismatched.add(lowest)
+        problem = f"a call may be new, or may be {described(lowest)} with other arguments"
+        self._find(lowest, AMBIGUOUS, f"the code has changed: {problem}; {_RENAME_ADVICE}")
+        return lowest.ordinal
+
+    def _find(self, key: Key, kind: str, message: str) -> None:
+        """Each replay finds the same again, so only the first of a name and kind is told."""
+        if (key.kind, key.name, kind) in self._told:
+            return
+        self._told.add((key.kind, key.name, kind))
+        is_bug = self._rules.is_strict or (self._rules.on_change == "fail" and kind != ARGUMENTS)
+        if is_bug and kind == ARGUMENTS:
+            message += '; to accept changed arguments, use on_change="fail" until these runs have ended'
+        elif not is_bug and kind == SWAPPED:
+            message = f"error: {message} (work may be repeated or lost; {_WORKFLOW_ADVICE})"
+        elif not is_bug:
+            message += f" (the call gets the recorded result; {_WORKFLOW_ADVICE})"
+        self._note(Finding(message, is_bug, kind))

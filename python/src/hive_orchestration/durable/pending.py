@@ -1,0 +1,151 @@
+"""The futures that journal calls give to async functions."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import sys
+from collections.abc import Generator
+from types import FrameType
+from typing import TYPE_CHECKING, Any, Callable
+
+from .handles import Handle
+from .values import is_withdrawal
+from .waits import CancelReached, Group, Wait
+
+if TYPE_CHECKING:
+    from .looping import LoopDriver
+
+    _Future = asyncio.Future[Any]
+else:
+    _Future = asyncio.Future
+
+_BLOCKING = asyncio.Future.__dict__["_asyncio_future_blocking"]
+
+
+class Pending(Handle, _Future):
+    """The result of a journal call in an async function."""
+
+    def __init__(self, driver: LoopDriver, wait: Wait) -> None:
+        super().__init__(loop=driver.loop)
+        self.journal = driver.journal
+        self.wait = wait
+        self.is_withdrawn = False
+        """It has ended because the function canceled it."""
+        self._driver = driver
+        self._awaiters = 0
+
+    def add_done_callback(self, callback: Callable[[Any], object], /, *, context: Any = None) -> None:
+        """Every way of awaiting a future comes here."""
+        super().add_done_callback(callback, context=contextvars.copy_context() if context is None else context)
+        if not self.done():
+            self._awaiters += 1
+            self._driver.listen(self)
+
+    def remove_done_callback(self, callback: Callable[[Any], object], /) -> int:
+        removed = super().remove_done_callback(callback)
+        self._awaiters -= removed
+        if self._awaiters <= 0:
+            self._driver.withdraw(self)
+        return removed
+
+    def cancel(self, msg: Any = None) -> bool:
+        """In a structured function, cancels the step, wait or child. This returns False, because the future ends only
+        when the work has: with its result if that came first, and otherwise as canceled.
+
+        In other functions it only stops waiting, and the work goes on."""
+        journal = self.journal
+        if self._driver.is_spreading_cancel:
+            return False  # asyncio then cancels the waiting task when the entry has closed
+        with journal.lock:
+            is_recorded = journal.rules.is_structured and journal.ending is None and not journal.is_finishing
+            if is_recorded and not self.done():
+                self._withdraw()
+                self._await_all_members()
+        if is_recorded:
+            return False
+        self._driver.withdraw(self)
+        return super().cancel(msg)
+
+    def resolve(self, _: object = None) -> None:
+        """Takes the result that has been handed over."""
+        self._driver.withdraw(self)
+        if self.done():
+            return
+        try:
+            self.set_result(self.wait.value())
+        except CancelReached:
+            self.reject(asyncio.CancelledError())
+        except Exception as failure:
+            self.is_withdrawn = is_withdrawal(failure)
+            if self.is_withdrawn:
+                super().cancel(getattr(failure, "message", None))
+            else:
+                self.reject(failure)
+
+    def reject(self, failure: BaseException) -> None:
+        """Raises ``failure`` in whoever waits. The journal has it, so asyncio need not warn if nobody does."""
+        self.set_exception(failure)
+        self.exception()
+
+    def _await_all_members(self) -> None:
+        """A canceled race ends when all its work has, and not with the first wait that closes."""
+        race = self.wait
+        if not isinstance(race, Group) or race.is_all or race.number:
+            return
+        is_listening = self._driver.withdraw(self)
+        calls = [call for call in self._calls() if call.is_withdrawn]
+        if calls:
+            self.wait = Group([call.wait for call in calls], _raise_cancel, is_all=True)
+        if is_listening:
+            self._driver.listen(self)
+
+
+def _raise_cancel(_: Group) -> None:
+    raise CancelReached
+
+
+class PendingCall(Pending):
+    """A future that is also a coroutine, so that ``create_task`` accepts it."""
+
+    _steps: Generator[Any, None, Any] | None = None
+
+    def send(self, _: None) -> Any:
+        if self._steps is None:
+            self._steps = self.__await__()
+            self._driver.note_caller()
+            is_left_alone = not getattr(asyncio.current_task(), "_callbacks", True)
+            for call in self._calls() if is_left_alone else ():
+                call.is_forgotten = not call.wait.was_awaited
+        return next(self._steps)
+
+    def throw(self, failure: Any, *_: Any) -> Any:
+        if self._steps is None and self.journal.rules.is_structured:  # its task was canceled before it began
+            self.cancel()
+        raise failure
+
+    def close(self) -> None:
+        """Part of the coroutine protocol."""
+
+    if sys.version_info >= (3, 11) and not TYPE_CHECKING:
+
+        @property
+        def _asyncio_future_blocking(self) -> bool:
+            """``asyncio.wait`` refuses coroutines, even those that are futures. ``ensure_future`` returns a future as
+            it is, and only reads this attribute. So that is where this object stops being a coroutine."""
+            is_blocking = _BLOCKING.__get__(self)
+            if not is_blocking and self._steps is None and _is_ensuring(sys._getframe(1)):
+                self.__class__ = Pending
+            return is_blocking
+
+        @_asyncio_future_blocking.setter
+        def _asyncio_future_blocking(self, value: bool) -> None:
+            _BLOCKING.__set__(self, value)
+
+
+def _is_ensuring(frame: FrameType | None) -> bool:
+    """Whether the program itself has called ``ensure_future``, rather than ``gather`` or the like."""
+    outermost = None
+    while frame is not None and frame.f_globals.get("__name__") in ("asyncio.base_futures", "asyncio.tasks"):
+        outermost, frame = frame.f_code, frame.f_back
+    return outermost is asyncio.ensure_future.__code__

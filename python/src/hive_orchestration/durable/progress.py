@@ -1,0 +1,44 @@
+"""How far a function has come in its journal."""
+
+from __future__ import annotations
+
+from ..messages.entries import CANCELED, WITHDRAWN, Entry
+from .ledger import Ledger
+
+
+class Progress:
+    """Follows from the results that the function has received. The caller holds the journal's lock."""
+
+    def __init__(self, ledger: Ledger, first_new_number: int) -> None:
+        self.seen_number = 0
+        self.position = 0
+        """The highest number received, ignoring inserted entries."""
+        self.passed_number = 0
+        """The same, also ignoring shielded entries. A cancel with a higher number is still to reach the function."""
+        self.first_new_number = first_new_number
+        """0 once the replay has passed the last suspension."""
+        self.has_met_cancel = False
+        self.last_withdrawn: Entry | None = None
+        self._ledger = ledger
+
+    def receive(self, entry: Entry) -> None:
+        """The function gets this result."""
+        number, fields = entry.number, entry.fields
+        self.seen_number = max(self.seen_number, number)
+        if entry.outcome == CANCELED:
+            self.has_met_cancel = True
+            self.passed_number = max(self.passed_number, number)
+        elif entry.outcome == WITHDRAWN:
+            self.last_withdrawn = entry
+        if fields.get("is_inserted"):
+            return
+        self.position = max(self.position, number)
+        if not fields.get("is_shielded"):
+            self.passed_number = max(self.passed_number, number)
+        if number >= self.first_new_number:
+            self.first_new_number = 0
+
+    def seen_by_call(self) -> int:
+        """The ``seen_number`` of a new entry. Results from inside a shield do not carry the function past a cancel."""
+        is_cancel_ahead = self.passed_number < self._ledger.first_canceled_number <= self.seen_number
+        return self.passed_number if is_cancel_ahead else self.seen_number

@@ -1,0 +1,175 @@
+"""Sends the records of one attempt, and takes in what the node answers."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+from ..errors import HiveError
+from ..files.renewal import renew_for_journal
+from ..messages.entries import SIGNAL, Key
+from ..reports.advice import FAIL_STEP, STOP_ATTEMPT
+from ..reports.encoding import Report, name_of
+from .link import Item, answer_of, in_background, refusal_of
+from .work import Work
+
+if TYPE_CHECKING:
+    from .journal import Journal
+
+_POLL_PAUSE_SECONDS = 0.02
+
+
+class Recorder:
+    """Methods take the journal's lock unless they say otherwise."""
+
+    def __init__(self, journal: Journal) -> None:
+        self.misfit: Key | None = None
+        """A signal that did not fit its type, until the function makes another call. Records must not mark it as taken,
+        or the node could no longer reject it."""
+        self._journal = journal
+        self._name = name_of({"task_id": journal.context.task_id, "attempt": journal.context.attempt})
+        self._told_signals: dict[str, int] = {}
+        self._loud_records = 0
+        self._is_polling = False
+
+    def note_misfit(self, signal: Key) -> None:
+        """Sets :attr:`misfit`."""
+        self.misfit = signal
+
+    def send(self, work: Work, body: Mapping[str, Any], *, is_quiet: bool = False, blocks: bool = False) -> None:
+        """Records the opening or the end of busy work. Raises TypeError, ValueError or RecursionError for what JSON
+        cannot hold; the work stays busy then."""
+        journal = self._journal
+        is_quiet = is_quiet or self._loud_records > 0  # or a thousand answers would each list the others
+        record = self._record_of(work, body)
+        if is_quiet:
+            record["is_quiet"] = True
+        else:
+            record["known_number"] = journal.ledger.known_number
+        with journal.lock:
+            untold = self._untold_signals() if journal.waits.signals_taken else None
+        report = self._report(record, _note(untold) if untold else None)
+        if "value" in body.get("step", ()):
+            renew_for_journal(journal.context, report)
+        with journal.lock:
+            self._loud_records += not is_quiet
+            if untold:
+                self._told_signals.update(untold)
+        if not blocks:
+            self._ask_soon(work, report, is_quiet)
+            return
+        try:
+            item = journal.link.ask(report)
+        except HiveError as failure:
+            item = refusal_of(failure)
+        self._answered(work, item, is_quiet)
+
+    def tell_passed_by(self, names: list[str]) -> None:
+        """Has the node emit ``task.diverged``."""
+        record = {"known_number": self._journal.ledger.known_number, "passed_by": names}
+        self._journal.link.ask_soon(self._report(record))
+
+    def last_note(self, failed_number: int, rejected: Key | None) -> Mapping[str, Any] | None:
+        """The JournalNote for the attempt's last report, if there is anything to note."""
+        journal = self._journal
+        with journal.lock:
+            taken = journal.waits.signals_taken
+            if rejected is not None and journal.rules.has_level:
+                return {**_note(taken, failed_number), "rejected_signal": rejected.json()}
+            # Any note tells the node that steps may have used their keys.
+            may_have_used_keys = journal.rules.has_digests and journal.has_begun_work
+            return _note(taken, failed_number) if taken or failed_number or may_have_used_keys else None
+
+    def catch_up(self) -> None:
+        """Asks for the entries that the answers have left out, if there are any. Needs the lock."""
+        journal = self._journal
+        if journal.ledger.last_number > journal.ledger.known_number and not self._loud_records and self._is_wanted():
+            journal.busy += 1
+            self._loud_records += 1
+            self._ask_soon(None, self._report({"known_number": journal.ledger.known_number}), is_quiet=False)
+
+    def poll(self) -> None:
+        """Watches for entries that others close, while the function waits. Needs the lock."""
+        if not self._is_polling and not self._journal.link.is_local:
+            self._is_polling = True
+            in_background("hive-journal", self._poll_while_waiting)
+
+    def _record_of(self, work: Work, body: Mapping[str, Any]) -> dict[str, Any]:
+        call = work.call
+        record = {**body, "key": call.wait.key.json(), "seen_number": call.seen_number}
+        if call.shield is not None:
+            record["is_shielded"] = True
+        if self._journal.rules.has_digests:
+            record["position"] = call.position
+            if call.digest:
+                record["digest"] = call.digest
+            if call.is_marker:
+                record["is_marker"] = True
+            if work.is_inserted:
+                record["is_inserted"] = True
+        return record
+
+    def _untold_signals(self) -> dict[str, int]:
+        taken = self._journal.waits.signals_taken
+        hidden = None if self.misfit is None else self.misfit.name
+        return {
+            name: count for name, count in taken.items() if self._told_signals.get(name) != count and name != hidden
+        }
+
+    def _report(self, record: Mapping[str, Any], note: Mapping[str, Any] | None = None) -> bytes:
+        report = Report("record", record)
+        report.journal = note
+        return report.encode(self._name)
+
+    def _ask_soon(self, work: Work | None, report: bytes, is_quiet: bool) -> None:
+        asked = self._journal.link.ask_soon(report)
+        asked.add_done_callback(lambda done: self._answered(work, answer_of(done), is_quiet))
+
+    def _answered(self, work: Work | None, item: Item, is_quiet: bool) -> None:
+        journal = self._journal
+        if "status" not in item:
+            with journal.lock:
+                self._loud_records -= not is_quiet
+                journal.heed(journal.ledger.add_answer(item.get("journal", {}), is_quiet=is_quiet), wakes=False)
+                journal.release(work)
+            return
+        with journal.lock:
+            self._loud_records -= not is_quiet
+            self._told_signals.clear()  # the node has ignored the record's note too
+        advice = item["advice"]
+        if work and advice["action"] == FAIL_STEP and (instead := work.after_refusal(advice.get("message", ""))):
+            self.send(work, instead)
+            return
+        if advice["action"] == STOP_ATTEMPT:
+            journal.stop()
+        else:
+            what = f"the {work.key.kind} {work.key}" if work else "the journal"
+            message = f"the node refused {what}: {item['status'].get('message', '')}"
+            journal.end("failed", {"message": message, "is_retryable": bool(advice.get("is_retryable"))})
+        journal.release(None)
+
+    def _is_wanted(self) -> bool:
+        """Whether the function can still receive results."""
+        return self._journal.ending is None and not self._journal.is_finishing
+
+    def _poll_while_waiting(self) -> None:
+        journal = self._journal
+        while True:
+            try:
+                page = journal.link.read({"after": journal.ledger.known_number, "wait_ms": 1000, "only_closed": True})
+            except HiveError:  # the suspension, or the next record, finds out what is wrong
+                page = {}
+            with journal.lock:
+                closed = journal.ledger.add_page(page)
+                is_polling = self._is_polling = self._is_wanted() and not closed and bool(journal.roots)
+                journal.heed(closed)
+            if not is_polling:
+                return
+            time.sleep(_POLL_PAUSE_SECONDS)
+
+
+def _note(taken: Mapping[str, int], failed_number: int = 0) -> Mapping[str, Any]:
+    """A JournalNote, from the number of signals that the function has taken of each name."""
+    keys = [Key(SIGNAL, name, count).json() for name, count in taken.items()]
+    return {"taken_signals": keys, "failed_number": failed_number}

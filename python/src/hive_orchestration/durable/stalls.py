@@ -1,0 +1,94 @@
+"""Notices durable functions that neither make nor await a journal call for long, as when they wait for a lock."""
+
+from __future__ import annotations
+
+import threading
+import time
+from contextlib import suppress
+from typing import Any
+
+from ..base.forks import renew_in_children
+from .findings import OUTSIDE, Finding
+from .link import in_background
+
+WAIT_SECONDS = 10.0
+STRICT_WAIT_SECONDS = 60.0
+_ADVICE = "it may wait for a shared lock that a suspended function holds; move locks and slow work into steps"
+
+
+class _Watched:
+    __slots__ = ("has_warned", "progress", "since")
+
+    def __init__(self) -> None:
+        self.progress: object = None
+        self.since = time.monotonic()
+        self.has_warned = False
+
+
+class Stalls:
+    """Looks at the running attempts from one thread, which lives only while there are any."""
+
+    def __init__(self) -> None:
+        self.renew()
+        renew_in_children(self)
+
+    def renew(self) -> None:
+        """Forgets all attempts."""
+        self._lock = threading.Lock()
+        self._runs: dict[Any, _Watched | None] = {}
+        self._has_thread = False
+
+    def watch(self, run: Any) -> None:
+        """Call when the function of a ``worker.run.Run`` is about to start, or has started."""
+        with self._lock:
+            self._runs.setdefault(run, None)
+            if self._has_thread:
+                return
+            with suppress(RuntimeError):  # no more threads can start
+                in_background("hive-stalls", self._look_while_needed)
+                self._has_thread = True
+
+    def forget(self, run: Any) -> None:
+        """Call when the function has ended."""
+        with self._lock:
+            self._runs.pop(run, None)
+
+    def _look_while_needed(self) -> None:
+        while True:
+            time.sleep(WAIT_SECONDS / 20)
+            with self._lock:
+                for run, watched in self._runs.items():
+                    self._runs[run] = watched or _Watched()
+                runs = list(self._runs.items())
+                self._has_thread = bool(runs)
+            if not runs:
+                return
+            for run, watched in runs:
+                assert watched is not None
+                self._look_at(run, watched)
+            del runs, run
+
+    def _look_at(self, run: Any, watched: _Watched) -> None:
+        journal = None if run._durable is None else run._durable.journal
+        progress = None if journal is None else (journal.call_count, journal.active_at)
+        if progress != watched.progress or (journal is not None and (journal.roots or journal.ending)):
+            watched.progress, watched.since = progress, time.monotonic()
+            return
+        seconds = time.monotonic() - watched.since
+        is_bug = seconds >= STRICT_WAIT_SECONDS and run.function.durable.on_change == "strict"
+        if not is_bug and (seconds < WAIT_SECONDS or watched.has_warned):
+            return
+        watched.has_warned = True
+        limit = STRICT_WAIT_SECONDS if is_bug else WAIT_SECONDS
+        message = f"the function has neither made nor awaited a journal call for {limit:g} s: {_ADVICE}"
+        if journal is None and not is_bug:  # a journal would change how the task is canceled
+            in_background("hive-stalls", lambda: run.log(f"hive: {message}", "stderr"))
+        elif run in self._runs:
+            front = run._front()
+            front.journal.note(Finding(message, is_bug, OUTSIDE))
+            in_background("hive-stalls", front.journal.log_warnings)
+            if is_bug:
+                front.wake_main()
+
+
+stalls = Stalls()

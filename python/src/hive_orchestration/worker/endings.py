@@ -1,0 +1,66 @@
+"""How an attempt that has used its journal ends."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from ..context import TaskError, TaskStoppedError
+from ..durable.bugs import Fate, is_bug
+from ..durable.rules import parks
+from ..durable.values import failed_number, misfit_signal
+from ..reports.encoding import Report
+from ..reports.failures import failure_report
+
+if TYPE_CHECKING:
+    from ..durable.journal import Journal
+    from .run import Run
+
+STOPS = (TaskStoppedError, asyncio.CancelledError)
+
+
+def is_parking(run: Run, failure: BaseException | None) -> bool:
+    """Whether this exception parks the task. None stands for a bug that the SDK has found."""
+    function = run.function
+    return parks(run._assignment, function.durable) and (failure is None or is_bug(failure, function.no_retry_on))
+
+
+def fate_of(run: Run, journal: Journal, failure: BaseException) -> Fate:
+    """What the node will do with the task after this exception."""
+    if is_parking(run, failure):
+        return Fate.PARKED
+    if journal.ledger.canceled_number or (isinstance(failure, STOPS) and journal.progress.last_withdrawn):
+        return Fate.FINAL
+    is_retryable = None if isinstance(failure, TaskError) else run._is_retryable(failure)
+    is_retried = failure_report(failure, "", is_retryable)["is_retryable"] and run._attempts_left() > 1
+    return Fate.RETRIED if is_retried else Fate.FINAL
+
+
+def last_report(run: Run, journal: Journal, value: object, failure: BaseException | None) -> Report:
+    """The report of a function that has returned ``value`` or raised ``failure``, once its work has ended."""
+    kind, body = journal.ending or ("", {})
+    number, rejected = 0, None
+    if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
+        report = run.failed(failure)
+    elif kind == "stopped" or (not kind and _is_canceled(run, journal, failure)):
+        report = run.stopped()
+    elif kind in ("failed", "parked"):
+        report = run._failed(body, parks=kind == "parked")
+    elif kind:
+        report = Report(kind, body)
+    elif failure is None:
+        report = run._completed(value)
+    else:
+        report, rejected = run.failed(failure), misfit_signal(failure)
+        number = 0 if report.kind == "parked" else failed_number(failure, with_causes=True)
+    journal.stop()  # for threads and tasks that the function has left behind
+    report.journal = journal.recorder.last_note(number, rejected if report.kind in ("failed", "parked") else None)
+    return report
+
+
+def _is_canceled(run: Run, journal: Journal, failure: BaseException | None) -> bool:
+    if not journal.ledger.canceled_number:
+        return False
+    if journal.rules.is_structured:
+        return failure is None or not is_bug(failure, run.function.no_retry_on)
+    return isinstance(failure, STOPS)
