@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::uint64_t output_name_bytes_max = 128;
 constexpr std::uint64_t source_bytes_max = 4'096;
-constexpr std::uint64_t version_bytes_max = 4'096;
+constexpr std::uint64_t cache_version_bytes_max = 4'096;
 
 /// Accepts "./dist/" for "dist".
 result<void> normalize_path(std::string& path, const std::string& field) {
@@ -78,7 +78,7 @@ result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
   if (auto normal = normalize_inputs(*spec.mutable_input_files(), path + "input_files"); !normal) return normal;
   if (auto normal = normalize_outputs(*spec.mutable_outputs(), path + "outputs"); !normal) return normal;
   if (auto checked = check_duration(spec.cache().ttl_ms(), path + "cache.ttl_ms"); !checked) return checked;
-  return check_text(spec.cache().version(), version_bytes_max, path + "cache.version");
+  return check_text(spec.cache().version(), cache_version_bytes_max, path + "cache.version");
 }
 
 result<void> check_step_files(const v1::PlanStepSpec& step) {
