@@ -12,7 +12,7 @@ from typing import Any, Awaitable, Callable, Deque, Iterator, List, Mapping, Opt
 
 from ..errors import HiveError, InvalidArgumentError, UnavailableError, error_of
 from ..messages.answers import TaskChange
-from ..messages.exchange import API, Reply, Request, Steps, encode
+from ..messages.exchange import API, Reply, Request, Steps, encode, new_call_id
 from ..messages.specs import Spec
 
 _BATCH_MAX = 1000
@@ -79,8 +79,8 @@ def send_batch(batch: Sequence[Creation]) -> Steps[None]:
     """Creates the tasks of ``batch`` and sets their outcomes. Does not raise."""
     body = b"[" + b",".join([creation.spec for creation in batch]) + b"]"
     try:
-        # Repeatable, for every spec has an idempotency key.
-        reply = yield Request("POST", API + "/tasks", body, is_repeatable=True)
+        # Repeatable, for every spec has an idempotency key. Adding the call id later would copy the request.
+        reply = yield Request("POST", API + "/tasks", body, is_repeatable=True, call_id=new_call_id())
         for creation, outcome in zip(batch, _outcomes(reply)):
             creation.outcome = outcome
     except InvalidArgumentError as failure:
@@ -138,7 +138,7 @@ class BlockingCreator:
             while creation.outcome is None and self._line[:1] != [creation]:
                 creation.told.acquire()
             if creation.outcome is None:
-                batch = take_batch(deque(self._line[:_BATCH_MAX]))
+                batch = [creation] if len(self._line) == 1 else take_batch(deque(self._line[:_BATCH_MAX]))
                 self._run(send_batch(batch))
                 self._leave(creation, batch)
             self._threads.discard(thread)
@@ -159,8 +159,10 @@ class BlockingCreator:
             _wake(first)
 
     def _remove(self, creation: Creation) -> None:
-        with suppress(ValueError):  # it has left already
+        try:  # noqa: SIM105 - every create comes here, and suppress() is slow
             self._line.remove(creation)
+        except ValueError:  # it has left already
+            pass
 
 
 def _wake(creation: Creation) -> None:

@@ -104,9 +104,7 @@ class TaskCalls(Calls):
         The platform's ``tags``, ``workflow`` and ``current_phase`` become annotations, and its ``max_retries`` is one
         less than ``max_attempts``. Two strings before a third position or ``payload=`` are the title and the type.
         """
-        options = dict(locals())
-        del options["self"], options["task_type"], options["payload"]
-        return self._create(traced(_spec_of(task_type, payload, options)), _id_of)
+        return self._create(traced(_spec_of(task_type, payload, _given_options(locals()))), _id_of)
 
     def create_tasks(self, tasks: Iterable[Mapping[str, Any]]) -> Items[Id]:
         """Creates many tasks, each given as the arguments of :meth:`create_task`, and returns their ids in order.
@@ -334,7 +332,9 @@ class TaskCalls(Calls):
         return self.ask(get(f"/tasks/{in_path(task_id, 'task_id')}/explain"), Explanation.of)
 
 
-TASK_OPTIONS = frozenset((*list(inspect.signature(TaskCalls.create_task).parameters)[3:], "files", "outputs", "cache"))
+_DEFAULTS = [(one.name, one.default) for one in inspect.signature(TaskCalls.create_task).parameters.values()][3:]
+
+TASK_OPTIONS = frozenset((*dict(_DEFAULTS), "files", "outputs", "cache"))
 """The keywords of :meth:`TaskCalls.create_task`, and those that only task functions and steps use."""
 
 _MAP_OPTIONS = frozenset(("labels", "worker_selector", "prefer"))
@@ -342,9 +342,14 @@ _MAP_OPTIONS = frozenset(("labels", "worker_selector", "prefer"))
 
 def task_spec(task_type: str, payload: Any = None, **options: Any) -> Spec:
     """A TaskSpec. Raises TypeError for a keyword that is not in ``TASK_OPTIONS``."""
-    if not options.keys() <= TASK_OPTIONS:
+    if options and not options.keys() <= TASK_OPTIONS:
         raise TypeError(f"task_spec() got an unexpected keyword argument {min(options.keys() - TASK_OPTIONS)!r}")
     return _spec_of(task_type, payload, options)
+
+
+def _given_options(arguments: Mapping[str, Any]) -> Dict[str, Any]:
+    """The options among the arguments of ``create_task`` that do not have their defaults."""
+    return {name: arguments[name] for name, default in _DEFAULTS if arguments[name] is not default}
 
 
 def _spec_of(task_type: str, payload: Any, options: Dict[str, Any]) -> Spec:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import math
+import os
 from dataclasses import dataclass
 from typing import Any, Dict, Generator, Mapping, Optional, Sequence, TypeVar, Union
 from urllib.parse import quote, urlencode
@@ -44,6 +45,11 @@ class Request:
     """When the caller waits no longer, by ``time.monotonic()``, however long the client would try."""
     call_id: str = ""
     """Shared by all tries of a change, so that the node carries out only one of them."""
+
+
+def new_call_id() -> str:
+    """A value for :attr:`Request.call_id`."""
+    return os.urandom(16).hex()
 
 
 @dataclass(frozen=True)

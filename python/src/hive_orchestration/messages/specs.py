@@ -6,7 +6,7 @@ import base64
 import itertools
 import secrets
 from datetime import datetime
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Union
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Union
 
 from ..base.forks import renew_in_children
 from ..errors import InvalidArgumentError
@@ -24,6 +24,9 @@ ArrayItems = Union[Iterable[Any], Mapping[str, Any], None]
 Limits = Sequence[Union[str, Mapping[str, Any]]]
 """What a task asks for: ``"name"``, ``"name:key"``, ``"name:key=units"``, or a dict of these three."""
 
+_Take = Callable[[str, Any], Any]
+"""Removes an option and returns its value, or the given default."""
+
 
 def converted_spec(task_type: str, payload: Any, options: Dict[str, Any]) -> Spec:
     """A TaskSpec with the options that have another name or form in the API. Removes those from ``options``.
@@ -36,24 +39,34 @@ def converted_spec(task_type: str, payload: Any, options: Dict[str, Any]) -> Spe
             field="task_type",
             next_step="pass the name of a task function that a worker has registered",
         )
-    take = options.pop
-    spec: Spec = {"type": task_type, "idempotency_key": take("idempotency_key", "") or unique_key()}
+    spec: Spec = {"type": task_type, "idempotency_key": options.pop("idempotency_key", "") or unique_key()}
     if payload is not None:
         _put_payload(spec, payload)
+    for name in tuple(options):
+        if name in _CONVERTERS and name in options:  # A converter takes all options of its group.
+            _CONVERTERS[name](spec, options.pop)
+    if Referable.is_in_use or "files" in options or "outputs" in options or "cache" in options:
+        _put_files(spec, options.pop("files", None), options.pop("outputs", None), options.pop("cache", False))
+    return spec
+
+
+def _put_annotations(spec: Spec, take: _Take) -> None:
     annotations, tags = take("annotations", None), take("tags", None)
     workflow, phase = take("workflow", None), take("current_phase", "")
     if annotations or tags or workflow is not None or phase not in ("", None, FIRST_PHASE):
         spec["annotations"] = _annotations(annotations, tags, workflow, phase)
+
+
+def _put_retry(spec: Spec, take: _Take) -> None:
     max_attempts = take("max_attempts", 0)
     if (max_retries := take("max_retries", None)) is not None:
         max_attempts = _attempts_of(max_retries, max_attempts)
     backoff = take("backoff", 0), take("backoff_multiplier", 0), take("backoff_max", 0), take("backoff_jitter", 0)
     if max_attempts or any(backoff):
         spec["retry"] = _retry(max_attempts, *backoff)
-    if capabilities := take("required_capabilities", ()):
-        spec["required_capabilities"] = _names(capabilities, "required_capabilities")
-    if resources := take("resources", None):
-        spec.update(request_fields(resources))
+
+
+def _put_times(spec: Spec, take: _Take) -> None:
     if start_at := take("start_at", None):
         spec["not_before_at"] = _time_text(start_at, "start_at")
     if delay := take("delay", 0):
@@ -66,6 +79,13 @@ def converted_spec(task_type: str, payload: Any, options: Dict[str, Any]) -> Spe
         }
     if queue_timeout := take("queue_timeout", 0):
         spec.setdefault("timeouts", {})["queue_ms"] = milliseconds(queue_timeout, "queue_timeout")
+
+
+def _put_scheduling(spec: Spec, take: _Take) -> None:
+    if capabilities := take("required_capabilities", ()):
+        spec["required_capabilities"] = _names(capabilities, "required_capabilities")
+    if resources := take("resources", None):
+        spec.update(request_fields(resources))
     if limits := take("limits", ()):
         spec["limits"] = limit_uses(limits)
     fair_key, fair_weight = take("fair_key", ""), take("fair_weight", 1)
@@ -73,6 +93,9 @@ def converted_spec(task_type: str, payload: Any, options: Dict[str, Any]) -> Spe
         spec["fairness"] = {"key": fair_key, "weight": fair_weight}
     if unique := take("unique", ""):
         spec["unique"] = {"key": unique} if isinstance(unique, str) else dict(unique)
+
+
+def _put_array(spec: Spec, take: _Take) -> None:
     items, max_parallel, max_failures = take("items", None), take("max_parallel", 0), take("max_failures", None)
     exclude, include = take("exclude", None), take("include", None)
     if items is not None:
@@ -83,14 +106,25 @@ def converted_spec(task_type: str, payload: Any, options: Dict[str, Any]) -> Spe
     elif max_parallel or max_failures is not None or exclude is not None or include is not None:
         name = "exclude" if exclude is not None else "include" if include is not None else "max_parallel"
         raise InvalidArgumentError("only applies to arrays", field=name, next_step="also pass items")
-    files, outputs, cache = take("files", None), take("outputs", None), take("cache", False)
-    if Referable.is_in_use or files or outputs or cache:
-        _put_files(spec, files, outputs, cache)
-    return spec
+
+
+_CONVERTERS = {
+    name: converter
+    for converter, names in (
+        (_put_annotations, "annotations tags workflow current_phase"),
+        (_put_retry, "max_attempts max_retries backoff backoff_multiplier backoff_max backoff_jitter"),
+        (_put_times, "start_at delay run_timeout total_timeout queue_timeout"),
+        (_put_scheduling, "required_capabilities resources limits fair_key fair_weight unique"),
+        (_put_array, "items max_parallel max_failures exclude include"),
+    )
+    for name in names.split()
+}
+"""By option, so that a call pays only for the groups that it uses."""
 
 
 def _put_files(spec: Spec, files: Any, outputs: Any, cache: Any) -> None:
-    if named := file_refs_in([spec.get("payload"), spec.get("fan_out")]):
+    is_wanted = Referable.is_in_use or files or outputs or cache
+    if is_wanted and (named := file_refs_in([spec.get("payload"), spec.get("fan_out")])):
         spec["files"] = named
     if files:
         spec["input_files"] = input_files(files)

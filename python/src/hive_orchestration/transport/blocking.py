@@ -155,12 +155,14 @@ class BlockingConnections:
     def _take_idle(self, url: str) -> Optional[Opened]:
         idle = self._idle[url]
         current = self._settings.credentials.current()
-        with suppress(IndexError):  # another thread may take the last one
-            while idle:
+        while idle:
+            try:
                 connection, credentials = idle.pop()
-                if credentials is current and connection.is_usable():
-                    return connection, credentials
-                connection.close()
+            except IndexError:  # another thread has taken the last one
+                break
+            if credentials is current and connection.is_usable():
+                return connection, credentials
+            connection.close()
         return None
 
     def _connect(self, url: str, timeout: float) -> Opened:

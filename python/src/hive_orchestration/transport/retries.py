@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import logging
-import os
 import time
 from typing import Sequence
 
@@ -18,7 +17,7 @@ from ..errors import (
     UnavailableError,
 )
 from ..messages import type_modules
-from ..messages.exchange import Request
+from ..messages.exchange import Request, new_call_id
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -73,8 +72,8 @@ class Tries:
     ``self.request``, which has a call id if it is a change that may be repeated."""
 
     def __init__(self, nodes: Nodes, request: Request, timeout: float) -> None:
-        if request.is_repeatable and request.method != "GET":
-            request = dataclasses.replace(request, call_id=os.urandom(16).hex())
+        if request.is_repeatable and request.method != "GET" and not request.call_id:
+            request = dataclasses.replace(request, call_id=new_call_id())
         self._nodes = nodes
         self.request = request
         self._timeout = timeout + request.wait
