@@ -5,11 +5,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <fstream>
 #include <sstream>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include "base/file_tree.hpp"
 
@@ -17,15 +19,49 @@ namespace hive::apps {
 namespace {
 
 constexpr std::string_view input_list_prefix = ".hive-inputs-";
-/// Each input takes up to 300 bytes, so this is more than a task can have.
-constexpr off_t input_list_bytes_max = 4 << 20;
+/// These stand in place of the tree in the lines for contents::folders and contents::shared.
+constexpr std::string_view folder_word = "folder";
+constexpr std::string_view shared_word = "shared";
+/// Each input takes up to 400 bytes, and 74 for each folder above it, so this is more than a task can have.
+constexpr off_t input_list_bytes_max = 16 << 20;
 constexpr int input_list_flags = O_APPEND | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
 
 std::string line_of(const std::string& key, const input_list::entry& listed) {
   return key + " " + listed.tree + " " + std::to_string(listed.modified_ns) + "\n";
 }
 
+std::vector<std::string> keys_of_folders_above(const std::string& path) {
+  std::vector<std::string> keys;
+  for (std::size_t end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1))
+    keys.push_back(input_list::key_of(path.substr(0, end)));
+  return keys;
+}
+
 }  // namespace
+
+void input_list::contents::add(const std::string& input_path, std::string tree) {
+  entries[key_of(input_path)].tree = std::move(tree);
+  for (std::string& key : keys_of_folders_above(input_path)) folders.insert(std::move(key));
+}
+
+bool input_list::contents::has_file(const std::string& key) const {
+  const auto found = entries.find(key);
+  return found != entries.end() && found->second.tree != no_tree;
+}
+
+bool input_list::contents::overlaps(const std::string& input_path) const {
+  const auto is_input = [this](const std::string& key) { return entries.contains(key); };
+  const std::string key = key_of(input_path);
+  return is_input(key) || folders.contains(key) || std::ranges::any_of(keys_of_folders_above(input_path), is_input);
+}
+
+bool input_list::contents::overlaps(const contents& other) const {
+  const auto is_used = [&](const auto& one) {
+    return other.entries.contains(one.first) || other.folders.contains(one.first);
+  };
+  return std::ranges::any_of(entries, is_used) ||
+         std::ranges::any_of(folders, [&](const std::string& key) { return other.entries.contains(key); });
+}
 
 std::string input_list::key_of(const std::string& input_path) { return sha256_hex(input_path); }
 
@@ -55,7 +91,7 @@ input_list::input_list(const std::filesystem::path& folder, task_id task)
   if (!is_writable_) file_ = unique_fd{::open(path_.c_str(), O_RDONLY | input_list_flags)};  // another user's
 }
 
-/// The first line describes the attempt, and the others are entries. A later entry replaces an earlier one.
+/// The first line describes the attempt, and each of the others a path. A later entry replaces an earlier one.
 input_list::contents input_list::read() const {
   contents listed;
   struct stat facts {};
@@ -65,7 +101,15 @@ input_list::contents input_list::read() const {
   std::istringstream words{text};
   words >> listed.attempt >> listed.created_unix_ms >> listed.mount;
   entry one;
-  for (std::string key; words >> key >> one.tree >> one.modified_ns;) listed.entries[key] = one;
+  for (std::string key; words >> key >> one.tree >> one.modified_ns;) {
+    if (one.tree == folder_word) {
+      listed.folders.insert(key);
+    } else if (one.tree == shared_word) {
+      listed.shared.insert(key);
+    } else {
+      listed.entries[key] = one;
+    }
+  }
   return listed;
 }
 
@@ -88,10 +132,13 @@ void input_list::append(const std::string& key, const entry& listed) {
   if (is_writable_) static_cast<void>(write_all(file_.get(), line_of(key, listed)));
 }
 
+void input_list::mark_shared(const std::string& key) { append(key, {std::string{shared_word}, 0}); }
+
 bool input_list::rewrite(const contents& listed) {
   std::string text =
       std::to_string(listed.attempt) + " " + std::to_string(listed.created_unix_ms) + " " + listed.mount + "\n";
   for (const auto& [key, one] : listed.entries) text += line_of(key, one);
+  for (const std::string& key : listed.folders) text += line_of(key, {std::string{folder_word}, 0});
   if (::ftruncate(file_.get(), 0) != 0 || !write_all(file_.get(), text)) return false;
   ::fsync(file_.get());
   return true;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,17 +17,30 @@ namespace hive::apps {
 class input_list {
  public:
   struct entry {
-    std::string tree;
+    std::string tree;              // or no_tree
     std::int64_t modified_ns = 0;  // when the input was put in place; 0: not yet
+
+    bool operator==(const entry&) const = default;
   };
   struct contents {
     std::uint64_t attempt = 0;             // 0: there is no list
     std::int64_t created_unix_ms = 0;      // of the task, whose id another cluster can have too; 0: not known
     std::string mount;                     // see mount_of()
     std::map<std::string, entry> entries;  // by key_of()
+    std::set<std::string> folders;         // key_of() each folder that has an input below it
+    std::set<std::string> shared;          // key_of() each input that another attempt has used too
+
+    void add(const std::string& input_path, std::string tree);
+    /// Whether `key` is listed, and not as a null input.
+    [[nodiscard]] bool has_file(const std::string& key) const;
+    /// Whether a listed input is at this path, above it or below it.
+    [[nodiscard]] bool overlaps(const std::string& input_path) const;
+    [[nodiscard]] bool overlaps(const contents& other) const;
   };
   enum class lock_state : std::uint8_t { acquired, busy, unknown };
   static constexpr std::string_view unknown_mount = "unknown";
+  /// The tree of a null input, whose path no other task may fill.
+  static constexpr std::string_view no_tree = "null";
 
   /// Paths are listed by their hash, so that a list cannot name a file that is not an input of its reader.
   static std::string key_of(const std::string& input_path);
@@ -46,6 +60,8 @@ class input_list {
   bool create(const contents& listed);
   /// Adds or replaces one entry.
   void append(const std::string& key, const entry& listed);
+  /// Notes that another attempt uses this input too.
+  void mark_shared(const std::string& key);
   /// Returns false if the write fails.
   bool rewrite(const contents& listed);
   /// Empties the file before it removes it, so that an attempt that still has it open sees the change.

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,37 +14,77 @@
 
 namespace hive::apps {
 
-/// The input files that an attempt puts into a `cwd`, among the user's own files. They are listed in a hidden file
-/// there, so that a later attempt or task can tell them from the user's if this worker crashes.
+/// The input files that an attempt puts into a `cwd`, among the user's own files and the inputs of other tasks. They
+/// are listed in a hidden file there, which reserves their paths. If this worker crashes, the list lets a later attempt
+/// or task tell them from the user's files.
+///
+/// Attempts that want the same content at a path share one copy, and the last of them removes it. Any other overlap
+/// makes the later attempt wait. An attempt takes all its paths at once and holds none while it waits, so attempts
+/// cannot deadlock.
 class staged_inputs {
  public:
+  /// Downloads an input to the given path.
+  using fetcher = std::function<result<void>(const std::filesystem::path&)>;
+
   /// `node` is asked about other tasks whose inputs are in the way.
   staged_inputs(task_context& task, client& node, std::filesystem::path folder);
-  /// Removes the inputs and their list, except for those that a later attempt or task has taken over.
-  ~staged_inputs();
+  ~staged_inputs() { release(); }
   staged_inputs(const staged_inputs&) = delete;
   staged_inputs& operator=(const staged_inputs&) = delete;
 
-  /// Clears away the inputs that dead attempts have left, and lists those of this one. Returns a failure if something
-  /// else is in an input's place.
-  std::optional<task_failure> claim_paths();
-  /// Call once an input is in place.
-  void add(const v1::FileInput& input);
+  /// Waits until no running task is in the way, clears away the inputs that dead attempts have left, and lists those of
+  /// this one. Calls `on_wait` repeatedly with a progress message. Returns how the attempt ends if it is stopped, or if
+  /// something else is in an input's place.
+  std::optional<task_outcome> claim_paths(const std::function<void(const std::string&)>& on_wait);
+  /// Puts an input in place, unless it is shared. Replaces nothing, and leaves no partial download.
+  result<void> place(const v1::FileInput& input, const fetcher& fetch);
+  /// Call after the process has ended. Returns a failure if a shared file has changed, because the process may then
+  /// have read another task's data.
+  [[nodiscard]] std::optional<task_failure> check_shared_files() const;
 
  private:
-  /// The other task that lists `path`. If several do, the one whose input has the file's modification time.
-  [[nodiscard]] std::optional<task_id> find_owner(const std::string& path, bool must_be_unchanged) const;
+  /// The list of another task, with a path that overlaps one of this task's.
+  struct other_list {
+    task_id task;
+    input_list file;
+    input_list::contents listed;
+    bool is_running = false;
+    std::string why_kept{};  // why its inputs must stay although it does not seem to run; empty: they may be removed
+    bool is_retryable = false;
+  };
+  struct claim_result {
+    std::string waits_for;  // a progress message; empty unless the attempt must try again
+    std::optional<task_failure> failure;
+  };
+
+  /// These need the cwd_lock.
+  claim_result try_claim(input_list::contents own);
+  [[nodiscard]] std::vector<other_list> read_overlapping(const input_list::contents& own) const;
+  void check_if_running(other_list& other) const;
+  /// Returns a progress message if a running task is in the way. Otherwise notes in `own` which inputs can be shared.
+  std::string find_obstacle(const std::vector<other_list>& others, input_list::contents& own) const;
+  /// Frees the path of an input that is not shared. Otherwise says why not.
+  std::optional<task_failure> clear_path(const v1::FileInput& input, const input_list::contents& earlier,
+                                         std::vector<other_list>& others);
   /// Removes an input of an earlier attempt if it is still `tree`. Otherwise the change may be the user's, so it gets
   /// another name.
   void clear_own_leftover(const std::string& path, const std::string& tree);
-  /// Removes the file at `path` if it is the unchanged input of another task's dead attempt. Otherwise says why not.
-  std::optional<task_failure> clear_other_leftover(const std::string& path);
+  /// Removes the file at `path` if it is the unchanged input of `owner`'s dead attempt. Otherwise says why not.
+  std::optional<task_failure> clear_other_leftover(const std::string& path, const other_list& owner);
+  [[nodiscard]] task_failure path_is_taken(const std::string& path, const std::string& advice,
+                                           bool is_retryable = false) const;
+
+  /// Whether the shared inputs still have their content. Notes in `changed_` one that does not.
+  bool verify_shared();
+  /// Removes the inputs and their list, except for those that another attempt shares or has taken over.
+  void release();
 
   task_context& task_;
   client& node_;
   const std::filesystem::path folder_;
-  input_list list_;  // the earlier attempt's, until claim_paths() creates this one's
-  std::vector<std::string> staged_;
+  input_list list_;                                  // the earlier attempt's, until this one has claimed its paths
+  std::map<std::string, input_list::entry> staged_;  // by path: the inputs that are in place
+  std::map<std::string, std::int64_t> changed_;      // by path: modified_ns of a copy that its task has changed
   bool has_list_ = false;
 };
 

@@ -46,24 +46,24 @@ task_files::~task_files() {
   if (is_own_folder_) executor::remove_folder(folder_.string());
 }
 
+bool task_files::report(double fraction, const std::string& message) {
+  const auto now = std::chrono::steady_clock::now();
+  if (now - reported_at_ < report_interval) return false;
+  reported_at_ = now;
+  shows_transfer_ = true;
+  task_.progress(fraction, message);
+  return true;
+}
+
 transfer_options task_files::options_for(const std::string& activity) {
-  const auto report = [this](double fraction, const std::string& message) {
-    const auto now = std::chrono::steady_clock::now();
-    if (now - reported_at_ < report_interval) return;
-    reported_at_ = now;
-    shows_transfer_ = true;
-    task_.progress(fraction, message);
-  };
   transfer_options options;
-  options.on_progress = [report, activity](std::uint64_t done, std::uint64_t total) {
+  options.on_progress = [this, activity](std::uint64_t done, std::uint64_t total) {
     if (total != 0) report(static_cast<double>(done) / static_cast<double>(total), activity);
   };
   // Nodes of release 1.1.0 match the first words.
-  options.on_wait = [report, last = std::string{}, this](const error& why) mutable {
+  options.on_wait = [last = std::string{}, this](const error& why) mutable {
     has_waited_ = true;
-    const auto before = reported_at_;
-    if (why.message != last) report(0, "waiting for the file store: " + why.message);
-    if (reported_at_ != before) last = why.message;
+    if (why.message != last && report(0, "waiting for the file store: " + why.message)) last = why.message;
   };
   options.stop = stop_;
   options.waits_forever = true;
@@ -77,15 +77,18 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
   if (!std::filesystem::is_directory(folder_, failure))
     return task_failure{"cwd: there is no folder " + folder_.string(), false, {}, {}};
   if (!is_own_folder_ && !task_.spec().input_files().empty()) {
-    if (auto conflict = in_cwd_.emplace(task_, node, folder_).claim_paths()) return *std::move(conflict);
+    auto on_wait = [last = std::string{}, this](const std::string& message) mutable {
+      if (message != last && report(0, message)) last = message;
+    };
+    if (auto outcome = in_cwd_.emplace(task_, node, folder_).claim_paths(on_wait)) return outcome;
   }
   for (const v1::FileInput& input : task_.spec().input_files()) {
     if (!input.has_file()) continue;
-    const auto got = files_.get(input.file().tree(), folder_ / input.path(), options_for("fetching " + input.path()));
-    if (got) {
-      if (in_cwd_) in_cwd_->add(input);
-      continue;
-    }
+    const auto fetch = [&](const std::filesystem::path& to) {
+      return files_.get(input.file().tree(), to, options_for("fetching " + input.path()));
+    };
+    const auto got = in_cwd_ ? in_cwd_->place(input, fetch) : fetch(folder_ / input.path());
+    if (got) continue;
     if (task_.is_canceled()) return task_canceled{};
     const std::string why =
         "input '" + input.path() + "': " + to_string(got.failure().code) + ": " + got.failure().message;
@@ -160,6 +163,9 @@ void task_files::log_dropped_outputs(const std::vector<v1::NamedFile>& stored) {
 }
 
 task_outcome task_files::store_outputs(task_outcome outcome) {
+  if (in_cwd_ && !task_.is_canceled()) {
+    if (auto changed = in_cwd_->check_shared_files()) outcome = *std::move(changed);
+  }
   if (auto* const output = std::get_if<task_output>(&outcome.value())) {
     auto files = upload_outputs_together(/*has_succeeded=*/true);
     if (files) {

@@ -24,12 +24,15 @@ class task_files {
   task_files& operator=(const task_files&) = delete;
 
   [[nodiscard]] const std::filesystem::path& folder() const { return folder_; }
-  /// Puts the inputs in place. Returns how the attempt ends if that fails.
+  /// Puts the inputs in place, once no other task is using their paths. Returns how the attempt ends if that fails.
   std::optional<task_outcome> stage_inputs(client& node);
   /// Adds the stored outputs to what the process has left. A missing or unfit output turns a success into a failure.
+  /// So does a change to a shared input.
   task_outcome store_outputs(task_outcome outcome);
 
  private:
+  /// Sets the progress message, unless the last one is too recent. Returns whether it did.
+  bool report(double fraction, const std::string& message);
   transfer_options options_for(const std::string& activity);
   result<std::vector<v1::NamedFile>> upload_outputs(bool has_succeeded);
   /// Uploads them again after a wait for the store, during which the earlier ones may have expired.
@@ -46,7 +49,7 @@ class task_files {
   const bool is_own_folder_;
   std::optional<staged_inputs> in_cwd_;  // set if inputs go into a folder of the user
   std::chrono::steady_clock::time_point reported_at_ = std::chrono::steady_clock::now();
-  bool shows_transfer_ = false;  // the task's progress message is about a transfer
+  bool shows_transfer_ = false;  // the task's progress message is about a transfer or a wait
   bool has_waited_ = false;
 };
 

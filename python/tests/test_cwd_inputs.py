@@ -87,6 +87,16 @@ def end_without_worker(rig, plan):
     rig.start_worker("--grace", "1h")
 
 
+def next_run_waits_for(rig, plan):
+    """Submits a task that needs the same path for other content."""
+    (rig.folder / "source").write_text("other\n")
+    later = submit(rig, "cat in")
+    words = f"waiting for the path 'in' in cwd, which {rig.steps(plan)['use']['task_id']} is using"
+    eventually(lambda: words in rig.explain(later, "use"), "the later task waits")
+    assert (rig.folder / "cwd" / "in").read_text() == "data\n"
+    return later
+
+
 def failure_of_next_run(rig):
     step = rig.wait(submit(rig, "cat in"))["use"]
     assert step["state"] == "failed"
@@ -121,19 +131,35 @@ def test_a_later_task_leaves_the_inputs_of_a_worker_that_is_only_cut_off(rig):
     plan = start_step_that_waits(rig)
     rig.workers[0].send_signal(signal.SIGSTOP)
     end_without_worker(rig, plan)
-    assert f"an input of {rig.steps(plan)['use']['task_id']}, which is still running" in failure_of_next_run(rig)
-    assert contents(rig)["in"] == "data\n"
+    later = next_run_waits_for(rig, plan)
+    rig.workers[0].send_signal(signal.SIGCONT)
+    assert rig.wait(later)["use"]["state"] == "completed"
+    assert rig.ctl("task", "outputs", f"{later}/use") == "other\n"
 
 
-@pytest.mark.parametrize(("created", "words"), [(None, "is still running"), ("7", "belongs to another cluster")])
-def test_a_free_lock_does_not_give_away_the_inputs_of_another_machine(rig, created, words):
-    plan = start_step_that_waits(rig)
-    # A copy of the list has no lock, like a list on a file system that keeps locks within each machine.
+def move_list_to_another_machine(rig, created=None):
+    """A copy of the list has no lock, like a list on a file system that keeps locks within each machine."""
     (listed,) = (rig.folder / "cwd").glob(".hive-inputs-*")
     header, entries = listed.read_text().split("\n", 1)
     listed.unlink()
     listed.write_text(f"1 {created or header.split()[1]} elsewhere\n{entries}")
-    assert words in failure_of_next_run(rig)
+
+
+def test_a_free_lock_does_not_give_away_the_inputs_of_another_machine(rig):
+    plan = start_step_that_waits(rig)
+    move_list_to_another_machine(rig)
+    later = next_run_waits_for(rig, plan)
+    (rig.folder / "go").touch()
+    for one, text in ((plan, "data\n"), (later, "other\n")):
+        assert rig.wait(one)["use"]["state"] == "completed"
+        assert rig.ctl("task", "outputs", f"{one}/use") == text
+    assert contents(rig) == {"notes": "mine\n"}
+
+
+def test_a_free_lock_does_not_give_away_the_inputs_of_another_cluster(rig):
+    plan = start_step_that_waits(rig)
+    move_list_to_another_machine(rig, created="7")
+    assert "belongs to another cluster" in failure_of_next_run(rig)
     (rig.folder / "go").touch()
     assert rig.wait(plan)["use"]["state"] == "completed"
     assert contents(rig) == {"notes": "mine\n"}
