@@ -75,6 +75,15 @@ result<void> check_stdout(const v1::TaskResult& left, const std::vector<const ma
                "payload"};
 }
 
+/// The node stores null in place of a sub-plan's default result that it cannot build.
+result<void> check_not_omitted(const v1::TaskResult& left, const std::vector<const marker*>& markers) {
+  if (left.content_type() != "application/vnd.hive.omitted+json") return {};
+  return error{errc::invalid_argument,
+               "the result of the step '" + markers.front()->step +
+                   "' is missing: the sub-plan's outputs are too large or not text; give the sub-plan a `result`",
+               "payload"};
+}
+
 /// A process would get the text {"base64": ...} in place of the bytes.
 result<void> check_text_for_process(const v1::TaskResult& left, const std::vector<const marker*>& markers) {
   const bool takes_all = std::ranges::any_of(markers, [](const marker* one) { return one->path.empty(); });
@@ -135,6 +144,7 @@ result<void> marker_resolver::take_input(const v1::StepInput& input, bool is_com
   if (input.is_array()) return take_items(markers);
   // An array that was skipped has no items, and so gives null like any skipped step.
   markers.of_result.insert(markers.of_result.end(), markers.of_values.begin(), markers.of_values.end());
+  if (auto checked = check_not_omitted(input.result(), markers.of_result); !checked) return checked;
   if (auto checked = check_stdout(input.result(), markers.of_result); !checked) return checked;
   if (assignment_.spec().type() == "process") {
     if (auto checked = check_text_for_process(input.result(), markers.of_result); !checked) return checked;

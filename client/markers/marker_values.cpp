@@ -40,6 +40,28 @@ error missing_part(const marker& wanted) {
           "payload"};
 }
 
+/// A worker stores a process's output as base64 if it is not UTF-8, but also if JSON's escapes would make it longer.
+/// Returns the member `name`, which `outcome` lacks, as a JSON string.
+result<std::string> decode_output(std::string_view outcome, const std::string& name, const marker& wanted) {
+  if (name != "stdout" && name != "stderr") return missing_part(wanted);
+  std::optional<std::string> letters;
+  visit_json_parts(outcome, [&](const std::string& key, std::string_view value) {
+    if (key == name + "_base64" && value.starts_with('"')) letters = json_string_value(value);
+  });
+  if (!letters) return missing_part(wanted);
+  std::erase_if(*letters, [](char letter) { return letter == '\n' || letter == '\r'; });  // many encoders wrap lines
+  const std::optional<std::string> bytes = from_base64(*letters);
+  if (!bytes || !is_utf8(*bytes)) {
+    return error{errc::invalid_argument,
+                 "the " + name + " of the step '" + wanted.step +
+                     "' is not UTF-8; pass the data as a file, or select [\"" + name + "_base64\"]",
+                 "payload"};
+  }
+  std::string text;
+  append_json_string(*bytes, text);
+  return text;
+}
+
 /// The name of the member that a path's key selects, or the index of the element as text. A number also selects a
 /// member, because JSON turns the integer keys of a dictionary into text.
 std::optional<std::string> part_name(std::string_view key, bool is_list, std::int64_t count) {
@@ -78,8 +100,12 @@ result<void> select_below(std::string_view value, std::span<const marker* const>
     if (found != wanted.end()) found->second.value = part;
   });
   for (const auto& [name, part] : wanted) {
-    if (part.value.empty()) return missing_part(*part.markers.front());
-    if (auto taken = select_below(part.value, part.markers, level + 1, take); !taken) return taken;
+    result<std::string> decoded = std::string{};
+    if (part.value.empty())
+      decoded = level == 0 ? decode_output(value, name, *part.markers.front()) : missing_part(*part.markers.front());
+    if (!decoded) return decoded.failure();
+    const std::string_view selected = part.value.empty() ? std::string_view{*decoded} : part.value;
+    if (auto taken = select_below(selected, part.markers, level + 1, take); !taken) return taken;
   }
   return {};
 }

@@ -274,6 +274,52 @@ def test_a_truncated_stdout_passes_only_with_a_value_that_says_so(node, take, ar
         assert "[0]" in run(lambda step: [step["exit_code"]])
 
 
+@pytest.mark.parametrize("stream", ["stdout", "stderr"])
+def test_a_marker_gives_text_that_is_stored_as_base64_but_no_bytes(node, stream):
+    def run(command, take):
+        plan, number = PlanBuilder(), 1 if stream == "stdout" else 2
+        take(plan, plan.step("print", "process", {"argv": ["sh", "-c", f"{command} >&{number}"]}))
+        return plan.submit(client=node.client).result(SECONDS)
+
+    quotes = """printf 'é%9000s' '' | tr ' ' '"'"""
+    with running(node, "hive-worker", "--slots", 2):
+        text, whole = run(quotes, lambda plan, step: plan.call(pair, step[stream], step))
+        assert text == "é" + '"' * 9000
+        assert stream not in whole
+        counted = run(quotes, lambda plan, step: plan.call(process, ["wc", "-c"], stdin=step[stream]))
+        assert int(counted["stdout"]) == 9002
+        for function in (same, process):
+            with pytest.raises(TaskFailedError, match=f"the {stream} of the step 'print' is not UTF-8; pass the data"):
+                run(r"printf '\351'", lambda plan, step, function=function: plan.call(function, step[stream]))
+
+
+@pytest.mark.parametrize("function", [same, process], ids=["python", "node"])
+def test_the_omitted_result_of_a_sub_plan_fails_only_the_step_that_takes_it(node, function):
+    inner, taking, following = PlanBuilder(), PlanBuilder(), PlanBuilder()
+    inner.call(letters, 600_000)
+    inner.call(letters, 600_000)
+    taking.call(function, [taking.sub_plan("sub", inner)])
+    following.step("follower", "same", {"value": 1}, needs=following.sub_plan("sub", inner))
+    with running(node, "hive-worker", "--slots", 1):
+        with pytest.raises(TaskFailedError, match="step 'sub' is missing: the sub-plan's outputs are too large"):
+            taking.submit(client=node.client).result(SECONDS)
+        assert following.submit(client=node.client).result(SECONDS) == 1
+
+
+@pytest.mark.parametrize("function", [same, process], ids=["python", "node"])
+def test_an_item_that_printed_nothing_gives_null_but_its_record_says_completed(node, function):
+    plan = PlanBuilder()
+    printed = printing(plan, "true", "echo")
+    value = [{"hive_values_of": printed.name}, {"hive_result_of": printed.name}]
+    payload = {"value": value} if function is same else {"argv": ["cat"], "stdin": value}
+    plan.step("take", function.task_type, payload, needs=printed)
+    with running(node, "hive-worker", "--slots", 2):
+        result = plan.submit(client=node.client).result(SECONDS)
+    values, records = result if function is same else json.loads(result["stdout"])
+    assert values == [None, None]
+    assert [(one["state"], one["output"]) for one in records] == [("completed", "")] * 2
+
+
 def test_the_result_of_a_function_is_not_taken_for_a_truncated_stdout(node):
     worker, plan = HttpWorker(node), PlanBuilder()
     own = plan.call(same, {"stdout": "x", "stdout_truncated": True})

@@ -31,3 +31,40 @@ test("a truncated stdout passes only with a value that says so", async () => {
   expect(await run([["exit_code"]])).toEqual({ parts: [0] });
   expect(await run([["stdout"]], "application/json")).toEqual({ parts: ["1"] });
 });
+
+/** Runs `echo` with one marker for each path, after a step that has left this result. */
+async function partsOf(name: string, result: unknown, type: string, paths: string[][]) {
+  const opened = await post("/sessions", { name, slots: 1, task_types: [name], incarnation: 1 });
+  const plan = new PlanBuilder(name);
+  const first = plan.call(name, undefined);
+  const step = plan.call(echo, { parts: paths.map((path) => ({ hive_result_of: name, path })) }, { needs: [first] });
+  const handle = await client.submitPlan(plan);
+  const { tasks } = await post(`/sessions/${opened.session_id}/claim?wait=30s`, {});
+  const report = { task_id: tasks[0]?.task_id, attempt: 1, completed: { result, content_type: type } };
+  await post(`/sessions/${opened.session_id}/reports`, { reports: [report] });
+  return handle.result({ step });
+}
+
+test("an output that is stored as base64 passes if it is text", async () => {
+  await work([echo]);
+  const type = "application/vnd.hive.process-result+json";
+  const text = '\ufeff"é"\n';
+  const result = { stdout_base64: Buffer.from(text).toString("base64"), stderr_base64: "6Q==" };
+  expect(await partsOf("text", result, type, [["stdout"], []])).toEqual({ parts: [text, result] });
+  await expect(partsOf("bytes", result, type, [["stderr"]])).rejects.toThrow(/stderr of the step bytes is not UTF-8/);
+});
+
+test("a sub-plan's omitted result fails the task that takes it", async () => {
+  const large = task("large", () => "x".repeat(600_000));
+  await work([echo, large]);
+  const run = async (payload: unknown) => {
+    const [inner, plan] = [new PlanBuilder("inner"), new PlanBuilder("outer")];
+    inner.call(large, undefined);
+    inner.call(large, undefined);
+    const sub = plan.add({ name: "sub", sub_plan: { document: inner.document() } });
+    const step = plan.call(echo, payload, { needs: [sub] });
+    return (await client.submitPlan(plan)).result({ step });
+  };
+  await expect(run({ hive_result_of: "sub" })).rejects.toThrow(/step sub is missing: the sub-plan's outputs are too/);
+  expect(await run(1)).toBe(1);
+});

@@ -8,6 +8,7 @@ export const RESULT_OF = "hive_result_of";
 export const VALUES_OF = "hive_values_of";
 const ITEM = "hive_item";
 const PROCESS_RESULT = "application/vnd.hive.process-result+json";
+const OMITTED_RESULT = "application/vnd.hive.omitted+json";
 
 /** Stands for the current item of an array. */
 export const ITEM_MARKER = { [ITEM]: true };
@@ -39,6 +40,8 @@ export function withValues(payload: unknown, inputs: Record<string, unknown>, it
     checkOutputs(step, value, path?.[0]);
     value = value.map(valueOfItem);
   }
+  const first = path?.[0];
+  if ((first === "stdout" || first === "stderr") && isRecord(value)) value = withDecodedOutput(step, value, first);
   for (const given of path ?? []) {
     const key = Array.isArray(value) && typeof given === "number" && given < 0 ? value.length + given : given;
     if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) {
@@ -47,6 +50,18 @@ export function withValues(payload: unknown, inputs: Record<string, unknown>, it
     value = (value as Record<string, unknown>)[key];
   }
   return value;
+}
+
+/** A worker stores a process's output as base64 if it is not UTF-8, but also if JSON's escapes would inflate it. */
+function withDecodedOutput(step: string, result: Record<string, unknown>, name: string): Record<string, unknown> {
+  const encoded = result[`${name}_base64`];
+  if (Object.hasOwn(result, name) || typeof encoded !== "string") return result;
+  try {
+    return { [name]: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(Buffer.from(encoded, "base64")) };
+  } catch {
+    const advice = `pass the data as a file, or select ["${name}_base64"]`;
+    throw invalid("payload", `the ${name} of the step ${step} is not UTF-8; ${advice}`);
+  }
 }
 
 /** `kind` is the key that makes an object a marker. Users' own objects have none. */
@@ -65,9 +80,13 @@ function partsTaken(payload: unknown, step: string): unknown[] {
   return payload[kind] === step ? [path?.[0]] : [];
 }
 
-/** Throws if a payload takes a process's truncated stdout, but no value that says so. */
+/** Throws if a payload takes a process's truncated stdout, but no value that says so, or a sub-plan's omitted outputs. */
 export function checkStdout(payload: unknown, inputs: readonly Api.StepInput[], results: Record<string, unknown>): void {
   for (const { step_name: step, result } of inputs) {
+    if (result?.content_type === OMITTED_RESULT && partsTaken(payload, step).length > 0) {
+      const why = "the sub-plan's outputs are too large or not text; give the sub-plan a `result`";
+      throw invalid("payload", `the result of the step ${step} is missing: ${why}`);
+    }
     const value = results[step];
     if (result?.content_type !== PROCESS_RESULT || !isRecord(value) || value.stdout_truncated !== true) continue;
     const taken = partsTaken(payload, step);

@@ -9,6 +9,7 @@ A marker is an object with one of these keys, and optionally a ``path`` of indic
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 import warnings
@@ -23,6 +24,7 @@ ITEM = "hive_item"
 
 _KINDS = (RESULT_OF, VALUES_OF, ITEM)
 _PROCESS_RESULT = "application/vnd.hive.process-result+json"
+_OMITTED_RESULT = "application/vnd.hive.omitted+json"
 _BEYOND_EXPRESSIONS = re.compile(r"[\[{]|-?\d+\Z")
 """Outputs that can be JSON although an item's ``json`` is null, for integers beyond 64 bits or deep nesting."""
 
@@ -224,6 +226,8 @@ def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] =
     if kind == VALUES_OF and value is not None:
         _check_outputs(payload[kind], value, path)
         value = [_value_of_item(record) for record in value]
+    if path and path[0] in ("stdout", "stderr") and isinstance(value, dict):
+        value = _with_decoded_output(payload[kind], value, path[0])
     try:
         for key in path:
             # JSON has turned the integer keys of a dictionary into text.
@@ -235,10 +239,17 @@ def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] =
 
 
 def check_stdout(payload: Any, inputs: Sequence[Mapping[str, Any]], results: Mapping[str, Any]) -> None:
-    """Raises InvalidArgumentError if a payload takes a process's truncated stdout, but no value that says so.
-    ``inputs`` are those of the assignment, and ``results`` their values by name."""
+    """Raises InvalidArgumentError if a payload takes a process's truncated stdout, but no value that says so, or a
+    sub-plan's omitted outputs. ``inputs`` are those of the assignment, and ``results`` their values by name."""
     for one in inputs:
-        if one.get("result", {}).get("content_type") != _PROCESS_RESULT:
+        content_type = one.get("result", {}).get("content_type")
+        if content_type == _OMITTED_RESULT and one["step_name"] in steps_in(payload):
+            raise InvalidArgumentError(
+                f"the result of the step {one['step_name']!r} is missing: the sub-plan's outputs are too large or not"
+                " text; give the sub-plan a `result`",
+                field="payload",
+            )
+        if content_type != _PROCESS_RESULT:
             continue
         step = one["step_name"]
         if not isinstance(result := results.get(step), dict) or result.get("stdout_truncated") is not True:
@@ -251,6 +262,18 @@ def check_stdout(payload: Any, inputs: Sequence[Mapping[str, Any]], results: Map
                 " limit, or pass the data as a file",
                 field="payload",
             )
+
+
+def _with_decoded_output(step: str, result: dict[str, Any], name: str) -> dict[str, Any]:
+    """A worker stores a process's output as base64 if it is not UTF-8, but also if JSON's escapes would inflate it."""
+    encoded = result.get(f"{name}_base64")
+    if name in result or not isinstance(encoded, str):
+        return result
+    try:
+        return {name: base64.urlsafe_b64decode(encoded + "==").decode()}  # Reads both alphabets; padding is optional.
+    except ValueError:
+        message = f'the {name} of the step {step!r} is not UTF-8; pass the data as a file, or select ["{name}_base64"]'
+        raise InvalidArgumentError(message, field="payload") from None
 
 
 def _check_outputs(step: str, records: Any, path: Any) -> None:
