@@ -54,6 +54,7 @@ def described(rig, plan):
 def see_waiting(rig, plan, holder):
     words = f"in cwd, which {rig.steps(holder)['use']['task_id']} is using"
     eventually(lambda: words in rig.explain(plan, "use"), "the later task waits")
+    assert words in described(rig, plan)
 
 
 def left_in_cwd(rig):

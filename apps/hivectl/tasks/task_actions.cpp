@@ -111,7 +111,7 @@ void print_task(const session& context, const v1::Task& task) {
       {"progress", status.progress_ppm() > 0
                        ? std::to_string(status.progress_ppm() / 10'000) + "%" +
                              (status.progress_message().empty() ? "" : "  ") + status.progress_message()
-                       : ""},
+                       : status.progress_message()},
       {"payload", spec.payload().empty() ? "" : byte_count(spec.payload().size()) + " " + spec.content_type()},
       {"result", status.has_result() ? byte_count(task.result().payload().size()) + " " + task.result().content_type() +
                                            "  (hivectl task result " + to_string(task_id{task.id()}) + ")"
