@@ -18,6 +18,10 @@ ACTIONS = {
     **dict.fromkeys(["note", "wait", "block", "value", "repeat", "fail"], ""),
     **dict.fromkeys(["step", "signal", "sleep", "call", "restart"], "journal"),
     **dict.fromkeys(["read", "write"], "files"),
+    **dict.fromkeys(["changed", "note_key"], "digests"),
+    **dict.fromkeys(["child", "start", "await", "first", "cancel", "id", "send"], "workflows"),
+    **dict.fromkeys(["shield", "try", "throw", "number"], "workflows"),
+    **dict.fromkeys(["branch", "timer"], "branches"),
     "log": "logs",
     "progress": "progress",
     "items": "resources",
@@ -26,7 +30,7 @@ ACTIONS = {
 }
 FEATURES = {*filter(None, ACTIONS.values())} | {
     *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "functions"),
-    *("http", "memory_limits", "nohup", "retry_hints", "tokens"),
+    *("http", "memory_limits", "nohup", "retry_hints", "step_arguments", "tokens"),
 }
 
 
