@@ -1,4 +1,4 @@
-"""``python -m hive_orchestration``: runs a worker, or a node and a worker for development."""
+"""``python -m hive_orchestration``: runs a worker, a rehearsal, or a node and a worker for development."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ import logging
 import os
 import re
 import sys
+import traceback
+from contextlib import redirect_stdout
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Dict, List, Optional, Sequence, Tuple
@@ -24,8 +26,11 @@ _UNITS = {"": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 def main(arguments: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
     chosen = vars(_parser().parse_args(arguments))
+    command = chosen.pop("command")
+    if command == "rehearse":
+        return _rehearse(**chosen)
     try:
-        if chosen.pop("command") == "dev":
+        if command == "dev":
             worker_arguments = _worker_arguments(chosen)
             return develop(worker_arguments, chosen["data_dir"], chosen["listen"], chosen["http_listen"])
         return _work(chosen)
@@ -71,7 +76,26 @@ def _parser() -> argparse.ArgumentParser:
     add("--data-dir", metavar="DIR", help="keep the node's data here (default: a temporary directory)")
     add("--http-listen", default="127.0.0.1:7119", metavar="HOST:PORT", help="HTTP address (default: %(default)s)")
     add("--listen", default="127.0.0.1:7117", metavar="HOST:PORT", help="address for hivectl (default: %(default)s)")
+    _add_rehearse(commands)
     return parser
+
+
+def _add_rehearse(commands: Any) -> None:
+    about = (
+        "Replay the unfinished runs of the module's durable functions, and list those that its code would break. No"
+        " step runs, and nothing is recorded."
+    )
+    statuses = "Exit status: 0 if all runs would continue, 1 if one would warn or meet a bug, 2 if the check failed."
+    rehearse = commands.add_parser(
+        "rehearse", help="check code before you deploy it", description=about, epilog=statuses
+    )
+    add = rehearse.add_argument
+    add("module", metavar="MODULE", help=_MODULE_HELP)
+    add("--url", help="nodes, separated by commas (default: HIVE_URL)")
+    add("--version", metavar="VERSION", help='only runs that are pinned to this version; "" for those without a pin')
+    add("--with-hooks", action="store_true", help="run the worker's start and stop hooks")
+    add("--timeout", type=_seconds, default=120.0, metavar="TIME", help="time for the replay of one run (default: 2m)")
+    add("-o", "--output", choices=("text", "json"), default="text", help="output format (default: text)")
 
 
 def _add_shared_flags(parser: argparse.ArgumentParser) -> None:
@@ -154,6 +178,27 @@ def _work(options: Dict[str, Any]) -> int:
         return watcher.run(load)
     load().run()
     return 0
+
+
+def _rehearse(module: str, url: Optional[str], output: str, **options: Any) -> int:
+    from .worker import rehearsal_output  # a worker of plain tasks does not need it
+
+    try:
+        with redirect_stdout(sys.stderr):  # what the module prints is no part of the output
+            if url:
+                os.environ["HIVE_URL"] = url
+            worker = _find_worker(module)
+            if url:
+                worker._override(url=url)
+            rehearsal = worker.rehearse(**options, progress=rehearsal_output.ProgressLines())
+    except HiveError as failure:
+        print(f"error: {failure}", file=sys.stderr)
+        return 2
+    except (Exception, SystemExit):  # from an import or a hook; its own status could be taken for a result
+        traceback.print_exc()
+        return 2
+    print(rehearsal_output.as_json(rehearsal) if output == "json" else rehearsal_output.as_text(rehearsal))
+    return rehearsal_output.exit_status(rehearsal)
 
 
 def _find_worker(target: str) -> Worker:

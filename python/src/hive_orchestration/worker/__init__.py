@@ -30,11 +30,12 @@ from ..authoring.tasks import TaskFunction, TaskMaker
 from ..client.worker_calls import own_name
 from ..context import Context
 from ..errors import InvalidArgumentError
+from ..messages.exchange import milliseconds
 from ..resources import amount_texts
 from .engine import Engine
 from .hooks import Hooks
 from .offer import spec_of_functions
-from .options import WorkerOptions
+from .options import WorkerOptions, check_version
 from .signals import ending_by_signals
 from .spawning import Recipe, check_not_importing
 from .stderr_logging import LOG_FORMAT as LOG_FORMAT
@@ -42,6 +43,8 @@ from .stderr_logging import logging_to_stderr
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
+
+    from .rehearsal import Rehearsal
 
     P = ParamSpec("P")
 Result = TypeVar("Result")
@@ -205,7 +208,7 @@ class Worker:
     def workflow(self, task_type: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
         """Makes a function a workflow of this worker: ``@worker.workflow`` or ``@worker.workflow("order")``.
         ``options``: as for :func:`hive_orchestration.workflow`."""
-        return self.task(task_type, **{**WORKFLOW_DEFAULTS, **options})  # type: ignore[arg-type]
+        return self.task(task_type, **{**WORKFLOW_DEFAULTS, **options})
 
     def on_start(self, hook: Hook) -> Hook:
         """Decorator: call a function, plain or async, before the first task; in process mode, once in each child.
@@ -255,14 +258,40 @@ class Worker:
         again."""
         self._prepare().start()
 
-    def _prepare(self) -> Engine:
-        check_not_importing()
-        if self._engine is not None and not self._engine.done.is_set():
-            raise InvalidArgumentError("is already running", field="worker", next_step="call stop() and wait() first")
+    def rehearse(
+        self,
+        version: Optional[str] = None,
+        *,
+        with_hooks: bool = False,
+        timeout: float = 120.0,
+        progress: Optional[Callable[[int, int], object]] = None,
+    ) -> Rehearsal:
+        """Replays every unfinished journal of this worker's task types against its functions, and returns the runs that
+        would warn, meet a bug, or could not be replayed. Blocks, runs no step, and needs only the role ``reader``.
+
+        ``version``: only the runs that are pinned to it; "" for those without a pin. ``with_hooks``: run the start and
+        stop hooks around it. ``timeout``: seconds that the replay of one run may take. ``progress`` gets the number of
+        runs that are done, and the total. Raises HiveError if the node cannot be read."""
+        from .rehearsal import Rehearser, started  # it imports all that durable functions need
+
+        self._check_functions()
+        check_version(version or "")
+        if milliseconds(timeout, "timeout") <= 0:
+            raise InvalidArgumentError(f"must be more than 0, got {timeout!r}", field="timeout")
+        with started(self._hooks if with_hooks else Hooks()):
+            return Rehearser(self._functions, self._options.settings(), timeout).run(version, progress)
+
+    def _check_functions(self) -> None:
         if not self._functions:
             raise InvalidArgumentError(
                 "the worker has no task functions", field="tasks", next_step="decorate one with @worker.task(...)"
             )
+
+    def _prepare(self) -> Engine:
+        check_not_importing()
+        if self._engine is not None and not self._engine.done.is_set():
+            raise InvalidArgumentError("is already running", field="worker", next_step="call stop() and wait() first")
+        self._check_functions()
         self.name = self.name or os.environ.pop("HIVE_WORKER_NAME", "")  # its child processes must not reuse the name
         if self.name in ("", self._generated_name):  # at each start: a forked process starts another worker
             self.name = self._generated_name = f"{own_name()}-{secrets.token_hex(4)}"

@@ -269,7 +269,7 @@ class Registration:
 
     def read_inputs(self, run: Context) -> List[Mapping[str, Any]]:
         """The results of all steps that ``run`` needs, whole."""
-        return self._connections.run(_inputs_of(run.task_id, run.attempt))
+        return self._connections.run(inputs_of(run.task_id, run.attempt))
 
     def fetch(self, steps: Steps[Any]) -> Any:
         """Carries out reads for a task, at any node."""
@@ -451,7 +451,8 @@ def _is_refused_for_good(failure: HiveError) -> bool:
     return isinstance(failure, (InvalidArgumentError, PermissionDeniedError, AlreadyExistsError))
 
 
-def _inputs_of(task_id: str, attempt: int) -> Steps[List[Mapping[str, Any]]]:
+def inputs_of(task_id: str, attempt: int) -> Steps[List[Mapping[str, Any]]]:
+    """The results of all steps that a step needs. With an ``attempt`` other than 0, only while that is current."""
     inputs: List[Any] = []
     place = {"first": 0, "first_item": 0}
     while True:

@@ -1,0 +1,185 @@
+"""Replays the unfinished runs of a cluster against a worker's code, without running a step or recording anything."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator, Mapping
+from concurrent import futures
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from typing import Any, Callable
+
+from ..authoring.tasks import TaskFunction
+from ..base.loop_thread import LoopThread
+from ..client.journal_calls import journal_of
+from ..durable.dry_run import DryRun, dry_run
+from ..durable.replaying import assignment_of
+from ..errors import DataLossError, FailedPreconditionError, InternalError, InvalidArgumentError, NotFoundError
+from ..messages.entries import has_history
+from ..messages.exchange import QueryValue, get, once
+from ..messages.states import FINAL_STATES
+from ..transport.blocking import BlockingConnections
+from ..transport.retries import Nodes
+from ..transport.settings import Settings
+from .empty_results import with_empty_bytes
+from .hooks import Hooks
+from .session import inputs_of
+
+BUG, WARNING, UNCHECKED = "bug", "warning", "unchecked"
+
+_UNFINISHED = ("scheduled", "blocked", "queued", "leased", "running")
+_PAGE_MAX = 1000
+_READS_MAX = 3
+
+
+@dataclass(frozen=True)
+class RehearsedRun:
+    """A run that the code would not continue cleanly."""
+
+    task_id: str
+    task_type: str
+    version: str
+    """The worker version that the run is pinned to; empty if it has none."""
+    outcome: str
+    """``bug``: the run would be parked or fail. ``warning``: it would continue with a warning. ``unchecked``: it could
+    not be replayed."""
+    messages: tuple[str, ...]
+
+
+class Rehearsal(list[RehearsedRun]):
+    """The runs that the code would not continue cleanly; empty if there are none."""
+
+    checked = 0
+    """How many runs were replayed, including those in the list."""
+
+
+Progress = Callable[[int, int], object]
+"""Gets the number of runs that are done, and the total."""
+
+
+class Rehearser:
+    """One rehearsal. It only reads from the node."""
+
+    def __init__(
+        self, functions: Mapping[str, TaskFunction[Any, Any, Any]], settings: Settings, timeout: float
+    ) -> None:
+        """``timeout``: the seconds that the replay of one run may take."""
+        self._functions = functions
+        self._settings = settings
+        self._timeout = timeout
+        self._node = BlockingConnections(settings, Nodes(settings.urls))
+
+    def run(self, version: str | None, progress: Progress | None) -> Rehearsal:
+        """Raises HiveError if the node cannot be read."""
+        found = Rehearsal()
+        with closing(self._node):
+            runs = [run for task_type in self._functions for run in self._unfinished(task_type, version)]
+            for done, run in enumerate(runs):
+                if progress is not None:
+                    progress(done, len(runs))
+                outcome, messages = self._check(run[0])
+                found.checked += outcome not in (None, UNCHECKED)
+                if outcome:
+                    found.append(RehearsedRun(*run, outcome, messages))
+        if progress is not None:
+            progress(len(runs), len(runs))
+        return found
+
+    def _unfinished(self, task_type: str, version: str | None) -> Iterator[tuple[str, str, str]]:
+        """The id, type and version of each run."""
+        query: dict[str, QueryValue] = {"type": task_type, "state": _UNFINISHED, "limit": _PAGE_MAX}
+        newer: dict[str, QueryValue] = {"has_journal": True, "version": version or ""}
+        while True:
+            try:
+                page = self._get("/tasks", {**query, **newer})
+            except (InvalidArgumentError, FailedPreconditionError) as refusal:
+                if refusal.field not in newer:
+                    raise
+                newer = {}  # a node of release 1.1.0
+                continue
+            for task in page["tasks"]:
+                pin = task["status"].get("run", {}).get("version", "")
+                if "journal" in task["status"] and version in (None, pin):
+                    yield task["id"], task_type, pin
+            if not page.get("next_page_token"):
+                return
+            query["page_token"] = page["next_page_token"]
+
+    def _check(self, task_id: str) -> tuple[str | None, tuple[str, ...]]:
+        """The outcome and the messages. The outcome is empty for a clean run, and None if there is no run any more."""
+        try:
+            if (assignment := self._read(task_id)) is None:
+                return None, ()
+        except (DataLossError, FailedPreconditionError, InternalError) as failure:
+            return UNCHECKED, (str(failure),)
+        try:
+            findings = self._replay(assignment).findings
+        except futures.TimeoutError:
+            return UNCHECKED, (
+                f"the replay did not end within {self._timeout:g} s; code outside steps may be blocking",
+            )
+        if not findings:
+            return "", ()
+        return BUG if any(one.is_bug for one in findings) else WARNING, tuple(one.message for one in findings)
+
+    def _read(self, task_id: str) -> Mapping[str, Any] | None:
+        """What a worker would get now. A restart between two reads would pair a journal with the wrong payload."""
+        for _ in range(_READS_MAX):
+            try:
+                journal = self._node.run(journal_of(task_id))
+                task = self._get(f"/tasks/{task_id}", {"with_result": "false"})
+                assignment = assignment_of(journal)
+                if task["status"]["state"] in FINAL_STATES or not has_history(assignment):
+                    return None
+                if task["status"].get("journal", {}).get("generation", 0) == journal.summary.get("generation", 0):
+                    return self._with_task(assignment, task)
+            except NotFoundError:  # it has ended and was purged
+                return None
+        raise FailedPreconditionError("the run restarts faster than its journal can be read")
+
+    def _with_task(self, assignment: Mapping[str, Any], task: Mapping[str, Any]) -> Mapping[str, Any]:
+        status = task["status"]
+        attempts = task["spec"].get("retry", {}).get("max_attempts", 0)
+        whole = {
+            **assignment,
+            "task_id": task["id"],
+            "attempt": status.get("attempt", 0) + 1,
+            "attempts_left": max(attempts - status.get("failures", 0), 1),
+            "spec": task["spec"],
+            "step_name": task.get("step_name", ""),
+        }
+        if array_id := task.get("array_task_id"):
+            array = self._get(f"/tasks/{array_id}", {"with_payload": "false", "with_result": "false"})
+            whole.update(
+                item=task.get("item"), item_index=task.get("item_index", 0), item_count=array["items"]["total"]
+            )
+        if status.get("plan_id"):
+            whole["inputs"] = self._node.run(inputs_of(task["id"], attempt=0))
+        return with_empty_bytes(whole, self._functions, self._settings)
+
+    def _replay(self, assignment: Mapping[str, Any]) -> DryRun:
+        """Raises TimeoutError, and leaves the function to a daemon thread, if it blocks."""
+        ended: futures.Future[DryRun] = futures.Future()
+
+        def replay() -> None:
+            try:
+                ended.set_result(dry_run(self._functions[assignment["spec"]["type"]], assignment))
+            except BaseException as failure:
+                ended.set_exception(failure)
+
+        threading.Thread(target=replay, name="hive-rehearsal", daemon=True).start()
+        return ended.result(self._timeout)
+
+    def _get(self, path: str, query: Mapping[str, QueryValue]) -> Any:
+        return self._node.run(once(get(path, query)))
+
+
+@contextmanager
+def started(hooks: Hooks) -> Iterator[None]:
+    """Runs the start hooks before the block, and the stop hooks after it."""
+    with closing(LoopThread("hive-hooks")) as thread:
+        hooks.run_start(lambda: thread.loop)
+        try:
+            yield
+        finally:
+            hooks.run_stop(lambda: thread.loop)
