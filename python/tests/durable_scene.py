@@ -12,6 +12,7 @@ import pytest
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker, task
+from hive_orchestration.authoring.durable_options import WORKFLOW_DEFAULTS
 
 MODES = ["plain", "async"]
 ALL_MODES = [*MODES, "plain-processes", "async-processes"]
@@ -78,6 +79,9 @@ class Scene:
         self.functions[made.task_type] = made
         return made
 
+    def workflow(self, function=None, **options):
+        return self.task(function, **{**WORKFLOW_DEFAULTS, **options})
+
     def work(self, slots=1, **options):
         """Starts a worker. With one slot it is always full, so every wait suspends."""
         options["processes" if self.mode.endswith("processes") else "slots"] = slots
@@ -104,6 +108,13 @@ class Scene:
 
     def wait_suspended(self, handle):
         eventually(lambda: self.client.get_task(handle.task_id).reason == "suspended", "the task is suspended")
+
+    def wait_parked(self, handle):
+        """Returns the bug."""
+        return eventually(lambda: self.client.get_task(handle.task_id).parking, "the task is parked").message
+
+    def log(self, handle):
+        return self.client.get_task_logs(handle.task_id)
 
     def wait_open(self, handle, name):
         def is_open():

@@ -83,7 +83,13 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
         """Runs the function here, without any node."""
-        returned: Returned = self.signature.call(self.function, context_for_call(), args, kwargs)
+        context = context_for_call()
+        returned: Returned
+        if self.durable.is_workflow and not context.task_id:
+            call = functools.partial(self.signature.call, self.function, context, args, kwargs)
+            returned = context._front().call_directly(self.durable, call, is_async=self.is_async)
+        else:
+            returned = self.signature.call(self.function, context, args, kwargs)
         return returned
 
     def submit(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:

@@ -24,6 +24,7 @@ class Changes:
     def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], rules: Rules) -> None:
         self.has_lost_timer = False
         """A replayed result has won a race against a timer of the event loop."""
+        self._ignores_copies = False
         self._ledger = ledger
         self._unasked = unasked
         self._rules = rules
@@ -53,12 +54,17 @@ class Changes:
             ahead.pop()
         return ahead[-1].position if ahead else -1
 
-    def passed_by(self) -> list[str]:
-        """The first recorded entries that the function has not asked for.
+    def note_repeatable(self, key: Key) -> None:
+        """The function asks for an approval, or for a step about a child. A rerun may have left that entry out, and
+        kept later ones. The code reaches those only after new work, if at all, so they are no divergence."""
+        entry = self._ledger.closed.get(key)
+        if self._rules.has_digests and (entry is None or not entry.fields.get("is_copied")):
+            self._ignores_copies = True
 
-        Markers do not count. Nor do a rerun's copies, because it does some of the entries before them again."""
+    def passed_by(self) -> list[str]:
+        """The first recorded entries that the function has not asked for, without markers."""
         entries = [entry for entry in self._unasked.values() if not entry.is_marker]
-        if self._rules.has_digests:
+        if self._ignores_copies:
             entries = [entry for entry in entries if not entry.fields.get("is_copied")]
         entries.sort(key=lambda entry: (entry.number or math.inf, entry.key))
         return [str(entry.key) for entry in entries[:_NAMES_TOLD]]

@@ -27,18 +27,21 @@ from .bugs import Fate
 from .children import child_of
 from .closing import Closing
 from .digests import fingerprint
+from .direct import DirectCalls
 from .handles import Handle
 from .journal import Journal
 from .looping import LoopDriver
 from .outcomes import Restarted
 from .pending import Pending, PendingCall
 from .places import in_step
+from .rules import Rules
 from .shields import Shield, shield_here
 from .steps import Body, LoopStep, Step, ThreadStep
 from .waits import CancelReached, Group, Outcome, Signal, Single
 from .work import Call, ChildStart, Marker, Send, Work
 
 if TYPE_CHECKING:
+    from ..authoring.durable_options import DurableOptions
     from ..authoring.signatures import Signature
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
@@ -58,6 +61,7 @@ class Front:
         self._signature = signature
         self._thread = thread or threading.get_ident()
         self._drivers: dict[asyncio.AbstractEventLoop, LoopDriver] = {}
+        self._direct: DirectCalls | None = None
 
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
@@ -169,6 +173,7 @@ class Front:
         call = Call(Single(Key(STEP, name, 0), outcome), self._fingerprint((child.digest, signal, value), {}))
         if self._begin(driver, call, must_defer=child.is_deferred):
             call.work = Send(journal, call, body, child)
+        journal.changes.note_repeatable(call.wait.key)
         return self._give(driver, call, waits=True)
 
     def start(self, method: str, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
@@ -224,7 +229,8 @@ class Front:
                 shield = journal.admit("restart")
             except CancelReached:
                 raise _cancel_in(driver) from None
-            if self._signature is not None and (rules.is_structured or rules.is_strict or journal.has_shields):
+            is_finished_later = self._signature is not None or (self._direct is not None and self._direct.count > 0)
+            if is_finished_later and (rules.is_structured or rules.is_strict or journal.has_shields):
                 journal.restart = journal.restart or (body, given)
                 if shield is not None:
                     shield.cut()
@@ -253,6 +259,22 @@ class Front:
         is_canceled |= journal.rules.is_structured and journal.progress.has_met_cancel
         await driver.finish(closing, is_canceled=is_canceled)
         return self._end(closing)
+
+    def call_directly(self, options: DurableOptions, function: Callable[[], Any], *, is_async: bool) -> Any:
+        """Calls a workflow in a context that has no task."""
+        if self._signature is not None:  # it is part of a replay
+            return function()
+        self._direct = self._direct or DirectCalls(self)
+        return (self._direct.call_async if is_async else self._direct.call)(options, function)
+
+    def reopen(self) -> None:
+        """Undoes :meth:`finish`, so that another direct call can use the same context."""
+        journal = self.journal
+        with journal.lock:
+            journal.rules = Rules()
+            journal.is_closing = journal.is_finishing = False
+            journal.agendas -= {driver.agenda for driver in self._drivers.values()}
+            self._drivers.clear()
 
     def wake_main(self) -> None:
         """Unwinds an async function after :meth:`Journal.end`, even if it has made no call. For any thread."""

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..context import TaskError
-from ..messages.entries import CALL, SIGNAL, STEP, TIMEOUT, Key
+from ..messages.entries import APPROVAL, CALL, SIGNAL, STEP, TIMEOUT, Key
 from .changes import Changes
 from .findings import USAGE, Finding, kind_text
 from .ledger import Ledger
@@ -126,6 +126,8 @@ class Journal:
         if isinstance(wait, Signal):
             wait.is_shielded = call.shield is not None
             wait.seen_number = 0 if self.rules.is_structured else progress.passed_number
+        elif wait.key.kind == APPROVAL:
+            self.changes.note_repeatable(wait.key)
 
     def admit(self, what: str) -> Shield | None:
         """The shield around a call that would start something. Raises as :meth:`check_call`, or CancelReached."""

@@ -8,13 +8,14 @@ import inspect
 import logging
 import os
 from concurrent import futures
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from types import TracebackType
-from typing import Any, AsyncContextManager, Awaitable, Callable, ContextManager, List, Optional
+from typing import Any, AsyncContextManager, Awaitable, Callable, ContextManager, List, Optional, Sequence
 
 from ..context import Context
 from ..context.tracing import continuing_trace, has_opentelemetry
+from ..durable.places import in_hook
 from .capture import capturing, capturing_all_threads
 from .options import WorkerOptions
 
@@ -138,6 +139,34 @@ class SwallowWatch:
         seen, self._seen = self._seen, None
         if seen is not None and failure is None:
             self._swallowed(seen)
+
+
+def enter_hooks(
+    stack: ExitStack, hooks: Sequence[Around], context: Context, swallowed: Callable[[BaseException], None]
+) -> None:
+    """Enters the hooks around a plain function. ``swallowed``: as for :class:`SwallowWatch`."""
+    watch = SwallowWatch(swallowed)
+    stack.push(watch.outside_hooks)
+    for hook in hooks:
+        stack.enter_context(hook(context))
+        stack.push(watch.inside_hook)
+
+
+async def enter_hooks_async(
+    stack: AsyncExitStack, hooks: Sequence[Around], context: Context, swallowed: Callable[[BaseException], None]
+) -> None:
+    """The same for an async function."""
+    watch = SwallowWatch(swallowed)
+    stack.push(watch.outside_hooks)
+    in_hook.set(True)
+    for hook in hooks:
+        manager = hook(context)
+        if isinstance(manager, OnLoop):
+            await stack.enter_async_context(manager.manager)
+        else:
+            stack.enter_context(manager)
+        stack.push(watch.inside_hook)
+    in_hook.set(False)
 
 
 def _as_manager(hook: Callable[[Context], Any]) -> Callable[[Context], Any]:

@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, 
 
 from ..context import Context, TaskError
 from ..durable.link import Link, NodeLink, Services
-from ..durable.places import in_hook
 from ..durable.rules import Rules
 from ..durable.stalls import stalls
 from ..durable.values import failed_number
@@ -26,7 +25,7 @@ from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
 from .empty_results import missing_bytes, with_empty_bytes
 from .endings import STOPS, fate_of, is_parking, last_report
-from .hooks import Around, OnLoop, SwallowWatch
+from .hooks import Around, enter_hooks, enter_hooks_async
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -142,7 +141,7 @@ class Run(Context):
             if self._around:
                 value = _SWALLOWED  # a hook may swallow the exception
                 with ExitStack() as hooks:
-                    self._enter(hooks)
+                    enter_hooks(hooks, self._around, self, self._warn_of_swallowed)
                     value = self._begin()
             else:
                 value = self._begin()
@@ -164,7 +163,7 @@ class Run(Context):
             if self._around:
                 value = _SWALLOWED
                 async with AsyncExitStack() as hooks:
-                    await self._enter_async(hooks)
+                    await enter_hooks_async(hooks, self._around, self, self._warn_of_swallowed)
                     value = await self._begin()
             else:
                 value = await self._begin()
@@ -333,26 +332,6 @@ class Run(Context):
         if self.task is not None:
             self._was_stop_seen = True
             self.task.cancel()
-
-    def _enter(self, hooks: ExitStack) -> None:
-        watch = SwallowWatch(self._warn_of_swallowed)
-        hooks.push(watch.outside_hooks)
-        for hook in self._around:
-            hooks.enter_context(hook(self))
-            hooks.push(watch.inside_hook)
-
-    async def _enter_async(self, hooks: AsyncExitStack) -> None:
-        watch = SwallowWatch(self._warn_of_swallowed)
-        hooks.push(watch.outside_hooks)
-        in_hook.set(True)
-        for hook in self._around:
-            manager = hook(self)
-            if isinstance(manager, OnLoop):
-                await hooks.enter_async_context(manager.manager)
-            else:
-                hooks.enter_context(manager)
-            hooks.push(watch.inside_hook)
-        in_hook.set(False)
 
     def _begin(self) -> Any:
         self.raise_if_canceled()

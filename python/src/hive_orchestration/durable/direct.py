@@ -1,0 +1,75 @@
+"""A direct call of a workflow, without a node: it has its options, and its end deals with unfinished work."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Callable
+
+from .bugs import Fate
+from .rules import Rules
+
+if TYPE_CHECKING:
+    from ..authoring.durable_options import DurableOptions
+    from .front import Front
+
+
+class DirectCalls:
+    """The workflows that are called in one context. Nested and concurrent ones share its journal, so the options of
+    the first apply, and the last one to end closes it."""
+
+    def __init__(self, front: Front) -> None:
+        self.count = 0
+        self._front = front
+
+    def call(self, options: DurableOptions, function: Callable[[], Any]) -> Any:
+        """Runs a plain function."""
+        self._enter(options)
+        result = failure = None
+        try:
+            result = function()
+        except BaseException as raised:
+            failure = raised
+        try:
+            if self.count > 1 or isinstance(failure, KeyboardInterrupt):
+                return _give(result, failure)
+            return self._outcome(result, self._front.finish(failure, _final))
+        finally:
+            self._leave()
+
+    async def call_async(self, options: DurableOptions, function: Callable[[], Any]) -> Any:
+        """The same for an async function."""
+        self._enter(options)
+        result = failure = None
+        try:
+            result = await function()
+        except BaseException as raised:
+            failure = raised
+        try:
+            if self.count > 1 or isinstance(failure, (GeneratorExit, KeyboardInterrupt)):
+                return _give(result, failure)
+            return self._outcome(result, await self._front.finish_async(failure, _final))
+        finally:
+            self._leave()
+
+    def _enter(self, options: DurableOptions) -> None:
+        if not self.count:
+            self._front.journal.rules = Rules.local(options)
+        self.count += 1
+
+    def _outcome(self, result: Any, failure: BaseException | None) -> Any:
+        self._front.journal.raise_if_over()
+        return _give(result, failure)
+
+    def _leave(self) -> None:
+        self.count -= 1
+        if not self.count:
+            self._front.reopen()
+
+
+def _final(_: BaseException) -> Fate:
+    return Fate.FINAL
+
+
+def _give(result: Any, failure: BaseException | None) -> Any:
+    if failure is not None:
+        raise failure
+    return result
