@@ -5,6 +5,7 @@ import dataclasses
 import datetime
 import json
 import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -438,3 +439,20 @@ def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monk
     ended = scene.ended(function.submit())
     assert (ended.state, scene.notes()) == ("failed", ["ran"])
     assert ended.message == "the node refused the step overflow: the function must call restart"
+
+
+@only_async
+def test_retried_steps_that_end_together_do_not_run_again(scene):
+    tries = Counter()
+
+    async def flaky(number):
+        tries[number] += 1
+        return 1 / (tries[number] - 1)
+
+    @scene.task
+    async def function(ctx):
+        await ctx.all([ctx.step("flaky", flaky, number, backoff=0.001, backoff_jitter=0) for number in range(50)])
+
+    scene.work(slots=2)
+    function.submit().result(SECONDS)
+    assert set(tries.values()) == {2}

@@ -279,7 +279,7 @@ class Journal:
             work.start()
 
     def _is_obsolete(self, work: Work) -> bool:
-        return work.call.wait.number > 0 or work.key in self.ledger.closed
+        return work.call.wait.number > 0 or self.ledger.has_closed(work.key)
 
     def _due_work(self, agenda: Agenda | None) -> list[Work]:
         ledger, now = self.ledger, time.monotonic()

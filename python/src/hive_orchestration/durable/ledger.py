@@ -36,6 +36,10 @@ class Ledger:
         """Whether the task was canceled, and no entry says so yet."""
         return self._pending_since >= self.canceled_number
 
+    def has_closed(self, key: Key) -> bool:
+        """Whether the node has closed the entry, even if it is still held back."""
+        return key in self.closed or key in self._early
+
     def note_cancel(self, last_number: int) -> None:
         """A cancel was pending when the journal ended at this number. Answers can overtake each other."""
         self._pending_since = max(self._pending_since, last_number)
