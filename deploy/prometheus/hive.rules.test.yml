@@ -241,6 +241,19 @@ tests:
               runbook: docs/operate/monitoring.md#hivetasksfail
   - interval: 1m
     input_series:
+      - {series: 'hive_tasks_parked{instance="n1"}', values: '0x5 1x2 0x5 3x20'}
+      - {series: 'hive_tasks_parked{instance="n2"}', values: '0x5 1x2 0x5 3x20'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: HiveTasksParked}
+      - eval_time: 25m
+        alertname: HiveTasksParked
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "workflows that a bug has parked: 3"
+              runbook: docs/operate/monitoring.md#hivetasksparked
+  - interval: 1m
+    input_series:
       - {series: 'hive_schedule_next_timestamp_seconds{instance="n1"}', values: '600x30'}
     alert_rule_test:
       - {eval_time: 5m, alertname: HiveSchedulesLate}

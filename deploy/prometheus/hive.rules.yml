@@ -142,6 +142,13 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} tasks of type {{ $labels.type }} have failed in 15 minutes"
           runbook: docs/operate/monitoring.md#hivetasksfail
+      - alert: HiveTasksParked
+        expr: max(hive_tasks_parked) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "workflows that a bug has parked: {{ $value | humanize }}"
+          runbook: docs/operate/monitoring.md#hivetasksparked
       - alert: HiveSchedulesLate
         expr: max(time() - (hive_schedule_next_timestamp_seconds > 0)) > 60
         for: 1m
