@@ -13,6 +13,7 @@
 #include "actors/entries/directed_offers.hpp"
 #include "actors/entries/entry_machine.hpp"
 #include "actors/entries/offer_window.hpp"
+#include "actors/entries/seed_source.hpp"
 #include "persistence/recent/overlay.hpp"
 
 namespace hive {
@@ -99,6 +100,7 @@ class entry_maker {
   credit_book book_;
   directed_offers directed_{book_};
   offer_window window_;
+  seed_source seeds_;
   std::deque<entry> flight_;  // the oldest first
   std::string payload_;
   std::set<worker_id> satisfied_;  // took less than they were offered, and nothing has changed since

@@ -47,6 +47,10 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
   if (!has_feature(level, core::feature::type_modules)) clear_type_modules(command);
   // No command needs more than the highest level, and level_of() reads all of it.
   if (level >= core::rules_level_max || core::level_of(command) <= level) return std::nullopt;
+  // A worker can do without these, and register again.
+  const v1::WorkerSpec& worker = command.register_worker().spec();
+  if (!worker.workflows().empty()) return error{errc::failed_precondition, too_old, "spec.workflows"};
+  if (!worker.version().empty()) return error{errc::failed_precondition, too_old, "spec.version"};
   // A publisher can do without its metadata, and send the event again.
   const v1::PublishEvent& event = command.publish_event();
   const bool has_metadata = !event.task().metadata().empty() || !event.workflow().metadata().empty();

@@ -179,6 +179,7 @@ caf::result<v1::MoveTasksResponse> task_manager_state::serve(v1::MoveTasksReques
     v1::MoveTask& move = *command.mutable_move_task();
     move.set_task_id(id);
     move.set_queue(request.queue());
+    if (request.has_to_version()) move.set_to_version(request.to_version());
     if (request.has_priority()) move.set_priority(request.priority());
     if (request.has_delay_ms()) move.set_delay_ms(request.delay_ms());
   });

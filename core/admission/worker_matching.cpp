@@ -1,6 +1,7 @@
 #include "core/admission/worker_matching.hpp"
 
 #include "core/admission/resource_offer.hpp"
+#include "core/records/run_kinds.hpp"
 
 namespace hive::core {
 namespace {
@@ -10,6 +11,7 @@ bool may_take(const machine_state& state, const worker_entry& worker, std::uint3
   const auto& wanted = state.signatures.at(signature);
   const v1::WorkerSpec& spec = worker.record.spec();
   if (wanted.has_limits() || !fits(wanted.record, spec) || !could_take(wanted, worker)) return false;
+  if (is_drained_for(worker.record, wanted.record)) return false;
   return state.meta.rules_level < level_19 || serves(spec, wanted.record);
 }
 

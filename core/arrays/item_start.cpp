@@ -8,6 +8,7 @@
 #include "core/plans/places.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/family_rows.hpp"
+#include "core/runs/seeds.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/step_cache.hpp"
 #include "core/steps/step_values.hpp"
@@ -149,6 +150,7 @@ std::optional<started_item> item_source::start_next() {
 
     started_item started{id, was ? require_step(on_, id) : new_item(on_, array_.id, head_, has_attempt_rules_),
                          common_};
+    if (!was) set_seed(started.status, item_seed(head_, index));
     if (!was && family_.depth() != 0) *started.status.mutable_family() = family_;
     if (was == item_kind::bad) forget_attempts(on_, id, started.status);
     if (step_.sub_plan() != 0) started.status.mutable_sub_plan();

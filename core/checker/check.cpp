@@ -2,6 +2,7 @@
 
 #include "base/hex_text.hpp"
 #include "core/checker/check_run.hpp"
+#include "core/checker/check_runs.hpp"
 #include "core/checker/check_workflows.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/event_numbering.hpp"
@@ -236,6 +237,7 @@ v1::CheckResponse check(const table_reader& tables) {
     check_limits(run);
     check_workflows(run);
     check_workers(run);
+    check_runs(run);
     check_tokens(run);
     check_calls(run);
     check_webhooks(run);

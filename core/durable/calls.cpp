@@ -8,6 +8,7 @@
 #include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/requests/task_rules.hpp"
+#include "core/runs/seeds.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/views/array_views.hpp"
 
@@ -92,6 +93,7 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
   link.set_is_shielded(record.is_shielded());
   if (on.has(feature::call_attribution)) *link.mutable_called_by() = calling_worker_of(on, command);
   store_status(on, journal.id, journal.status);
+  const seeding seeds{on, child_seed(journal.status, record)};
   auto child = start_child(on, {call.task(), plan, link, call.has_priority()});
   journal.status = load_status(on, journal.id).value();
   return child;

@@ -4,10 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "core/admission/wakings.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/entry_names.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/requests/task_rules.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -177,6 +179,8 @@ v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
   v1::TaskStatus status = load_status(on, id).value();
   status.mutable_journal()->set_rerun_of_task_id(earlier.value);
   *status.mutable_journal()->mutable_copy() = copy;
+  if (outcome.count() != 0) inherit_journal_kind(*ended, status);
+  sign_queued_run(on, id, status);
   continue_copy({on, id, status});
   outcome.set_state(status.state());
   return outcome;

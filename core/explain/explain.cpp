@@ -9,6 +9,7 @@
 #include "core/explain/explain_journal.hpp"
 #include "core/explain/explain_resources.hpp"
 #include "core/explain/explain_sub_plans.hpp"
+#include "core/explain/explain_version.hpp"
 #include "core/explain/explain_workflows.hpp"
 #include "core/explain/worker_fit.hpp"
 #include "core/queries/queries.hpp"
@@ -427,6 +428,7 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
   explain_parking(id, *status, now_unix_ms, answer);
   if (status->has_journal() || status->has_parent()) explain_journal(tables, id, *status, now_unix_ms, answer);
   explain_kept_units(*status, answer);
+  explain_version(tables, id, *status, answer);
   explain_sub_plans(tables, id, *status, now_unix_ms, answer);
   explain_family(tables, id, *status, answer);
   if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))

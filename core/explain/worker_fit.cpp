@@ -4,6 +4,7 @@
 #include <set>
 
 #include "core/records/record_reader.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/signature_table.hpp"
 
 namespace hive::core::views {
@@ -17,6 +18,11 @@ std::string label_part(const v1::Label& label) { return "label '" + label.key() 
 
 constexpr const char* files_part = "support for files";
 
+std::string version_part(const std::string& version) { return "version '" + version + "'"; }
+std::string level_part(std::uint32_t level) {
+  return "journal level " + std::to_string(level) + " (an SDK of release 1.2.0 or later)";
+}
+
 std::string queue_part(const v1::Signature& signature) {
   return "queue '" + (signature.queue().empty() ? std::string{default_queue} : signature.queue()) + "'";
 }
@@ -26,15 +32,21 @@ std::vector<std::string> parts_of(const v1::Signature& signature) {
   for (const auto& capability : signature.required_capabilities()) parts.push_back(capability_part(capability));
   for (const auto& label : signature.worker_selector()) parts.push_back(label_part(label));
   if (signature.needs_files()) parts.emplace_back(files_part);
+  if (signature.journal_level() != 0) parts.push_back(level_part(signature.journal_level()));
+  if (!signature.version().empty()) parts.push_back(version_part(signature.version()));
   parts.push_back(queue_part(signature));
   return parts;
 }
 
-void count_fitting(worker_fit& fit, const v1::Worker& worker, const worker_liveness& live) {
+void count_fitting(worker_fit& fit, const v1::Signature& signature, const v1::Worker& worker,
+                   const worker_liveness& live) {
   std::string why;
   switch (worker.state()) {
     case v1::WORKER_STATE_ACTIVE:
-      if (!live.is_connected) {
+      if (is_drained_for(worker, signature)) {
+        ++fit.draining;
+        why = "its " + version_part(worker.spec().version()) + " is draining";
+      } else if (!live.is_connected) {
         ++fit.disconnected;
         why = "not connected";
       } else if (worker.spec().slots() == 0) {
@@ -85,6 +97,9 @@ std::vector<std::string> lacks(const v1::Signature& signature, const v1::WorkerS
     if (!is_there) missing.push_back(label_part(wanted));
   }
   if (signature.needs_files() && !worker.supports_files()) missing.emplace_back(files_part);
+  if (signature.journal_level() > worker.journal_level()) missing.push_back(level_part(signature.journal_level()));
+  if (!signature.version().empty() && signature.version() != worker.version())
+    missing.push_back(version_part(signature.version()));
   if (!serves(worker, signature)) missing.push_back(queue_part(signature));
   return missing;
 }
@@ -105,7 +120,7 @@ worker_fit assess_workers(const table_reader& tables, const v1::Signature& signa
       }
     }
     if (missing.empty()) {
-      count_fitting(fit, worker, liveness ? liveness(worker_id{worker.id()}) : worker_liveness{});
+      count_fitting(fit, signature, worker, liveness ? liveness(worker_id{worker.id()}) : worker_liveness{});
     } else if (is_present && (fit.closest_name.empty() || missing.size() < fit.closest_lacks.size())) {
       fit.closest_name = worker.spec().name();
       fit.closest_lacks = std::move(missing);

@@ -7,6 +7,7 @@
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/signal_keys.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
 #include "core/tasks/parked_index.hpp"
@@ -37,6 +38,7 @@ void renew_journal(context& on, task_id id, v1::TaskStatus& status) {
   fresh.set_wakings(status.journal().wakings());
   fresh.set_rerun_of_task_id(status.journal().rerun_of_task_id());
   journal.summary() = fresh;
+  drop_run(on, status);
   for (const auto& [number, name] : untaken) {
     v1::JournalEntry signal = require_entry(on.tables, old, name);
     deliver_signal(journal, signal);

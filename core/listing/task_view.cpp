@@ -34,6 +34,8 @@ v1::Task make_task_view(const table_reader& tables, std::uint64_t id, v1::TaskSp
     status.set_updated_unix_ms(std::max({status.created_unix_ms(), status.queued_unix_ms(), status.leased_unix_ms(),
                                          status.started_unix_ms(), status.finished_unix_ms()}));
   }
+  status.clear_seed_high();
+  status.clear_seed_low();
   *task.mutable_spec() = std::move(spec);
   *task.mutable_status() = std::move(status);
   task.set_revision(revision_of(tables, table::task_status, key{}.u64(id)));

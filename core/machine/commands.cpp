@@ -72,6 +72,7 @@ constexpr subject about(table where) {
 v1::Outcome apply_report_of_worker(context& on, const v1::Command& command) {
   const worker_id worker{command.reporting_worker_id()};
   if (!on.has_level_20()) return apply_report_at_level_19(on, worker, command.report());
+  on.report = &command.report();
   if (uses_journal(command.report())) return apply_journal_report(on, command);
   return apply_report(on, worker, command.report());
 }
@@ -172,6 +173,15 @@ std::uint32_t by_content(const v1::Command& command) {
   return needs_level_19((command.*Part)()) ? level_19 : rules_level_min;
 }
 
+std::uint32_t level_of_move(const v1::Command& command) {
+  return command.move_task().has_to_version() ? first_level_of(feature::worker_versions) : level_19;
+}
+std::uint32_t level_of_registration(const v1::Command& command) {
+  const v1::WorkerSpec& spec = command.register_worker().spec();
+  if (!spec.version().empty() || !spec.workflows().empty()) return first_level_of(feature::worker_versions);
+  return by_content<&v1::Command::register_worker>(command);
+}
+
 using c = v1::Command;
 constexpr bool is_new_work = true;
 
@@ -191,8 +201,7 @@ constexpr std::array kinds{
     command_kind{body::kSignalTask, apply_part<&c::signal_task, apply_signal_task>, since_20, is_new_work},
     command_kind{body::kApproveTask, apply_part<&c::approve_task, apply_approve_task>, since_20},
     command_kind{body::kRerunTask, apply_part<&c::rerun_task, apply_rerun_task>, since_20, is_new_work},
-    command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>,
-                 by_content<&c::register_worker>},
+    command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>, level_of_registration},
     command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, always, false,
                  about<&c::drain_worker, &v1::DrainWorker::worker_id>(table::worker)},
     command_kind{body::kDrainVersion, apply_part<&c::drain_version, apply_drain_version>,
@@ -226,7 +235,7 @@ constexpr std::array kinds{
     command_kind{body::kPauseQueue, apply_part<&c::pause_queue, apply_pause_queue>, since_19},
     command_kind{body::kDeleteQueue, apply_part<&c::delete_queue, apply_delete_queue>, since_19},
     command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>, since_19},
-    command_kind{body::kMoveTask, apply_and_warn<&c::move_task, apply_move_task>, since_19, false,
+    command_kind{body::kMoveTask, apply_and_warn<&c::move_task, apply_move_task>, level_of_move, false,
                  about<&c::move_task, &v1::MoveTask::task_id>(table::task_status)},
     command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>,
                  level_of_bulk_change},

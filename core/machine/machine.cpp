@@ -18,6 +18,7 @@
 #include "core/machine/limit_rules.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/recovery/failed_rules.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/state/row_caches.hpp"
 #include "core/tables/noted_transaction.hpp"
 #include "core/tables/scans.hpp"
@@ -63,10 +64,12 @@ meta_values load_meta(const table_reader& tables) {
 
 void load_workers(machine_state& state, const table_reader& tables) {
   state.workers.clear();
+  state.older_workers.clear();
   scan_records<v1::Worker>(tables, table::worker, [&](v1::Worker&& record) {
     if (record.state() != v1::WORKER_STATE_ACTIVE && record.state() != v1::WORKER_STATE_DRAINING) return true;
     worker_entry& entry = state.workers[record.id()];
     entry.record = std::move(record);
+    count_older_worker(state, entry.record.spec(), 1);
     match_signatures(state, entry);
     return true;
   });
@@ -160,6 +163,7 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   holding_transaction holding{{*state_, noted, out, now, command.by()}};
   context on{*state_, holding, out, now, command.by()};
   on.has_small_budget = command.has_small_budget();
+  if (on.has(feature::step_key_seeds)) on.seed = seed_of(command);
   try {
     v1::Outcome outcome = apply_command(on, command);
     HIVE_ASSERT(on, state_->moved.are_all_stored());

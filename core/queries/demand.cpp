@@ -9,7 +9,9 @@
 
 #include "core/queries/due_tasks.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/records/version_rows.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/views/limit_usage.hpp"
@@ -86,6 +88,8 @@ struct sized_worker {
     if (!own.task_types().empty()) traits.set_type(own.task_types(0));
     *traits.mutable_required_capabilities() = wanted.capabilities();
     *traits.mutable_worker_selector() = wanted.labels();
+    traits.set_version(wanted.version());
+    if (!is_lenient && record.is_version_draining() && !kind.record.is_version_draining()) return false;
     return own.slots() >= wanted.slots() && has_names(own.queues(), wanted.queues()) &&
            has_names(own.task_types(), wanted.task_types()) && fits(traits, own) &&
            std::ranges::all_of(kind.book.pools(), [this](const auto& pool) {
@@ -142,11 +146,12 @@ class demand_counter {
   void add_spare_slots(std::uint64_t count) { spare_slots_ += count; }
 
   /// Returns how many of `count` tasks like this one, which are not ready yet, count.
-  std::uint64_t add_due(const v1::TaskSpec& spec, std::uint32_t failures, std::uint64_t count) {
+  std::uint64_t add_due(const v1::TaskSpec& spec, const v1::TaskStatus& status, std::uint64_t count) {
     v1::Signature signature = views::signature_of(spec);
     *signature.mutable_limits() = spec.limits();
+    signature.set_version(status.run().version());
     if (!views::serves_but_for_resources(kind_.record, signature)) return 0;
-    const worker_load load = kind_.load_of(spec, failures);
+    const worker_load load = kind_.load_of(spec, status.is_array() ? 0 : status.failures());
     if (load.empty()) return 0;
     worker_load beside_slot = load;
     const std::uint64_t spare = beside_slot.erase(slots_load) != 0 ? std::min(count, spare_slots_) : 0;
@@ -228,7 +233,7 @@ std::uint32_t demand_figure(std::uint64_t count) {
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(count, std::numeric_limits<std::int32_t>::max()));
 }
 
-result<sized_worker> describe_kind(const v1::GetDemandRequest& request) {
+result<sized_worker> describe_kind(const table_reader& tables, const v1::GetDemandRequest& request) {
   v1::Worker worker;
   v1::WorkerSpec& spec = *worker.mutable_spec();
   spec.set_name("described");
@@ -236,12 +241,15 @@ result<sized_worker> describe_kind(const v1::GetDemandRequest& request) {
   spec.set_grants_max(request.grants_max());
   spec.set_lifetime_ms(request.lifetime_ms());
   spec.set_supports_files(true);
+  spec.set_journal_level(workflow_journal_level);
+  spec.set_version(request.version());
   *spec.mutable_queues() = request.queues();
   *spec.mutable_task_types() = request.task_types();
   *spec.mutable_capabilities() = request.capabilities();
   *spec.mutable_labels() = request.labels();
   *spec.mutable_resources() = request.resources();
   const auto checked = normalize_worker(spec, core_limits{});
+  worker.set_is_version_draining(is_version_draining(tables, request.version()));
   if (checked) return sized_worker{std::move(worker)};
   error failure = checked.failure();
   failure.field.erase(0, failure.field.find('.') + 1);  // "spec."
@@ -257,6 +265,7 @@ void add_if_unmatched(const table_reader& tables, const std::vector<sized_worker
   v1::UnmatchedTasks& group = *response.add_unmatched();
   group.set_type(signature.type());
   group.set_queue(signature.queue());
+  group.set_version(signature.version());
   group.set_resources(describe_requests(variants));
   group.set_count(demand_figure(count));
   tables.scan(table::ready, key{}.u32(signature.id()), [&](std::string_view at, std::string_view) {
@@ -272,7 +281,7 @@ result<v1::GetDemandResponse> get_demand(const table_reader& tables, const v1::G
   const std::int64_t within_ms = request.has_due_within_ms() ? request.due_within_ms() : due_within_ms_default;
   if (within_ms < 0 || within_ms > due_within_ms_max)
     return error{errc::invalid_argument, "must be 0 to " + std::to_string(due_within_ms_max), "due_within_ms"};
-  const auto kind = describe_kind(request);
+  const auto kind = describe_kind(tables, request);
   if (!kind) return kind.failure();
 
   std::vector<sized_worker> present;
@@ -309,10 +318,11 @@ result<v1::GetDemandResponse> get_demand(const table_reader& tables, const v1::G
     if (request.with_unmatched()) add_if_unmatched(tables, present, *signature, ready, response);
     return true;
   });
-  const std::uint64_t due_soon = count_due_tasks(
-      tables, now_unix_ms + within_ms, [&](const v1::TaskSpec& spec, std::uint32_t failures, std::uint64_t count) {
-        return counter.add_due(spec, failures, count);
-      });
+  const std::uint64_t due_soon =
+      count_due_tasks(tables, now_unix_ms + within_ms,
+                      [&](const v1::TaskSpec& spec, const v1::TaskStatus& status, std::uint64_t count) {
+                        return counter.add_due(spec, status, count);
+                      });
   const auto usable =
       std::ranges::count_if(idle, [&](std::size_t at) { return counter.has_time_for_all(present[at].record); });
   response.set_startable(demand_figure(startable));

@@ -55,7 +55,7 @@ class due_search {
       const auto status = views::read_status(tables_, id);
       if (status && makes_ready(tables_, kind, id, *status, static_cast<std::int64_t>(read_u64(at, 0)))) {
         if (const auto spec = views::read_spec_without_payload(tables_, id))
-          count += visit_(*spec, status->is_array() ? 0 : status->failures(), status->is_array() ? size_of(*spec) : 1);
+          count += visit_(*spec, *status, status->is_array() ? size_of(*spec) : 1);
       }
       return --rows_left > 0 && --reads_left_ > 0;
     });
@@ -101,7 +101,7 @@ class due_search {
   std::uint64_t count_run(const v1::Schedule& schedule) {
     const auto work = views::read_record<v1::ScheduledWork>(tables_, table::schedule_work, key{}.u64(schedule.id()));
     if (!work) return 0;
-    if (work->has_task()) return visit_(work->task(), 0, size_of(work->task()));
+    if (work->has_task()) return visit_(work->task(), {}, size_of(work->task()));
     if (!work->has_definition()) return count_first_steps(work->create_plan());
     const auto stored = read_definition(tables_, work->definition().name(), work->definition().version());
     return stored ? count_first_steps(stored->create_plan()) : 0;
@@ -116,7 +116,8 @@ class due_search {
       const v1::PlanStep& step = one.step();
       const bool has_worker = !step.needs_no_worker() && !step.has_wait() && step.sub_plan() == 0;
       if (has_worker && step.needs().empty() && step.condition().empty() && !step.is_finally() && !step.is_left_out())
-        count += visit_(one.task(), 0, std::min(size_of(one.task()), count_max - count));
+        count +=
+            visit_(one.task(), v1::TaskStatus::default_instance(), std::min(size_of(one.task()), count_max - count));
     }
     return count;
   }

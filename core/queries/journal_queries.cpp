@@ -6,6 +6,7 @@
 
 #include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -49,6 +50,10 @@ result<v1::GetJournalResponse> get_journal(const table_reader& tables, const v1:
     return views::no_such_task(task_id{request.task_id()});
   auto page = read_journal_page(tables, *status, request, now_unix_ms);
   if (!page) return page.failure();
+  if (request.page_token().empty() && has_new_keys(*status)) {
+    page->set_step_key_prefix(step_key_prefix(task_id{request.task_id()}, *status));
+    page->set_is_structured(status->run().is_structured());
+  }
   v1::GetJournalResponse response;
   *response.mutable_journal() = *std::move(page);
   response.set_state(status->state());

@@ -35,6 +35,14 @@ void add_needs(std::string& to, const v1::Signature& signature) {
 bool is_waking(const v1::Signature& signature) { return signature.is_waking(); }
 bool is_waking(const v1::TaskSpec& /*spec*/) { return false; }
 
+void add_run_needs(std::string& /*to*/, const v1::TaskSpec& /*spec*/) {}
+void add_run_needs(std::string& to, const v1::Signature& signature) {
+  if (signature.journal_level() == 0 && signature.version().empty()) return;
+  constexpr std::uint32_t run_mark = 0xFFFFFFD0;
+  to += key{}.u32(run_mark).u32(signature.journal_level()).view();
+  add_text(to, signature.version());
+}
+
 template <class Source>
 std::string canonical_of(const Source& source) {
   std::string bytes;
@@ -56,6 +64,7 @@ std::string canonical_of(const Source& source) {
   if (needs_files(source)) bytes += key{}.u32(files_mark).view();
   constexpr std::uint32_t waking_mark = 0xFFFFFFE0;
   if (is_waking(source)) bytes += key{}.u32(waking_mark).view();
+  add_run_needs(bytes, source);
   add_needs(bytes, source);
   return bytes;
 }
@@ -102,6 +111,8 @@ bool contains(const List& list, const std::string& wanted) {
 
 bool fits(const v1::Signature& signature, const v1::WorkerSpec& worker) {
   if (signature.needs_files() && !worker.supports_files()) return false;
+  if (signature.journal_level() > worker.journal_level()) return false;
+  if (!signature.version().empty() && signature.version() != worker.version()) return false;
   if (worker.task_types_size() != 0 && !contains(worker.task_types(), signature.type())) return false;
   for (const auto& capability : signature.required_capabilities()) {
     if (!contains(worker.capabilities(), capability)) return false;

@@ -11,7 +11,6 @@
 /// while it is draining, or unfinished runs are pinned to it.
 namespace hive::core {
 
-constexpr std::size_t version_bytes_max = 64;
 /// While so many versions have unfinished runs, no other one can register or be moved to.
 constexpr std::size_t used_versions_max = 100;
 constexpr std::size_t draining_versions_max = 1000;
@@ -22,6 +21,11 @@ inline v1::WorkerVersion read_version(const table_reader& tables, const std::str
       views::read_record<v1::WorkerVersion>(tables, table::worker_version, version).value_or(v1::WorkerVersion{});
   row.set_version(version);
   return row;
+}
+
+/// False for an empty version, and for one that a leader of an earlier release has stored without checking its length.
+inline bool is_version_draining(const table_reader& tables, const std::string& version) {
+  return !version.empty() && version.size() <= key::bytes_max && read_version(tables, version).is_draining();
 }
 
 }  // namespace hive::core

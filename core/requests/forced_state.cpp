@@ -59,6 +59,7 @@ std::optional<error> force_state(context& on, task_id id, v1::TaskStatus& status
     finish_task(on, id, status, {to, v1::REASON_UPDATED_BY_CLIENT, text, /*is_revoked=*/true});
     return std::nullopt;
   }
+  if (from == v1::TASK_STATE_COMPLETED && !status.has_journal()) set_seed(status, on.seed);  // it has dropped its own
   if (is_final(from) && status.has_journal()) reopen_journal(on, id, status, from);
   revoke(on, id, status, v1::REASON_UPDATED_BY_CLIENT);
   status.clear_not_before_unix_ms();

@@ -1,4 +1,5 @@
-// Another place in the line for a task that waits: another queue, priority or earliest start.
+// Another place in the line for a task that waits: another queue, priority or earliest start. Also another
+// worker version for a durable function.
 #include "base/duration.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
@@ -6,20 +7,37 @@
 #include "core/admission/array_record.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/admission/task_index.hpp"
+#include "core/admission/wakings.hpp"
 #include "core/attempts/parking.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
+#include "core/runs/run_options.hpp"
+#include "core/runs/version_counts.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/validation/worker_versions.hpp"
 
 namespace hive::core {
 namespace {
 
-std::optional<error> check_move(const v1::MoveTask& command, const core_limits& limits) {
-  if (command.queue().empty() && !command.has_priority() && !command.has_delay_ms())
+bool changes_place(const v1::MoveTask& command) {
+  return !command.queue().empty() || command.has_priority() || command.has_delay_ms();
+}
+
+bool changes_version(const context& on, const v1::MoveTask& command) {
+  return command.has_to_version() && on.has(feature::worker_versions);
+}
+
+std::optional<error> check_move(const context& on, const v1::MoveTask& command) {
+  const core_limits& limits = on.state.limits;
+  if (changes_version(on, command)) {
+    if (const auto checked = check_version(command.to_version(), "to_version"); !checked) return checked.failure();
+  } else if (!changes_place(command)) {
     return invalid(
         "queue", reworded("a move needs a queue, a priority or delay_ms", "must be given, or a priority or delay_ms"));
+  }
   if (!command.queue().empty()) {
     if (const auto checked = check_name(command.queue(), limits.name_bytes_max, "queue"); !checked)
       return checked.failure();
@@ -84,6 +102,23 @@ std::optional<error> check_placement(const context& on, const v1::MoveTask& comm
                is_queue ? "queue" : "priority"};
 }
 
+/// A run can change its version in any state. One that has failed keeps it for a retry.
+std::optional<error> check_pin(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  const auto refusal = [](std::string why) { return error{errc::failed_precondition, std::move(why), "to_version"}; };
+  if (status.state() == v1::TASK_STATE_COMPLETED || status.state() == v1::TASK_STATE_SKIPPED)
+    return refusal("the task is " + to_string(status.state()) + ", so it needs no worker any more");
+  if (!has_begun_run(status) || status.is_plan_parent() || status.is_array())
+    return refusal("only a durable function that has recorded or suspended can be pinned to a version");
+  return check_version_room(on, command.to_version(), "to_version");
+}
+
+/// [stores]
+void change_version(context& on, task_id id, v1::TaskStatus& status, const std::string& version) {
+  pin_run(on, status, version);
+  sign_queued_run(on, id, status);
+  store_status(on, id, status);
+}
+
 void change_place(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec, bool has_other_queue) {
   const bool asked_for_limits = on.state.signatures.at(status.signature_id()).has_limits();
   stand_elsewhere(on, id, status, [&] {
@@ -118,12 +153,14 @@ void change_start(context& on, task_id id, v1::TaskStatus& status, std::int64_t 
   make_ready(on, id, status, v1::REASON_WAITS_FOR_WORKER);
 }
 
-std::string describe(const v1::MoveTask& command) {
+std::string describe(const context& on, const v1::MoveTask& command) {
   std::string text;
   const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
   if (!command.queue().empty()) add("queue " + command.queue());
   if (command.has_priority()) add("priority " + std::to_string(command.priority()));
   if (command.has_delay_ms()) add(command.delay_ms() == 0 ? "now" : "in " + format_duration_ms(command.delay_ms()));
+  if (changes_version(on, command))
+    add(command.to_version().empty() ? "any version" : "version " + command.to_version());
   return text;
 }
 
@@ -131,11 +168,19 @@ std::string describe(const v1::MoveTask& command) {
 
 v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   const task_id id{command.task_id()};
-  if (const auto failure = check_move(command, on.state.limits)) return refuse(*failure);
+  if (const auto failure = check_move(on, command)) return refuse(*failure);
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
-  const bool stays_in_place = command.queue().empty() && !command.has_priority() && !command.has_to_version();
-  if (stays_in_place && ends_parked_pause(command, *status)) return retry_parked(on, id, *status);
+  const bool has_version = changes_version(on, command);
+  if (const auto failure = has_version ? check_pin(on, command, *status) : std::nullopt) return refuse(*failure);
+  const bool is_retry = command.queue().empty() && !command.has_priority() && ends_parked_pause(command, *status);
+  if (is_retry || !changes_place(command)) {
+    if (has_version) {
+      change_version(on, id, *status, command.to_version());
+      emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(on, command))});
+    }
+    return is_retry ? retry_parked(on, id, *status) : accept(id, *status);
+  }
   if (const auto failure = check_waits(on, *status)) return refuse(*failure);
   if (const auto failure = check_placement(on, command, *status)) return refuse(*failure);
   if (const auto failure = check_delay(command, *status)) return refuse(*failure);
@@ -155,7 +200,8 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   }
   change_place(on, id, *status, spec, has_other_queue);
   change_spec(on, id, *status, spec);
-  emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(command))});
+  if (has_version) change_version(on, id, *status, command.to_version());
+  emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(on, command))});
   if (command.has_delay_ms()) {
     change_start(on, id, *status, not_before_unix_ms);
     store_status(on, id, *status);

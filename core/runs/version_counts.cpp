@@ -1,12 +1,10 @@
 #include "core/runs/version_counts.hpp"
 
-#include <algorithm>
 #include <set>
 #include <string_view>
 
 #include "core/records/version_rows.hpp"
 #include "core/tables/scans.hpp"
-#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -39,16 +37,6 @@ std::optional<error> make_room_for_drain(context& on) {
 }
 
 }  // namespace
-
-std::optional<error> check_version_name(const std::string& version, const std::string& field) {
-  if (version.size() > version_bytes_max)
-    return invalid_field(field, "is longer than " + std::to_string(version_bytes_max) + " bytes");
-  const auto is_control = [](char one) { return static_cast<unsigned char>(one) < ' ' || one == '\x7f'; };
-  if (std::ranges::any_of(version, is_control)) return invalid_field(field, "must not contain control characters");
-  if (version.find('/') != std::string::npos || version == "." || version == "..")
-    return invalid_field(field, "cannot contain '/' or be '.' or '..', because it is used in URLs");
-  return std::nullopt;
-}
 
 std::optional<error> check_version_room(const context& on, const std::string& version, const std::string& field) {
   if (version.empty() || on.tables.size(table::worker_version) < used_versions_max) return std::nullopt;

@@ -9,8 +9,6 @@
 /// Internal to core: the rules that write table::worker_version (core/records/version_rows.hpp).
 namespace hive::core {
 
-/// invalid_argument unless the text can be a version. An empty one passes.
-std::optional<error> check_version_name(const std::string& version, const std::string& field);
 /// resource_exhausted if the version has no unfinished runs, and used_versions_max others have.
 std::optional<error> check_version_room(const context& on, const std::string& version, const std::string& field);
 

@@ -10,6 +10,7 @@
 #include "core/records/schedule_runs.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/requests/task_rules.hpp"
+#include "core/runs/seeds.hpp"
 #include "core/schedules/backfill.hpp"
 #include "core/schedules/schedule_record.hpp"
 #include "core/schedules/schedule_values.hpp"
@@ -87,9 +88,12 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
 }
 
 /// The outcome is that of the task or plan; a refusal has changed nothing.
-v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing,
+v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, bool is_by_hand = false,
                          bool takes_turns = false) {
   v1::ScheduledWork work = load_work(on, schedule);
+  // A regular time fires again only after a restore, but a client can ask for one time twice.
+  const auto time_number = static_cast<std::uint64_t>(firing.fire_unix_ms());
+  const seeding seeds{on, is_by_hand ? task_seed{} : derive_seed(seed_of(work), time_number)};
   v1::ScheduledTime time;
   time.set_schedule(schedule.spec().name());
   time.set_fire_time(firing.fire_time());
@@ -220,7 +224,7 @@ std::optional<error> check_fire(const v1::FireSchedule& command, const v1::Sched
 
 v1::Outcome fire_by_hand(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, bool is_backfill) {
   const bool takes_turns = is_backfill && schedule.spec().overlap() != v1::OVERLAP_POLICY_ALLOW;
-  v1::Outcome made = start_firing(on, schedule, firing, takes_turns);
+  v1::Outcome made = start_firing(on, schedule, firing, /*is_by_hand=*/true, takes_turns);
   if (!is_ok(made.status())) return made;
   note_fired(
       on, schedule, firing, made.id(),

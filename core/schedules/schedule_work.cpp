@@ -72,6 +72,7 @@ v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) 
 schedule_content content_of(const context& on, const v1::SetSchedule& command) {
   schedule_content content = split_content(command, on.has_level_20() && command.has_asked());
   content.work.set_expression_edition(edition_number());
+  set_seed(content.work, on.seed);
   return content;
 }
 
@@ -80,6 +81,7 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
   // A schedule of an earlier release is compared in that release's form, so setting it again leaves it as it is.
   schedule_content asked = split_content(command, stored.work.takes_queue_defaults() && command.has_asked());
   asked.work.set_expression_edition(stored.work.expression_edition());
+  set_seed(asked.work, seed_of(stored.work));
   // A repeated create is a replay from any module. Any other request updates the modules.
   if (command.is_new() && on.has(feature::type_modules)) {
     for (schedule_content* const content : {&stored, &asked}) {

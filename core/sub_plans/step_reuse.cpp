@@ -8,6 +8,7 @@
 #include "core/files/file_uses.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/records/revision.hpp"
+#include "core/runs/seeds.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/array_task.hpp"
@@ -77,7 +78,7 @@ void count_copied_item(context& on, array_record& array, const v1::TaskStatus& i
   row.set_next(row.next() + 1);
 }
 
-void copy_item(context& on, array_record& array, const v1::TaskSpec& shared, task_id from) {
+void copy_item(context& on, const v1::TaskStatus& head, array_record& array, const v1::TaskSpec& shared, task_id from) {
   const v1::TaskStatus source = require_step(on, from);
   const task_id id{array.id + array.row.next()};
   const bool has_own_spec = on.tables.get(table::task_spec, key{}.u64(from.value)).has_value();
@@ -85,6 +86,7 @@ void copy_item(context& on, array_record& array, const v1::TaskSpec& shared, tas
   own.set_plan_id(shared.plan_id());
   own.set_step_index(shared.step_index());
   v1::TaskStatus status = new_status(on, has_own_spec ? own : shared);
+  set_seed(status, item_seed(head, array.row.next()));
   status.set_array_id(array.id);
   status.set_state(source.state());
   status.set_reason(source.state() == v1::TASK_STATE_COMPLETED ? v1::REASON_REUSED : source.reason());
@@ -111,7 +113,7 @@ bool copy_items(context& on, task_id id, v1::TaskStatus& status, std::uint64_t s
   const std::uint32_t started = read_array(on.tables, source).next();
   while (array.row.next() < started && !budget.is_spent()) {
     const task_id from{source + array.row.next()};
-    copy_item(on, array, shared, from);
+    copy_item(on, status, array, shared, from);
     budget.spend(from);
   }
   store_array(on, array);

@@ -12,6 +12,7 @@
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/requests/plan_create.hpp"
+#include "core/runs/seeds.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
 #include "core/tasks/inheritance.hpp"
 #include "core/tasks/stopping.hpp"
@@ -164,6 +165,7 @@ result<void> stage_sub_plan(context& on, const plan_record& outer, task_id id, v
   if (const auto parent = views::read_spec_without_payload(on.tables, plan.id.value)) {
     if (auto kept = check_below_keepers(on, outer.id, parent->limits())) return *kept;
   }
+  const seeding seeds{on, derive_seed(seed_of(status), status.attempt())};
   const result<bool> is_whole = append_next_part(on, outer, plan, spec);
   if (!is_whole) return is_whole.failure();
   if (!*is_whole) {

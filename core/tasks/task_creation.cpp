@@ -6,6 +6,7 @@
 #include "core/admission/signature_budget.hpp"
 #include "core/admission/wakings.hpp"
 #include "core/admission/worker_matching.hpp"
+#include "core/runs/seeds.hpp"
 #include "core/tasks/annotations.hpp"
 #include "core/tasks/array_task.hpp"
 #include "core/tasks/idempotency.hpp"
@@ -148,7 +149,7 @@ std::optional<error> change_signature(context& on, v1::TaskStatus& status, const
   if (needs_charge(on, signature)) charge_signature(on, asker_of_task(on, status));
   on.state.signatures.count_task(status.signature_id(), -1, on.state.counters);
   status.set_signature_id(signature);
-  if (status.state() == v1::TASK_STATE_QUEUED && status.has_journal()) sign_for_queue(on, status);
+  if (status.state() == v1::TASK_STATE_QUEUED && (status.has_journal() || status.has_run())) sign_for_queue(on, status);
   return std::nullopt;
 }
 
@@ -157,6 +158,7 @@ v1::TaskStatus new_status(context& on, const v1::TaskSpec& spec) {
   status.set_signature_id(add_signature(on, spec));
   status.set_priority(spec.priority());
   status.set_created_unix_ms(on.now);
+  set_seed(status, new_seed(on, spec));
   if (on.has_level_20()) {
     status.set_updated_unix_ms(on.now);
     status.set_stage(spec.stage());

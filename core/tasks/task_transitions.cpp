@@ -18,6 +18,8 @@
 #include "core/calls/remembered_calls.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/runs/run_options.hpp"
+#include "core/runs/version_counts.hpp"
 #include "core/state/machine_state.hpp"
 #include "core/state/retention.hpp"
 #include "core/tasks/array_task.hpp"
@@ -128,6 +130,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
     // A forced state passes through blocked, whether or not the task runs again.
     if (is_final(from) && reason != v1::REASON_UPDATED_BY_CLIENT) on_journal_task_reopened(on, id, status, from);
   }
+  note_run_transition(on, id, status, to);
   if (is_held(from) && !is_held(to) && !is_final(to) && reason != v1::REASON_SUSPENDED)
     keep_attempt(on, status, on.now, reason, text);
   if (!is_held(to) && !is_final(to)) status.set_worker_id(0);
@@ -173,7 +176,7 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   const bool follows_later = is_item(status) && is_held(status.state()) && on.has_level_20();
   if (is_item(status) && !follows_later) follow_array(on, status);
   if (status.has_sub_plan()) return open_sub_plan(on, id, status);
-  if (status.has_journal()) sign_for_queue(on, status);
+  if (status.has_journal() || status.has_run()) sign_for_queue(on, status);
   ask_for_limits(on, id, status, spec);
   if (on.has_level_19()) set_age(on, status);
   if (status.is_array()) return open_array(on, id, status);
@@ -187,6 +190,7 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
       set_age(on, status);
     });
   }
+  if (status.has_run()) sign_queued_run(on, id, status);
   if (status.attempt() != 0 || status.has_rerun()) widen_class(on, id, status);
   if (!status.has_timeouts()) return;
   const std::int64_t queue_ms =
@@ -217,6 +221,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
     set_reason_text(status, hive_text(on, "signals that it never took: " + std::to_string(untaken), "untaken"));
   if (status.has_journal()) name_unfinished_work(on, id, status);
   forget_limits(on, status);
+  if (status.has_run()) sign_for_end(on, status);
   release_signature_charge(on, id);
   release_unique_key(on, id, status, v1::Unique::ACTIVE);
   if (status.has_cache() || status.is_array()) keep_outputs(on, id, status);
@@ -255,7 +260,7 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
   const bool is_new = status.state() == v1::TASK_STATE_UNSPECIFIED;  // items are leased when they are made
   HIVE_ASSERT(on, is_new ? is_item(status) : status.state() == v1::TASK_STATE_QUEUED);
   HIVE_ASSERT(on, to == (worker.is_set() ? v1::TASK_STATE_LEASED : v1::TASK_STATE_RUNNING));
-  if (status.journal().is_waking()) sign_for_lease(on, id, status);
+  if (status.has_run() || status.journal().is_waking()) sign_for_lease(on, id, status);
   // First, so that its key of fairness always has a task.
   if (status.has_kept_units()) {
     take_kept_units(on, id, status);
@@ -413,6 +418,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
     }
   }
   if (status.has_journal()) purge_journal(on, id);
+  if (!is_final(status.state())) count_pinned_run(on, status.run().version(), -1);
   if (status.has_result()) on.tables.erase(table::task_result, row);
   if (status.log_bytes() != 0) {
     std::vector<std::uint64_t> offsets;

@@ -11,6 +11,7 @@
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/validation/worker_versions.hpp"
 
 namespace hive::core {
 namespace {
@@ -216,6 +217,7 @@ result<void> normalize_worker(v1::WorkerSpec& spec, const core_limits& limits) {
   if (!queues) return queues;
   auto types = normalize_names(*spec.mutable_task_types(), limits.worker_capabilities_max, limits, "spec.task_types");
   if (!types) return types;
+  if (auto checked = check_worker_code(spec, limits); !checked) return checked;
   return normalize_labels(*spec.mutable_labels(), worker_labels_max, limits, "spec.labels");
 }
 

@@ -5,10 +5,12 @@
 #include "core/admission/holds.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/admission/resource_offer.hpp"
+#include "core/admission/worker_room.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/families/start_gate.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/state/assignment_size.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
@@ -54,6 +56,7 @@ struct receiver {
   const v1::Worker& worker;
   resource_offer& resources;
   std::uint64_t bytes = 0;
+  bool has_passed_item = false;  // an item needed another worker, and may have hidden some that this one can run
 
   [[nodiscard]] bool takes_more(const context& on) const { return bytes < offer_bytes_max || !on.has_level_19(); }
 };
@@ -64,6 +67,7 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
   made.worker = worker_id{worker.id()};
   v1::TaskAssignment& message = made.message;
   message = std::move(described);
+  begin_run_attempt(on, id, status, worker.spec(), message);
   if (status.has_journal()) assign_journal(on, id, status, message);
   to.bytes += size_of(made);
   message.set_must_confirm_start(status.reason() == v1::REASON_WORKER_LOST || status.workers_lost() > 0);
@@ -96,6 +100,13 @@ std::uint32_t lease_items(context& on, task_id id, v1::TaskStatus& array, receiv
     if (count > 0 && !to.resources.admit_next_item()) break;
     auto item = items.start_next();
     if (!item) break;
+    if (item->status.has_run() &&
+        !core::fits(worker_signature_of(on.state, item->status.signature_id()).record, to.worker.spec())) {
+      emit_task(on, "task.queued", item->id, item->status);
+      store_status(on, item->id, item->status);
+      to.has_passed_item = true;
+      break;
+    }
     to.resources.grant(item->status);
     lease(on, item->id, item->status, to, std::move(item->message));
   }
@@ -187,7 +198,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
     outcome.set_count(outcome.count() + 1);
   }
   ready.finish();
-  outcome.set_is_unfinished(held_back_left == 0 && resources.has_narrowed());
+  outcome.set_is_unfinished(to.has_passed_item || (held_back_left == 0 && resources.has_narrowed()));
   return outcome;
 }
 

@@ -8,11 +8,13 @@
 #include "core/attempts/timeouts.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/version_rows.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/runs/version_counts.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/tables/scans.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/validation/worker_versions.hpp"
 #include "core/workers/attempts_max.hpp"
 #include "core/workers/isolation.hpp"
 #include "core/workers/type_modules.hpp"
@@ -159,12 +161,15 @@ void store_worker(context& on, const v1::Worker& record) {
   if (record.state() != v1::WORKER_STATE_ACTIVE) cancel_worker_reservation(on, {record.id()});
   put_message(on, table::worker, key{}.u64(record.id()), record);
   on.state.changed_workers.push_back({record.id()});
+  if (const auto before = on.state.workers.find(record.id()); before != on.state.workers.end())
+    count_older_worker(on.state, before->second.record.spec(), -1);
   if (!is_live(record.state())) {
     on.state.workers.erase(record.id());
     return;
   }
   worker_entry& entry = on.state.workers[record.id()];
   entry.record = record;
+  count_older_worker(on.state, record.spec(), 1);
   match_signatures(on.state, entry);
 }
 
@@ -184,6 +189,16 @@ void purge_worker(context& on, const v1::Worker& record) {
   on.tables.erase(table::worker_name, record.spec().name());
   on.tables.erase(table::worker, key{}.u64(record.id()));
   emit_worker(on, "worker.purged", record, 0);
+}
+
+/// A worker that only reconnects keeps its version, however many others there are by now.
+std::optional<error> check_code(const context& on, const v1::WorkerSpec& spec, const v1::Worker* connected) {
+  if (on.has(feature::worker_versions)) {
+    if (const auto checked = check_worker_code(spec, on.state.limits); !checked) return checked.failure();
+    const bool is_new_version = connected == nullptr || connected->spec().version() != spec.version();
+    if (auto full = is_new_version ? check_version_room(on, spec.version(), "spec.version") : std::nullopt) return full;
+  }
+  return connected != nullptr ? std::nullopt : check_type_modules(on, spec);
 }
 
 v1::Outcome refuse_worker(worker_id id) {
@@ -209,8 +224,7 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
   }
   const bool is_same_process = known && known->spec().incarnation() == command.spec().incarnation();
   const bool is_reconnect = is_same_process && is_live(known->state());
-  if (const auto conflict = is_reconnect ? std::nullopt : check_type_modules(on, command.spec()))
-    return refuse(*conflict);
+  if (const auto failure = check_code(on, command.spec(), is_reconnect ? &*known : nullptr)) return refuse(*failure);
   if (displaced) purge_worker(on, *displaced);
   if (known && !is_reconnect) cancel_worker_reservation(on, {known->id()});
   v1::Worker record;
@@ -229,6 +243,7 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
     on.tables.put(table::worker_name, command.spec().name(), key{}.u64(record.id()));
   }
   *record.mutable_spec() = command.spec();
+  record.set_is_version_draining(is_version_draining(on.tables, command.spec().version()));
   record.set_session(record.session() + 1);
   record.set_registered_unix_ms(on.now);
   // A process keeps its pools and the end of its lifetime, because its leases rely on them.
@@ -298,7 +313,7 @@ v1::Outcome apply_drain_worker(context& on, const v1::DrainWorker& command) {
 v1::Outcome apply_drain_version(context& on, const v1::DrainVersion& command) {
   const std::string& version = command.version();
   if (version.empty()) return refuse(invalid_field("version", "must not be empty"));
-  if (const auto failure = check_version_name(version, "version")) return refuse(*failure);
+  if (const auto checked = check_version(version, "version"); !checked) return refuse(checked.failure());
   const bool is_draining = !command.undrain();
   v1::Outcome outcome;
   if (read_version(on.tables, version).is_draining() == is_draining) {
@@ -309,6 +324,7 @@ v1::Outcome apply_drain_version(context& on, const v1::DrainVersion& command) {
       if (worker.record.spec().version() != version) continue;
       v1::Worker record = worker.record;
       record.set_is_version_draining(is_draining);
+      if (is_draining) cancel_worker_reservation(on, {id});
       store_worker(on, record);
     }
   }
