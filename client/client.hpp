@@ -65,6 +65,8 @@ class async_client {
   future<v1::Worker> get_worker(worker_id id);
   future<v1::Worker> get_worker(std::string name);
   future<v1::WorkerState> drain_worker(worker_id id, bool undrain = false, std::string expected_revision = {});
+  future<v1::ListWorkerVersionsResponse> list_worker_versions();
+  future<v1::WorkerVersion> drain_version(std::string version, bool undrain = false);
   future<std::uint32_t> deregister_worker(worker_id id, std::string expected_revision = {});
 
   future<v1::CreatePlanResponse> create_planned_subtasks_from_plan(task_id parent, v1::PlanDocument document,
@@ -253,6 +255,10 @@ class client {
   result<v1::Worker> get_worker(worker_id id);
   result<v1::Worker> get_worker(std::string name);
   result<v1::WorkerState> drain_worker(worker_id id, bool undrain = false, std::string expected_revision = {});
+  /// The versions of the workers' code that have workers, unfinished runs or a drain.
+  result<v1::ListWorkerVersionsResponse> list_worker_versions();
+  /// Gives the workers of a version only the runs that are pinned to it.
+  result<v1::WorkerVersion> drain_version(std::string version, bool undrain = false);
   /// Answers how many of its tasks were queued again.
   result<std::uint32_t> deregister_worker(worker_id id, std::string expected_revision = {});
 

@@ -29,6 +29,8 @@ struct task_place {
   std::string queue;
   std::optional<std::int32_t> priority;
   std::optional<milliseconds> delay;  // not before so long from now on; 0: as soon as it can
+  /// Pins a durable function to this worker version, from its next attempt on. An empty text removes the pin.
+  std::optional<std::string> version = std::nullopt;
 };
 
 /// One result an item, in order: a refused item never spoils its neighbours.

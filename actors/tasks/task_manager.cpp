@@ -36,7 +36,7 @@ bool is_search(const v1::ListTasksRequest& request, std::int64_t now_unix_ms) {
          !request.title_contains().empty() || core::views::life_range(request, now_unix_ms).is_bounded() ||
          (request.with_counts() && request.worker_id() != 0) || request.with_error_groups() ||
          !request.error_group().empty() || !request.stage().empty() || !request.annotations().empty() ||
-         request.has_journal() || request.is_parked() || request.waits_for_approval() ||
+         request.has_journal() || request.is_parked() || !request.version().empty() || request.waits_for_approval() ||
          request.parent_task_id() != 0 || !request.label_contains().empty();
 }
 

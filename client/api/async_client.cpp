@@ -226,6 +226,7 @@ async_client::future<task_change> async_client::move_task(task_id id, task_place
   v1::MoveTasksRequest request;
   request.set_queue(std::move(to.queue));
   if (to.priority) request.set_priority(*to.priority);
+  if (to.version) request.set_to_version(*std::move(to.version));
   if (to.delay) request.set_delay_ms(to.delay->count());
   return change_task(*channel_, id, std::move(expected_revision), std::move(request));
 }
@@ -334,6 +335,17 @@ async_client::future<v1::Worker> async_client::get_worker(std::string name) {
   v1::GetWorkerRequest request;
   request.set_name(std::move(name));
   return ask_for(*channel_, std::move(request), to_worker);
+}
+
+async_client::future<v1::ListWorkerVersionsResponse> async_client::list_worker_versions() {
+  return ask(*channel_, v1::ListWorkerVersionsRequest{});
+}
+
+async_client::future<v1::WorkerVersion> async_client::drain_version(std::string version, bool undrain) {
+  v1::DrainVersionRequest request;
+  request.set_version(std::move(version));
+  request.set_undrain(undrain);
+  return ask_for(*channel_, std::move(request), [](const v1::DrainVersionResponse& reply) { return reply.version(); });
 }
 
 async_client::future<v1::WorkerState> async_client::drain_worker(worker_id id, bool undrain,

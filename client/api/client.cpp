@@ -91,6 +91,10 @@ result<v1::ListWorkersResponse> client::list_workers(v1::ListWorkersRequest requ
 }
 result<v1::Worker> client::get_worker(worker_id id) { return async().get_worker(id).get(); }
 result<v1::Worker> client::get_worker(std::string name) { return async().get_worker(std::move(name)).get(); }
+result<v1::ListWorkerVersionsResponse> client::list_worker_versions() { return async().list_worker_versions().get(); }
+result<v1::WorkerVersion> client::drain_version(std::string version, bool undrain) {
+  return async().drain_version(std::move(version), undrain).get();
+}
 result<v1::WorkerState> client::drain_worker(worker_id id, bool undrain, std::string expected_revision) {
   return async().drain_worker(id, undrain, std::move(expected_revision)).get();
 }

@@ -70,6 +70,23 @@ bool has_newer_field(const Message& message) {
   });
 }
 
+bool names_version(const Message* message) {
+  if (const auto* one = dynamic_cast<const v1::MoveTasksRequest*>(message)) return one->has_to_version();
+  if (const auto* one = dynamic_cast<const v1::StartBulkChangeRequest*>(message)) return one->change().has_to_version();
+  if (const auto* one = dynamic_cast<const v1::GetDemandRequest*>(message)) return !one->version().empty();
+  return dynamic_cast<const v1::DrainVersionRequest*>(message) != nullptr ||
+         dynamic_cast<const v1::ListWorkerVersionsRequest*>(message) != nullptr;
+}
+
+/// A worker can do without these fields, if it learns which one is in the way.
+result<void> check_registration(const Message* message) {
+  const auto* const request = dynamic_cast<const v1::RegisterWorkerRequest*>(message);
+  if (request == nullptr || (request->spec().workflows().empty() && request->spec().version().empty())) return {};
+  error failure = node_is_too_old();
+  failure.field = request->spec().workflows().empty() ? "spec.version" : "spec.workflows";
+  return failure;
+}
+
 }  // namespace
 
 result<void> adapt_to_release_1_1(caf::message& request) {
@@ -80,6 +97,8 @@ result<void> adapt_to_release_1_1(caf::message& request) {
   const auto* const filter =
       bulk != nullptr ? &bulk->change().filter() : dynamic_cast<const v1::ListTasksRequest*>(message);
   if (filter != nullptr && (filter->is_parked() || filter->has_journal())) return node_is_too_old();
+  if ((filter != nullptr && !filter->version().empty()) || names_version(message)) return node_is_too_old();
+  if (auto checked = check_registration(message); !checked) return checked;
   if (dynamic_cast<const v1::ListTasksRequest*>(message) != nullptr)
     move_label_search_to_labels(static_cast<v1::ListTasksRequest&>(edit_message(request)));
   else if (message != nullptr && has_type_modules(*message))

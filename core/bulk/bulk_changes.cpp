@@ -11,11 +11,13 @@
 #include "core/records/record_reader.hpp"
 #include "core/requests/item_retry.hpp"
 #include "core/requests/task_rules.hpp"
+#include "core/runs/version_counts.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/tasks/array_task.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/validation/worker_versions.hpp"
 
 namespace hive::core {
 namespace {
@@ -52,10 +54,26 @@ bool is_narrow(const v1::ListTasksRequest& filter) {
          filter.worker_id() != 0 || !filter.title_contains().empty() || filter.created_after_unix_ms() != 0 ||
          filter.created_before_unix_ms() != 0 || filter.finished_after_unix_ms() != 0 ||
          filter.finished_before_unix_ms() != 0 || !filter.error_group().empty() || !filter.stage().empty() ||
-         !filter.annotations().empty() || filter.is_parked();
+         !filter.annotations().empty() || filter.is_parked() || !filter.version().empty();
 }
 
-std::optional<error> check_change(const v1::BulkChange& change, const core_limits& limits) {
+bool changes_version(const context& on, const v1::BulkChange& change) {
+  return change.has_to_version() && on.has(feature::worker_versions);
+}
+
+std::optional<error> check_version_change(const context& on, const v1::BulkChange& change) {
+  if (change.action() != v1::BulkChange::ACTION_MOVE) return invalid("change.to_version", "applies only to a move");
+  if (auto checked = check_version(change.to_version(), "change.to_version"); !checked) return checked.failure();
+  return check_version_room(on, change.to_version(), "change.to_version");
+}
+
+/// A run changes its version also while a worker holds it.
+std::vector<v1::TaskState> default_states(const context& on, const v1::BulkChange& change) {
+  return default_states(changes_version(on, change) ? v1::BulkChange::ACTION_CANCEL : change.action());
+}
+
+std::optional<error> check_change(const context& on, const v1::BulkChange& change) {
+  const core_limits& limits = on.state.limits;
   if (!v1::BulkChange::Action_IsValid(change.action()) || change.action() == v1::BulkChange::ACTION_UNSPECIFIED)
     return invalid("change.action", "must be cancel, retry, purge or move");
   if (change.filter().array_id() != 0)
@@ -70,7 +88,8 @@ std::optional<error> check_change(const v1::BulkChange& change, const core_limit
     return checked.failure();
   const bool is_move = change.action() == v1::BulkChange::ACTION_MOVE;
   const bool has_place = !change.queue().empty() || change.has_priority() || change.has_delay_ms();
-  if (is_move != has_place)
+  if (auto failure = changes_version(on, change) ? check_version_change(on, change) : std::nullopt) return failure;
+  if (is_move != has_place && !changes_version(on, change))
     return invalid("change.queue", is_move ? "a move needs a queue, a priority or delay_ms"
                                            : "queue, priority and delay_ms apply only to a move");
   if (!change.queue().empty()) {
@@ -113,6 +132,7 @@ v1::Outcome change_task(context& on, const v1::BulkChange& change, task_id id, c
       move.set_queue(change.queue());
       if (change.has_priority()) move.set_priority(change.priority());
       if (change.has_delay_ms()) move.set_delay_ms(change.delay_ms());
+      if (change.has_to_version()) move.set_to_version(change.to_version());
       return apply_move_task(on, move);
     }
   }
@@ -240,7 +260,7 @@ result<void> set_range(const context& on, v1::BulkChange& change) {
 }  // namespace
 
 v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& command) {
-  if (const auto wrong = check_change(command.change(), on.state.limits)) return refuse(*wrong);
+  if (const auto wrong = check_change(on, command.change())) return refuse(*wrong);
   std::uint64_t last = 0;
   std::size_t under_way = 0;
   std::size_t ended = 0;
@@ -270,7 +290,7 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
       change.action() == v1::BulkChange::ACTION_RETRY)
     change.mutable_filter()->add_states(v1::TASK_STATE_SCHEDULED);
   if (change.filter().states().empty()) {
-    for (const v1::TaskState state : default_states(change.action())) change.mutable_filter()->add_states(state);
+    for (const v1::TaskState state : default_states(on, change)) change.mutable_filter()->add_states(state);
   }
   change.set_created_unix_ms(on.now);
   change.set_created_by(std::string{on.by});

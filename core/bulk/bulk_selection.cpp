@@ -5,6 +5,7 @@
 #include "core/listing/task_filter.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/step_end.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/array_task.hpp"
@@ -70,6 +71,8 @@ class selection {
     const bool finds_waiting_items = is_move || (on_.has_level_20() && is_action(v1::BulkChange::ACTION_CANCEL));
     if (!filter_.passes(id, status) && !(finds_waiting_items && is_array_in_line(id, status))) return false;
     if (!passes_by_spec(id, status)) return false;
+    if (is_move && change_.has_to_version() && on_.has(feature::worker_versions))
+      return has_begun_run(status) && !status.is_plan_parent() && !status.is_array();
     // No change of its plan or array ends the pause of a parked step or item.
     const bool starts_now =
         is_move ? change_.has_delay_ms() && change_.delay_ms() == 0 : is_action(v1::BulkChange::ACTION_RETRY);

@@ -8,6 +8,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/validation/annotation_rules.hpp"
 #include "core/validation/text_rules.hpp"
+#include "core/validation/worker_versions.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -48,6 +49,7 @@ result<void> check_filter(const v1::ListTasksRequest& request, bool allows_label
   if (!request.error_group().empty() && !is_error_group(request.error_group()))
     return error{errc::invalid_argument, "is not the id of an error group: '" + request.error_group() + "'",
                  "error_group"};
+  if (auto checked = check_version(request.version(), "version"); !checked) return checked;
   if (auto checked = check_text(request.stage(), stage_bytes_max, "stage"); !checked) return checked;
   if (auto checked = check_annotations(request.annotations(), "annotations"); !checked) return checked;
   return check_wanted_text(request.title_contains(), "title_contains");
@@ -81,6 +83,7 @@ bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& st
   if (request_.waits_for_approval() && status.reason() != v1::REASON_WAITS_FOR_APPROVAL &&
       (status.journal().open_approvals() == 0 || is_final_state(status.state())))
     return false;
+  if (!request_.version().empty() && status.run().version() != request_.version()) return false;
   if (request_.is_parked() && !status.journal().has_parking()) return false;
   if (request_.has_journal() && !has_used_journal(tables_, id, status)) return false;
   if (!life_.has(status)) return false;

@@ -98,6 +98,8 @@ std::uint32_t level_of_report(const v1::Command& command) {
 }
 std::uint32_t level_of_bulk_change(const v1::Command& command) {
   const v1::ListTasksRequest& filter = command.start_bulk_change().change().filter();
+  if (!filter.version().empty() || command.start_bulk_change().change().has_to_version())
+    return first_level_of(feature::worker_versions);
   return filter.is_parked() || filter.has_journal() ? first_level_of(feature::parking) : level_19;
 }
 

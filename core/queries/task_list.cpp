@@ -140,7 +140,7 @@ bool is_counted(const v1::ListTasksRequest& request, const task_filter& filter) 
       request.array_id() != 0 || !request.queue().empty() || !request.error_group().empty())
     return false;
   if (request.waits_for_approval() || request.parent_task_id() != 0) return false;
-  if (request.is_parked() || request.has_journal()) return false;
+  if (request.is_parked() || request.has_journal() || !request.version().empty()) return false;
   return request.plan_id() == 0 || request.type().empty();
 }
 

@@ -179,7 +179,9 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
       change_version(on, id, *status, command.to_version());
       emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(on, command))});
     }
-    return is_retry ? retry_parked(on, id, *status) : accept(id, *status);
+    v1::Outcome outcome = is_retry ? retry_parked(on, id, *status) : accept(id, *status);
+    if (has_version) outcome.clear_is_replay();
+    return outcome;
   }
   if (const auto failure = check_waits(on, *status)) return refuse(*failure);
   if (const auto failure = check_placement(on, command, *status)) return refuse(*failure);

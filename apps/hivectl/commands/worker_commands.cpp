@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <optional>
 
 #include "apps/hivectl/arguments/list_options.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
@@ -7,6 +8,10 @@
 
 namespace hive::hivectl {
 namespace {
+
+std::string version_text(const v1::Worker& worker) {
+  return worker.spec().version() + (worker.is_version_draining() ? " (draining)" : "");
+}
 
 std::vector<std::string> worker_row(const v1::Worker& worker) {
   return {to_string(worker_id{worker.id()}),
@@ -34,7 +39,13 @@ int list_workers(session& context, client& connection, bool is_active_only, std:
   }
   if (!context.out.is_table()) return print_data(context, all);
   table rows{{"ID", "NAME", "STATE", "SLOTS", "ROLE", "CAPABILITIES", "HEARTBEAT"}, {}};
-  for (const v1::Worker& worker : all.workers()) rows.rows.push_back(worker_row(worker));
+  const bool has_versions =
+      std::ranges::any_of(all.workers(), [](const v1::Worker& worker) { return !worker.spec().version().empty(); });
+  if (has_versions) rows.headers.emplace_back("VERSION");
+  for (const v1::Worker& worker : all.workers()) {
+    rows.rows.push_back(worker_row(worker));
+    if (has_versions) rows.rows.back().push_back(version_text(worker));
+  }
   context.out.print(rows);
   return 0;
 }
@@ -52,6 +63,7 @@ int get_worker(session& context, client& connection, const std::string& text) {
        {"name", worker->spec().name()},
        {"state", name_of(worker->state())},
        {"role", worker->spec().role()},
+       {"version", version_text(*worker)},
        {"slots", std::to_string(worker->slots_used()) + " of " + std::to_string(worker->spec().slots()) + " used" +
                      (worker->tasks_ahead() > 0 ? ", " + std::to_string(worker->tasks_ahead()) + " tasks prefetched"
                                                 : std::string{})},
@@ -105,15 +117,52 @@ int beat_for_worker(session& context, client& connection, const std::string& nam
   return print_state(context, name, *state);
 }
 
-int drain_worker(session& context, client& connection, const std::string& text, bool is_undone,
-                 const std::string& revision) {
-  const auto worker = find_worker(connection, text);
+struct drain_options {
+  std::string worker;
+  std::optional<std::string> version;
+  bool is_undone = false;
+  std::string revision;
+};
+
+int drain_worker(session& context, client& connection, const drain_options& options) {
+  const auto worker = find_worker(connection, options.worker);
   if (!worker) return fail(context, worker.failure());
   const worker_id id{worker->id()};
-  const auto state = connection.drain_worker(id, is_undone, revision);
+  const auto state = connection.drain_worker(id, options.is_undone, options.revision);
   if (!state) return fail(context, state.failure());
   return print_outcome(context, {{"id", to_string(id)}, {"state", name_of(*state)}},
                        to_string(id) + "  " + context.out.colored_state(name_of(*state)));
+}
+
+std::string version_state(const v1::WorkerVersion& version) { return version.is_draining() ? "draining" : "active"; }
+
+int drain_version(session& context, client& connection, const drain_options& options) {
+  const auto version = connection.drain_version(*options.version, options.is_undone);
+  if (!version) return fail(context, version.failure());
+  return print_outcome(context, *version,
+                       version->version() + "  " + context.out.colored_state(version_state(*version)) + "  " +
+                           plural(version->workers(), "worker") + ", " + plural(version->runs(), "unfinished run") +
+                           ", " + plural(version->held_tasks(), "other task"));
+}
+
+int drain_worker_or_version(session& context, const drain_options& options) {
+  if (options.worker.empty() && !options.version) return fail_usage("give a worker, or --version", {});
+  const auto connection = context.connection();
+  if (!connection) return context.failed_status;
+  return options.version ? drain_version(context, *connection, options) : drain_worker(context, *connection, options);
+}
+
+int list_versions(session& context, client& connection) {
+  const auto all = connection.list_worker_versions();
+  if (!all) return fail(context, all.failure());
+  if (!context.out.is_table()) return print_data(context, *all);
+  table rows{{"VERSION", "STATE", "WORKERS", "RUNS", "OTHER TASKS"}, {}};
+  for (const v1::WorkerVersion& one : all->versions()) {
+    rows.rows.push_back({one.version(), version_state(one), std::to_string(one.workers()), std::to_string(one.runs()),
+                         std::to_string(one.held_tasks())});
+  }
+  context.out.print(rows);
+  return 0;
 }
 
 /// For workers that are neither hive-worker nor made with an SDK: they drive their tasks by `PATCH /tasks/ID`.
@@ -156,14 +205,20 @@ void add_worker_commands(CLI::App& app, session& context) {
   get->add_option("worker", *shown, "Worker id or name")->required();
   on_chosen(*get, context, get_worker, shown);
 
-  auto* drain = workers->add_subcommand("drain", "Drain a worker: it finishes its tasks and gets no new ones.");
-  auto drained = std::make_shared<std::string>();
-  auto is_undone = std::make_shared<bool>(false);
-  drain->add_option("worker", *drained, "Worker id or name")->required();
-  drain->add_flag("--undo", *is_undone, "Stop draining, so that it gets tasks again");
-  auto revision = std::make_shared<std::string>();
-  add_revision_option(*drain, *revision);
-  on_chosen(*drain, context, drain_worker, drained, is_undone, revision);
+  auto* versions =
+      workers->add_subcommand("versions", "List worker versions, with the unfinished runs pinned to each.");
+  on_chosen(*versions, context, list_versions);
+
+  auto* drain =
+      workers->add_subcommand("drain", "Drain a worker or a version: it finishes its tasks and gets no new ones.");
+  auto drained = std::make_shared<drain_options>();
+  auto* one = drain->add_option("worker", drained->worker, "Worker id or name");
+  drain->add_flag("--undo", drained->is_undone, "Stop draining, so that it gets tasks again");
+  add_revision_option(*drain, drained->revision);
+  drain->add_option("--version", drained->version, "Give the workers of this version only the runs pinned to it")
+      ->excludes(one)
+      ->excludes("--if-revision");
+  on_chosen(*drain, context, drain_worker_or_version, drained);
 }
 
 }  // namespace hive::hivectl

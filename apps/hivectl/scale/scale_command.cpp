@@ -23,6 +23,7 @@ struct kind_options {
   std::vector<std::string> resources;
   std::uint32_t slots = 1;
   std::uint32_t grants_max = worker_options{}.grants_max;
+  std::string version;
   std::string lifetime;
   std::string due_within = "30s";
 };
@@ -51,6 +52,7 @@ void add_kind_options(CLI::App& to, kind_options& kind) {
   to.add_option("--grants-max", kind.grants_max, "Tasks with a request that each worker runs besides its slots")
       ->check(CLI::Range(0, 4096))
       ->capture_default_str();
+  to.add_option("--version", kind.version, "Version of the workers' code (default: pinned runs do not count)");
   to.add_option("--lifetime", kind.lifetime, "Lifetime of each worker; tasks with a longer run timeout do not count");
   to.add_option("--due-within", kind.due_within, "Also count tasks that are due this soon")->capture_default_str();
 }
@@ -72,6 +74,7 @@ result<v1::GetDemandRequest> read_kind(const kind_options& kind) {
     *request.add_resources() = *pool;
   }
   request.set_slots(kind.slots);
+  request.set_version(kind.version);
   request.set_grants_max(kind.grants_max);
   const auto lifetime_ms = parse_duration_option(kind.lifetime, "--lifetime");
   if (!lifetime_ms) return lifetime_ms.failure();

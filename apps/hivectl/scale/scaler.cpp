@@ -63,6 +63,7 @@ int spawn_command(std::vector<std::string> command, const std::string& worker_na
 
 std::string describe_unmatched(const v1::UnmatchedTasks& group) {
   return plural(group.count(), "task") + " of type " + group.type() +
+         (group.version().empty() ? "" : " pinned to version " + group.version()) +
          (group.resources().empty() ? "" : " (" + group.resources() + ")") + ", such as " +
          to_string(task_id{group.task_id()});
 }

@@ -90,6 +90,7 @@ void print_task(const session& context, const v1::Task& task) {
       {"granted", grant_text(status)},
       {"used", usage_text(status)},
       {"prefers", labels_text(spec.prefer())},
+      {"version", status.run().version()},
       {"queue", spec.queue()},
       {"limits", limits_text(spec.limits())},
       {"keeps", kept_units_text(status)},
@@ -204,6 +205,7 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
   }
   request.set_waits_for_approval(options.needs_approval);
   request.set_is_parked(options.is_parked);
+  request.set_version(options.version);
   if (const auto life = set_life(options.life, request); !life) return life.failure();
   request.set_type(options.type);
   request.set_queue(options.queue);

@@ -35,6 +35,7 @@ struct list_tasks_options {
   std::string parent;
   bool needs_approval = false;
   bool is_parked = false;
+  std::string version;
   std::string worker;
   std::string title_contains;
   std::string label_contains;
@@ -59,10 +60,14 @@ struct task_filter_options {
   std::vector<std::string> annotations;
   life_options life;
   bool is_parked = false;
+  std::string version;
 
   [[nodiscard]] bool is_empty() const;
 };
 void add_filter_options(CLI::App& command, task_filter_options& options);
+void add_version_filter(CLI::App& command, std::string& version);
+/// For CLI::Option::check(). An unset shell variable must not select every run, or remove a pin.
+std::string refuse_empty_version(const std::string& version);
 
 /// Options of `task cancel` and `task move`; the others of their kind have ids and revision only.
 struct change_tasks_options {
@@ -75,6 +80,8 @@ struct change_tasks_options {
   bool is_dry_run = false;
   std::uint32_t rate = 0;
   std::string to_queue;
+  std::optional<std::string> to_version;
+  bool unpins = false;
   std::optional<std::int32_t> priority;
   std::string delay;
 };

@@ -107,12 +107,15 @@ int annotate_task(session& context, const annotate_task_options& options) {
 }
 
 int move_tasks(session& context, const change_tasks_options& options) {
-  const auto to = place_of(options);
+  auto to = place_of(options);
   if (!to) return fail(context, to.failure());
-  if (to->queue.empty() && !to->priority && !to->delay) return fail_usage("give --to-queue or --delay", {});
+  to->version = options.unpins ? std::string{} : options.to_version;
+  if (to->queue.empty() && !to->priority && !to->delay && !to->version)
+    return fail_usage("give --to-queue or --delay, or --to-version for a durable function", {});
   if (options.ids.empty()) {
     v1::BulkChange change = change_of(v1::BulkChange::ACTION_MOVE);
     change.set_queue(to->queue);
+    if (to->version) change.set_to_version(*to->version);
     if (to->priority) change.set_priority(*to->priority);
     if (to->delay) change.set_delay_ms(to->delay->count());
     return change_found(context, options, std::move(change));

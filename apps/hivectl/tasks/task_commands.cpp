@@ -34,6 +34,7 @@ void add_list(CLI::App& tasks, session& context) {
   command->add_option("--parent", options->parent, "Only the children of this durable function");
   command->add_flag("--needs-approval", options->needs_approval, "Only functions and steps that wait for an approval");
   command->add_flag("--parked", options->is_parked, "Only durable functions that a bug has parked, with their errors");
+  add_version_filter(*command, options->version);
   command->add_option("--worker", options->worker, "Only tasks currently assigned to this worker (id or name)");
   command->add_option("--title-contains", options->title_contains, "Only tasks whose title contains this text");
   command->add_option("--label-contains", options->label_contains, "Only tasks with this text in a label's value");
@@ -95,10 +96,15 @@ void remove_end_options(CLI::App& command) {
 
 void add_move(CLI::App& tasks, session& context) {
   const auto [command, options] =
-      add_change(tasks, context, "move", "Move waiting tasks to another queue or start time.", move_tasks);
+      add_change(tasks, context, "move",
+                 "Move waiting tasks to another queue or start time, or runs to another version.", move_tasks);
   remove_end_options(*command);
   command->add_option("--to-queue", options->to_queue, "Destination queue");
   command->add_option("--delay", options->delay, "New delay from now; 0s to start as soon as possible");
+  auto* to_version = command->add_option("--to-version", options->to_version,
+                                         "Pin durable functions to this worker version, from their next attempt on");
+  to_version->check(refuse_empty_version);
+  command->add_flag("--unpin", options->unpins, "Let workers of any version continue them")->excludes(to_version);
 }
 
 void add_reprioritize(CLI::App& tasks, session& context) {

@@ -22,6 +22,7 @@ result<v1::ListTasksRequest> make_filter(const task_filter_options& filter) {
   listed.annotations = filter.annotations;
   listed.life = filter.life;
   listed.is_parked = filter.is_parked;
+  listed.version = filter.version;
   auto request = make_list_request(listed);
   if (request) request->clear_limit();
   return request;
@@ -55,7 +56,14 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
 bool task_filter_options::is_empty() const {
   return type.empty() && labels.empty() && queue.empty() && plan.empty() && title_contains.empty() && stage.empty() &&
          annotations.empty() && life.created_after.empty() && life.created_before.empty() &&
-         life.finished_after.empty() && life.finished_before.empty() && !is_parked;
+         life.finished_after.empty() && life.finished_before.empty() && !is_parked && version.empty();
+}
+
+std::string refuse_empty_version(const std::string& version) { return version.empty() ? "must not be empty" : ""; }
+
+void add_version_filter(CLI::App& command, std::string& version) {
+  command.add_option("--version", version, "Only durable functions that are pinned to this worker version")
+      ->check(refuse_empty_version);
 }
 
 void add_filter_options(CLI::App& command, task_filter_options& options) {
@@ -69,6 +77,7 @@ void add_filter_options(CLI::App& command, task_filter_options& options) {
   command.add_option("--annotation", options.annotations, "Only tasks with this annotation, as KEY=VALUE; repeatable")
       ->allow_extra_args(false);
   command.add_flag("--parked", options.is_parked, "Only durable functions that a bug has parked");
+  add_version_filter(command, options.version);
   add_life_options(command, options.life);
 }
 
