@@ -222,7 +222,7 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
   if (report.has_parked()) return end_parked(on, id, status, report);
   // A result that comes after the timeout does not count: the handler may have cut its work short.
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
-  if (report.has_completed()) {
+  if (report.has_completed() && !is_cancel_final(status)) {
     const auto& completed = report.completed();
     put_result(on, id, status, completed.result(), completed.content_type());
     put_result_files(on, id, status, completed.files());
@@ -230,7 +230,8 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
     finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
     return;
   }
-  // Canceled or returned. A worker that stopped a task unasked has given it back.
+  // Canceled, returned, or a result that a cancel has made void. A worker that stopped a task unasked has given it
+  // back.
   if (status.cancel_requested()) {
     const stored_text text = reason_text_of(status);
     finish_task(on, id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), text});
