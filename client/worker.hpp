@@ -165,7 +165,7 @@ class task_context {
   void step(std::string_view name, Body body, const v1::RetryPolicy& retry = {}) {
     step(name, std::function<std::string()>{[&body] { return body(), std::string{}; }}, retry);
   }
-  /// Inside a step: an idempotency key that is the same for all its tries. Empty elsewhere.
+  /// Inside a step: an idempotency key that is the same for all its tries, and that no other step has. Empty elsewhere.
   [[nodiscard]] std::string step_key() const;
   /// Waits without holding a slot. The end is fixed when the sleep begins.
   void sleep(std::string_view name, milliseconds duration);
@@ -173,7 +173,8 @@ class task_context {
   std::optional<std::string> signal(std::string_view name, std::optional<milliseconds> timeout = {});
   /// Waits for a person's answer.
   durable::answer approval(std::string_view name, const durable::approval_options& options = {});
-  /// Runs a child task and returns its result, or throws durable::call_failed. An array returns its counts.
+  /// Runs a child task and returns its result, or throws durable::call_failed. An array returns its counts. A replay
+  /// finds the child by its type and payload.
   std::string call(std::string_view type, std::string payload = {});
   std::string call(v1::TaskSpec child);
   /// Runs a plan as a child.
@@ -195,7 +196,8 @@ class task_context {
   std::size_t first(const std::vector<durable::handle>& handles);
   /// False in runs that had passed this point before the call was added, and true in all others.
   bool changed(std::string_view name);
-  /// From now on, fail the task instead of starting new work while recorded entries were not asked for.
+  /// From now on, fail the task instead of logging a warning when the code skips recorded entries or a true changed(),
+  /// or when children may have swapped their results. A changed payload still only logs a warning.
   void fail_on_change();
   /// Begins again under the same id, with this payload and an empty journal.
   [[noreturn]] void restart(std::string payload);
@@ -245,6 +247,8 @@ struct worker_options {
   milliseconds lifetime{0};
   // Handlers get the payload as it is stored: markers such as {"hive_result_of": "fetch"} are not replaced by values.
   bool keeps_markers = false;
+  // Set it to false if no handler uses the journal. The node then prepares no step keys for this worker's tasks.
+  bool has_durable_functions = true;
 };
 
 enum class worker_status { idle, connecting, active, draining, stopped };

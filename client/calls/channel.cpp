@@ -37,7 +37,7 @@ milliseconds retry_pause(std::uint32_t tries) {
 }
 
 /// An older node would keep the unknown field, and could store it or hash it with an idempotency key.
-bool knows_calls(const link_session& session) { return session.hello.log_unix_ms() != 0; }
+bool knows_calls(const link_session& session) { return !is_release_1_1_or_older(session.hello); }
 
 /// The call of an HTTP client, whose other tries may have gone to other nodes.
 bool is_forwarded(const v1::CallIdentity& identity) { return identity.request_hash() != 0; }

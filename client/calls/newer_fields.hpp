@@ -12,6 +12,9 @@ namespace hive {
 /// Whether the node is of release 1.0.0 or older. Both releases report the version 0.1.0.
 inline bool is_release_1_0(const v1::HelloResponse& hello) { return hello.version() == "0.1.0"; }
 
+/// Whether the node is of release 1.1.0 or older. Only later releases tell their log's time.
+inline bool is_release_1_1_or_older(const v1::HelloResponse& hello) { return hello.log_unix_ms() == 0; }
+
 /// Rewrites the request for a node of release 1.1.0 or older. Fails if such a node could not be told all of it.
 result<void> adapt_to_release_1_1(caf::message& request);
 

@@ -14,6 +14,15 @@ v1::JournalKey entry_key::message() const {
 
 std::string entry_key::text() const { return count == 1 ? name : name + "#" + std::to_string(count); }
 
+std::string describe_entry(v1::JournalKey::Kind kind, std::string_view name) {
+  const char* word = "signal";
+  if (kind == v1::JournalKey::KIND_STEP) word = "step";
+  if (kind == v1::JournalKey::KIND_SLEEP) word = "sleep";
+  if (kind == v1::JournalKey::KIND_APPROVAL) word = "approval";
+  if (kind == v1::JournalKey::KIND_CALL) word = "call";
+  return std::string{"the "} + word + " '" + std::string{name} + "'";
+}
+
 bool has_history(const v1::JournalPage& page) {
   return page.is_cancel_pending() || page.first_new_number() != 0 || !page.next_page_token().empty() ||
          std::any_of(page.entries().begin(), page.entries().end(), [](const v1::JournalEntry& entry) {
@@ -79,12 +88,11 @@ std::optional<journal_copy::time_point> journal_copy::due(const entry_key& key) 
   return found == entries_.end() ? std::nullopt : found->second.due;
 }
 
-std::set<entry_key> journal_copy::recorded() const {
-  std::set<entry_key> keys;
-  for (const auto& one : entries_) {
-    if (one.first.kind != v1::JournalKey::KIND_SIGNAL) keys.insert(keys.end(), one.first);
-  }
-  return keys;
+std::vector<const v1::JournalEntry*> journal_copy::entries() const {
+  std::vector<const v1::JournalEntry*> all;
+  all.reserve(entries_.size());
+  for (const auto& one : entries_) all.push_back(&one.second.entry);
+  return all;
 }
 
 }  // namespace hive::durable

@@ -5,8 +5,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "hive/v1/journal.pb.h"
 
@@ -25,6 +26,9 @@ struct entry_key {
   /// NAME, or NAME#COUNT from the second on.
   [[nodiscard]] std::string text() const;
 };
+
+/// Names an entry in a message, as in "the step 'charge'".
+std::string describe_entry(v1::JournalKey::Kind kind, std::string_view name);
 
 /// Whether a function has used this journal. A task can get signals without being a durable function.
 bool has_history(const v1::JournalPage& page);
@@ -50,8 +54,8 @@ class journal_copy {
   [[nodiscard]] std::uint32_t tries(const entry_key& key) const;
   /// When an open wait ends, or when an open step's next try is due.
   [[nodiscard]] std::optional<time_point> due(const entry_key& key) const;
-  /// The entries that the function has asked for in earlier attempts.
-  [[nodiscard]] std::set<entry_key> recorded() const;
+  /// All entries, open or closed. The pointers stay valid.
+  [[nodiscard]] std::vector<const v1::JournalEntry*> entries() const;
 
   [[nodiscard]] std::uint32_t known_number() const { return known_number_; }
   [[nodiscard]] bool is_behind() const { return last_number_ > known_number_; }

@@ -4,13 +4,13 @@
 #include <stdexcept>
 
 #include "base/utf8.hpp"
+#include "client/durable/digests.hpp"
 #include "client/worker.hpp"
 
 namespace hive::durable {
 namespace {
 
 constexpr std::size_t name_bytes_max = 128;
-constexpr std::size_t names_told_max = 20;
 
 void check_name(std::string_view name) {
   const auto is_forbidden = [](char one) { return one == '#' || one == '\x7f' || (one >= '\0' && one < ' '); };
@@ -21,13 +21,19 @@ void check_name(std::string_view name) {
                    false);
 }
 
-std::string describe(replayer::kind what, std::string_view name) {
-  const char* word = "signal";
-  if (what == v1::JournalKey::KIND_STEP) word = "step";
-  if (what == v1::JournalKey::KIND_SLEEP) word = "sleep";
-  if (what == v1::JournalKey::KIND_APPROVAL) word = "approval";
-  if (what == v1::JournalKey::KIND_CALL) word = "call";
-  return std::string{"the "} + word + " '" + std::string{name} + "'";
+journal_copy read_whole_journal(attempt_link& link) {
+  journal_copy copy;
+  copy.add(link.assignment().journal());
+  v1::GetJournalRequest request;
+  request.set_task_id(link.assignment().task_id());
+  request.set_page_token(link.assignment().journal().next_page_token());
+  while (!request.page_token().empty()) {
+    const auto page = link.read(request);
+    if (!page) throw std::runtime_error("cannot read the journal: " + to_string(page.failure()));
+    copy.add(page->journal());
+    request.set_page_token(page->journal().next_page_token());
+  }
+  return copy;
 }
 
 void add_taken(const std::map<std::string, std::uint32_t>& taken, v1::TaskReport& report) {
@@ -44,32 +50,32 @@ current_step& current_step::here() {
 }
 
 replayer::replayer(std::unique_ptr<attempt_link> link, bool replays_always)
-    : link_(std::move(link)), replays_always_(replays_always) {
-  copy_.add(link_->assignment().journal());
-  v1::GetJournalRequest request;
-  request.set_task_id(link_->assignment().task_id());
-  request.set_page_token(link_->assignment().journal().next_page_token());
-  while (!request.page_token().empty()) {
-    const auto page = link_->read(request);
-    if (!page) throw std::runtime_error("cannot read the journal: " + to_string(page.failure()));
-    copy_.add(page->journal());
-    request.set_page_token(page->journal().next_page_token());
-  }
-  unasked_ = copy_.recorded();
+    : link_(std::move(link)),
+      replays_always_(replays_always),
+      has_digests_(!link_->assignment().step_key_prefix().empty()),
+      copy_(read_whole_journal(*link_)),
+      matcher_(copy_.entries(), has_digests_) {
+  for (const auto& one : matcher_.unasked()) recorded_position_ = std::max(recorded_position_, one.second->position());
   start_number_ = copy_.known_number();
   first_new_number_ = link_->assignment().journal().first_new_number();
 }
 
 handle replayer::start(kind what, std::string_view name, v1::JournalRecord record) {
+  const bool has_arguments = has_digests_ && record.has_call();
+  const std::string fingerprint = has_arguments ? fingerprint_of(record.call()) : std::string{};
   lock_type lock(mutex_);
-  const entry_key key = next_key(lock, what, name);
+  claim_name(lock, what, name);
+  const call_matcher::match found = has_arguments ? matcher_.by_arguments(what, std::string{name}, fingerprint)
+                                                  : matcher_.by_count(what, std::string{name});
   const std::size_t place = waits_.size();
-  waits_.push_back({key, seen_number_, nullptr});
-  if (!copy_.contains(key) && record.body_case() != v1::JournalRecord::BODY_NOT_SET) {
-    *record.mutable_key() = key.message();
-    record.set_seen_number(seen_number_);
-    unopened_.emplace_back(place, std::move(record));
+  waits_.push_back({found.key, passed_number_, nullptr});
+  record = begin_record(found, std::move(record));
+  if (found.is_deferred) {
+    deferred_.emplace_back(place, std::move(record));
+  } else {
+    queue_open(place, std::move(record));
   }
+  tell_mismatches(lock);
   return {*this, place};
 }
 
@@ -89,7 +95,8 @@ void replayer::restart(std::string payload) {
 
 bool replayer::is_replaying() const {
   const lock_type lock(mutex_);
-  return first_new_number_ != 0 || (!unasked_.empty() && !has_begun_work_);
+  if (first_new_number_ != 0) return true;
+  return !has_begun_work_ && (matcher_.has_work_from(0) || matcher_.has_marker_from(position_));
 }
 
 void replayer::finish() {
@@ -120,19 +127,35 @@ void replayer::amend(v1::TaskReport& report, bool has_stopped) const {
     report.mutable_journal()->set_failed_number(failed_number_);
   }
   add_taken(signals_taken_, report);
+  // Even an empty note makes the node keep the form of the step keys, one of which an unrecorded step may have used.
+  if (has_digests_ && has_run_step_) report.mutable_journal();
 }
 
-entry_key replayer::next_key(lock_type& lock, kind what, std::string_view name) {
+void replayer::claim_name(lock_type& lock, kind what, std::string_view name) {
   check_name(name);
-  check_call(lock, describe(what, name));
+  check_call(lock, describe_entry(what, name));
   const auto thread = std::this_thread::get_id();
   is_threaded_ = is_threaded_ || thread != home_thread_;
-  name_use& use = names_.try_emplace({what, std::string{name}}, name_use{0, thread}).first->second;
-  if (use.thread != thread)
-    fail(lock, "two threads use " + describe(what, name) + ", so a replay could swap their results");
-  entry_key key{what, std::string{name}, ++use.count};
-  unasked_.erase(key);
-  return key;
+  if (threads_by_name_.try_emplace({what, std::string{name}}, thread).first->second != thread)
+    fail(lock, "two threads use " + describe_entry(what, name) + ", so a replay could swap their results");
+}
+
+v1::JournalRecord replayer::begin_record(const call_matcher::match& call, v1::JournalRecord record) const {
+  *record.mutable_key() = call.key.message();
+  record.set_digest(call.digest);
+  if (has_digests_) record.set_position(position_);
+  // An inserted entry has a high number, but does not carry the function past a cancel.
+  const v1::JournalEntry* const cancel = copy_.first_canceled();
+  const bool is_cancel_ahead = cancel != nullptr && passed_number_ < cancel->number();
+  record.set_seen_number(is_cancel_ahead && cancel->number() <= seen_number_ ? passed_number_ : seen_number_);
+  return record;
+}
+
+void replayer::queue_open(std::size_t place, v1::JournalRecord record) {
+  const entry_key& key = waits_[place].key;
+  if (copy_.contains(key) || record.body_case() == v1::JournalRecord::BODY_NOT_SET) return;
+  record.mutable_key()->set_count(key.count);
+  unopened_.emplace_back(place, std::move(record));
 }
 
 void replayer::check_call(lock_type& lock, const std::string& what) {
@@ -158,27 +181,13 @@ void replayer::fail(lock_type& lock, const std::string& message) {
   end(lock, std::move(report));
 }
 
-void replayer::begin_work(lock_type& lock) {
-  first_new_number_ = 0;
-  if (std::exchange(has_begun_work_, true) || unasked_.empty() || is_threaded_) return;
-  v1::JournalRecord record;
-  std::string message = "the code has changed: it starts new work, but has not asked for ";
-  for (const auto& key : unasked_) {
-    if (static_cast<std::size_t>(record.passed_by_size()) == names_told_max) break;
-    message += (record.passed_by().empty() ? "" : ", ") + key.text();
-    record.add_passed_by(key.text());
-  }
-  lock.unlock();
-  link_->log("hive: " + message + "\n");
-  lock.lock();
-  send(lock, {std::move(record)});
-  if (fails_on_change_) fail(lock, message);
-}
-
 void replayer::send_opens(lock_type& lock) {
+  decide_deferred(lock);
   std::vector<v1::JournalRecord> records;
-  for (auto& one : std::exchange(unopened_, {})) {
-    if (waits_[one.first].entry == nullptr) records.push_back(std::move(one.second));  // or its signal was there
+  for (auto& [place, record] : std::exchange(unopened_, {})) {
+    if (waits_[place].entry != nullptr) continue;  // its signal was there
+    record.set_is_inserted(has_digests_ && lies_ahead(record.position()));
+    records.push_back(std::move(record));
   }
   if (records.empty()) return;
   begin_work(lock);
@@ -207,7 +216,7 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
     const v1::ReportAdvice& advice = items[i].advice();
     if (advice.action() == v1::ReportAdvice::ACTION_FAIL_STEP && may_fail_step) return advice.message();
     is_lost_ = is_lost_ || advice.action() == v1::ReportAdvice::ACTION_STOP_ATTEMPT;
-    fail(lock, "the node refused " + describe(keys[i].kind, keys[i].text()) + ": " + items[i].status().message());
+    fail(lock, "the node refused " + describe_entry(keys[i].kind, keys[i].text()) + ": " + items[i].status().message());
   }
   return std::nullopt;
 }
@@ -215,8 +224,12 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
 void replayer::receive(lock_type& lock, const v1::JournalEntry& entry) {
   if (replays_always_ && entry.number() > start_number_) suspend(lock, {}, false);
   seen_number_ = std::max(seen_number_, entry.number());
-  if (entry.number() >= first_new_number_) first_new_number_ = 0;
   active_at_ = std::chrono::steady_clock::now();
+  if (!entry.is_inserted() || entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED)
+    passed_number_ = std::max(passed_number_, entry.number());
+  if (entry.is_inserted()) return;
+  position_ = std::max(position_, entry.number());
+  if (entry.number() >= first_new_number_) first_new_number_ = 0;
 }
 
 const v1::JournalEntry& replayer::checked(lock_type&, const v1::JournalEntry& entry) {
@@ -224,7 +237,7 @@ const v1::JournalEntry& replayer::checked(lock_type&, const v1::JournalEntry& en
   if (entry.outcome() != v1::JournalEntry::OUTCOME_FAILED) return entry;
   const entry_key key = entry_key::of(entry.key());
   failed_numbers_[key.text()] = entry.number();
-  const std::string message = describe(key.kind, key.text()) + " failed: " + entry.message();
+  const std::string message = describe_entry(key.kind, key.text()) + " failed: " + entry.message();
   if (key.kind == v1::JournalKey::KIND_STEP) throw step_failed{message, key.text(), entry.error().type()};
   throw call_failed{message, key.text(), entry.error().type()};
 }

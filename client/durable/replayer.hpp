@@ -8,7 +8,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -18,10 +17,14 @@
 
 #include "client/durable.hpp"
 #include "client/durable/attempt_link.hpp"
+#include "client/durable/call_matcher.hpp"
 #include "client/durable/journal_copy.hpp"
 #include "hive/v1/api.pb.h"
 
 namespace hive::durable {
+
+/// The level of the journal protocol that workers declare.
+inline constexpr std::uint32_t declared_journal_level = 21;
 
 /// One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend.
 /// Thread-safe. Its mutex is never held while the link blocks or a step runs.
@@ -49,6 +52,8 @@ class replayer {
   [[nodiscard]] std::optional<std::stop_token> step_token() const;
 
   // For the session.
+  /// Parks the run and throws `suspended` if another SDK has used calls or options in it that this one lacks.
+  void check_supported();
   /// The node has said that a cancel is pending. Runs the stop callbacks of steps.
   void note_cancel(std::uint32_t last_number);
   /// Creates the children that the handler has started just before its end.
@@ -64,30 +69,42 @@ class replayer {
 
   struct wait {
     entry_key key;
-    std::uint32_t seen_number = 0;            // when it began
+    std::uint32_t passed_number = 0;          // when it began
     const v1::JournalEntry* entry = nullptr;  // once the handler has received it
   };
-  struct name_use {
-    std::uint32_t count = 0;
-    std::thread::id thread;
-  };
+  /// The records of calls that have been started, with their places in waits_.
+  using record_list = std::vector<std::pair<std::size_t, v1::JournalRecord>>;
 
   // replayer.cpp: calls and records
-  entry_key next_key(lock_type& lock, kind what, std::string_view name);
+  void claim_name(lock_type& lock, kind what, std::string_view name);
+  /// Adds the call's key and digest to `record`, and how far the function has come.
+  [[nodiscard]] v1::JournalRecord begin_record(const call_matcher::match& call, v1::JournalRecord record = {}) const;
+  void queue_open(std::size_t place, v1::JournalRecord record);
   void check_call(lock_type& lock, const std::string& what);
   void check_not_over(lock_type& lock);
   [[noreturn]] void end(lock_type& lock, v1::TaskReport report);
   [[noreturn]] void fail(lock_type& lock, const std::string& message);
-  void begin_work(lock_type& lock);
   void send_opens(lock_type& lock);
   /// With `may_fail_step`, returns the message that the step is to fail with if the node advises that.
   std::optional<std::string> send(lock_type& lock, std::vector<v1::JournalRecord> records, bool may_fail_step = false);
   void receive(lock_type& lock, const v1::JournalEntry& entry);
   const v1::JournalEntry& checked(lock_type& lock, const v1::JournalEntry& entry);
 
+  // changes.cpp
+  /// Chooses the entries of deferred calls. Call it before the function receives a result or starts work.
+  void decide_deferred(lock_type& lock);
+  void tell_mismatches(lock_type& lock);
+  void warn(lock_type& lock, const std::string& message);
+  /// Whether an unasked entry or an earlier suspension lies ahead of a call that was made at this position.
+  [[nodiscard]] bool lies_ahead(std::uint32_t position, bool is_for_marker = false) const;
+  /// If so, a step of the marker's new branch may have been running.
+  [[nodiscard]] bool ends_lost_attempt(const v1::JournalEntry& marker) const;
+  void begin_work(lock_type& lock);
+
   // steps.cpp
   v1::JournalRecord::Step run_body(lock_type& lock, const entry_key& key, const std::function<std::string()>& body);
-  void record_step(lock_type& lock, const entry_key& key, v1::JournalRecord::Step ended, std::uint32_t seen_number);
+  /// `call` comes from begin_record().
+  void record_step(lock_type& lock, const v1::JournalRecord& call, v1::JournalRecord::Step ended);
 
   // waiting.cpp
   wait& wait_of(lock_type& lock, const handle& started);
@@ -104,13 +121,15 @@ class replayer {
 
   const std::unique_ptr<attempt_link> link_;
   const bool replays_always_;
+  const bool has_digests_;  // false for a journal of release 1.1.0's kind, which has no positions or markers either
 
   mutable std::mutex mutex_;
   journal_copy copy_;
-  std::set<entry_key> unasked_;
-  std::map<std::pair<kind, std::string>, name_use> names_;
-  std::deque<wait> waits_;                                           // by handle
-  std::vector<std::pair<std::size_t, v1::JournalRecord>> unopened_;  // with their places in waits_
+  call_matcher matcher_;
+  std::map<std::pair<kind, std::string>, std::thread::id> threads_by_name_;
+  std::deque<wait> waits_;  // by handle
+  record_list deferred_;    // their keys are not final
+  record_list unopened_;
   std::map<std::string, std::uint32_t> signals_taken_;
   std::map<std::string, std::uint32_t> failed_numbers_;  // of the failures that were thrown, by entry_failed::entry()
   std::map<std::thread::id, std::vector<entry_key>> awaited_by_thread_;
@@ -119,11 +138,16 @@ class replayer {
   const std::thread::id home_thread_ = std::this_thread::get_id();
   time_point active_at_ = std::chrono::steady_clock::now();
   std::uint32_t start_number_ = 0;
-  std::uint32_t first_new_number_ = 0;  // 0 once the replay has passed the last suspension
-  std::uint32_t seen_number_ = 0;
+  std::uint32_t first_new_number_ = 0;   // 0 once the replay has passed the last suspension
+  std::uint32_t seen_number_ = 0;        // the highest number that the function has received
+  std::uint32_t position_ = 0;           // the same, ignoring inserted entries
+  std::uint32_t passed_number_ = 0;      // a cancel with a higher number is still to reach the function
+  std::uint32_t recorded_position_ = 0;  // the highest position of an entry from earlier attempts
   std::uint32_t failed_number_ = 0;
   std::size_t running_steps_ = 0;
+  std::size_t warnings_ = 0;
   bool has_untold_signals_ = false;
+  bool has_run_step_ = false;
   bool has_begun_work_ = false;
   bool is_threaded_ = false;
   bool is_lost_ = false;  // the node has refused this attempt

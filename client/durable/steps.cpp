@@ -60,8 +60,13 @@ step_end try_once(const std::function<std::string()>& body) {
 std::string replayer::step(std::string_view name, const std::function<std::string()>& body,
                            const v1::RetryPolicy& retry) {
   lock_type lock(mutex_);
-  const entry_key key = next_key(lock, v1::JournalKey::KIND_STEP, name);
-  const std::uint32_t seen_number = seen_number_;
+  claim_name(lock, v1::JournalKey::KIND_STEP, name);
+  call_matcher::match found = matcher_.by_arguments(v1::JournalKey::KIND_STEP, std::string{name}, {});
+  if (found.is_deferred) found.key = matcher_.decide(found.key);  // a step blocks, so no call can follow it
+  const entry_key& key = found.key;
+  v1::JournalRecord call = begin_record(found);
+  decide_deferred(lock);
+  call.set_is_inserted(has_digests_ && lies_ahead(call.position()));
   while (copy_.closed(key) == nullptr) {
     send_opens(lock);
     check_not_over(lock);
@@ -69,8 +74,8 @@ std::string replayer::step(std::string_view name, const std::function<std::strin
     const v1::JournalEntry* const cancel = copy_.first_canceled();
     if (copy_.is_behind()) {
       send(lock, {v1::JournalRecord{}});
-    } else if (copy_.is_cancel_pending() || (cancel != nullptr && seen_number < cancel->number())) {
-      record_step(lock, key, ended_as(v1::JournalEntry::OUTCOME_CANCELED), seen_number);
+    } else if (copy_.is_cancel_pending() || (cancel != nullptr && call.seen_number() < cancel->number())) {
+      record_step(lock, call, ended_as(v1::JournalEntry::OUTCOME_CANCELED));
     } else if (due && *due > std::chrono::steady_clock::now()) {
       await_change(lock, {key}, false, *due);
     } else if (link_->is_draining()) {
@@ -80,7 +85,7 @@ std::string replayer::step(std::string_view name, const std::function<std::strin
       auto ended = run_body(lock, key, body);
       if (ended.outcome() != v1::JournalEntry::OUTCOME_COMPLETED) check_not_over(lock);
       if (ended.outcome() == v1::JournalEntry::OUTCOME_FAILED) *ended.mutable_retry() = retry;
-      record_step(lock, key, std::move(ended), seen_number);
+      record_step(lock, call, std::move(ended));
     }
   }
   check_not_over(lock);
@@ -89,26 +94,14 @@ std::string replayer::step(std::string_view name, const std::function<std::strin
   return checked(lock, entry).value();
 }
 
-bool replayer::changed(std::string_view name) {
-  lock_type lock(mutex_);
-  const entry_key key = next_key(lock, v1::JournalKey::KIND_STEP, name);
-  if (copy_.closed(key) == nullptr) {
-    auto ended = ended_as(v1::JournalEntry::OUTCOME_COMPLETED);
-    ended.set_value(unasked_.empty() ? "true" : "false");
-    record_step(lock, key, std::move(ended), seen_number_);
-  }
-  while (copy_.closed(key) == nullptr) send(lock, {v1::JournalRecord{}});
-  const v1::JournalEntry& entry = *copy_.closed(key);
-  receive(lock, entry);
-  return checked(lock, entry).value() == "true";
-}
-
 std::string replayer::step_key() const {
   const current_step& step = current_step::here();
   if (step.owner != this) return {};
   const auto& assignment = link_->assignment();
-  return to_string(task_id{assignment.task_id()}) + "/" + std::to_string(assignment.journal().generation()) + "/" +
-         step.key->name + "#" + std::to_string(step.key->count);
+  const std::string prefix =
+      has_digests_ ? assignment.step_key_prefix()
+                   : to_string(task_id{assignment.task_id()}) + "/" + std::to_string(assignment.journal().generation());
+  return prefix + "/" + step.key->name + "#" + std::to_string(step.key->count);
 }
 
 std::optional<std::stop_token> replayer::step_token() const {
@@ -129,6 +122,7 @@ step_end replayer::run_body(lock_type& lock, const entry_key& key, const std::fu
   if (step_stop_.stop_requested()) step_stop_ = {};  // so that the steps that undo things can run
   std::stop_source stop = step_stop_;
   ++running_steps_;
+  has_run_step_ = true;
   lock.unlock();
   const auto began = std::chrono::steady_clock::now();
   step_end ended;
@@ -150,12 +144,10 @@ step_end replayer::run_body(lock_type& lock, const entry_key& key, const std::fu
   return ended;
 }
 
-void replayer::record_step(lock_type& lock, const entry_key& key, step_end ended, std::uint32_t seen_number) {
+void replayer::record_step(lock_type& lock, const v1::JournalRecord& call, step_end ended) {
   const auto records_of = [&](step_end end_of_try) {
-    std::vector<v1::JournalRecord> records(1);
-    *records[0].mutable_key() = key.message();
-    records[0].set_seen_number(seen_number);
-    end_of_try.set_try_number(copy_.tries(key) + 1);
+    std::vector<v1::JournalRecord> records{call};
+    end_of_try.set_try_number(copy_.tries(entry_key::of(call.key())) + 1);
     *records[0].mutable_step() = std::move(end_of_try);
     return records;
   };

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <set>
 
 #include "client/durable/replayer.hpp"
 #include "client/worker.hpp"
@@ -12,6 +13,10 @@ constexpr milliseconds signal_linger{250};
 /// After a poll has failed.
 constexpr milliseconds poll_pause{20};
 
+bool is_skipped_signal(const v1::JournalEntry* signal) {
+  return signal != nullptr && (signal->outcome() == v1::JournalEntry::OUTCOME_CANCELED || signal->is_rejected());
+}
+
 }  // namespace
 
 const v1::JournalEntry& replayer::outcome(const handle& started) {
@@ -23,6 +28,7 @@ const v1::JournalEntry& replayer::outcome(const handle& started) {
 void replayer::wait_all(const std::vector<handle>& handles) {
   lock_type lock(mutex_);
   check_call(lock, "all()");
+  decide_deferred(lock);
   std::vector<wait*> left;
   left.reserve(handles.size());
   for (const auto& started : handles) left.push_back(&wait_of(lock, started));
@@ -48,6 +54,7 @@ std::size_t replayer::wait_first(const std::vector<handle>& handles) {
   if (handles.empty()) throw task_error("handles: must not be empty", false);
   lock_type lock(mutex_);
   check_call(lock, "a wait");
+  decide_deferred(lock);
   while (true) {
     const v1::JournalEntry* lowest = nullptr;
     std::size_t winner = 0;
@@ -78,8 +85,7 @@ replayer::wait& replayer::wait_of(lock_type&, const handle& started) {
 entry_key replayer::next_signal(const std::string& name) const {
   const auto taken = signals_taken_.find(name);
   entry_key key{v1::JournalKey::KIND_SIGNAL, name, taken == signals_taken_.end() ? 1 : taken->second + 1};
-  while (copy_.closed(key) != nullptr && copy_.closed(key)->outcome() == v1::JournalEntry::OUTCOME_CANCELED)
-    ++key.count;
+  while (is_skipped_signal(copy_.closed(key))) ++key.count;
   return key;
 }
 
@@ -89,7 +95,7 @@ const v1::JournalEntry* replayer::find(const wait& one) const {
   if (one.key.kind != v1::JournalKey::KIND_TIMEOUT) return own;
   // The node does not know of a wait for a signal, so it cannot cancel it. The first cancel since its start ends it.
   const auto* cancel = copy_.first_canceled();
-  if (cancel != nullptr && cancel->number() <= one.seen_number) cancel = nullptr;
+  if (cancel != nullptr && cancel->number() <= one.passed_number) cancel = nullptr;
   const auto* lowest = own;
   for (const auto* other : {copy_.closed(next_signal(one.key.name)), cancel}) {
     if (other != nullptr && (lowest == nullptr || other->number() < lowest->number())) lowest = other;
@@ -171,6 +177,7 @@ void replayer::suspend(lock_type& lock, const std::vector<entry_key>& keys, bool
   for (const auto& key : std::set<entry_key>{keys.begin(), keys.end()}) *suspension.add_awaited() = key.message();
   suspension.set_needs_all(needs_all);
   suspension.set_seen_number(seen_number_);
+  if (has_digests_) suspension.set_position(position_);
   end(lock, std::move(report));
 }
 

@@ -75,6 +75,27 @@ v1::WorkerSpec texts_of(const worker_options& options) {
 
 }  // namespace
 
+v1::WorkerSpec worker_session::make_spec() const {
+  v1::WorkerSpec spec;
+  spec.set_name(options_.name);
+  spec.set_role(options_.role);
+  for (const auto& capability : options_.capabilities) spec.add_capabilities(capability);
+  for (const auto& [key, value] : options_.labels) *spec.add_labels() = make_label(key, value);
+  for (const auto& queue : options_.queues) spec.add_queues(queue);
+  if (!any_handler_) {
+    for (const auto& [type, handler] : handlers_) spec.add_task_types(type);
+  }
+  spec.set_slots(options_.slots);
+  spec.set_grace_ms(options_.grace.count());
+  spec.set_metadata(options_.metadata);
+  spec.set_supports_files(options_.supports_files);
+  for (const auto& [name, pool] : options_.resources) *spec.add_resources() = make_label(name, pool);
+  spec.set_grants_max(grants_max());
+  spec.set_lifetime_ms(lifetime_left_ms());
+  spec.set_incarnation(incarnation_);
+  return spec;
+}
+
 worker::worker(worker_options options) : options_(std::move(options)) {}
 
 worker::~worker() { stop(); }

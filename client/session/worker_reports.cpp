@@ -394,7 +394,7 @@ void worker_session::settle_report(lock_type& lock, const queued_report_ptr& rep
     return again.push_back(report);
   if (advice.action() == v1::ReportAdvice::ACTION_FAIL_ATTEMPT && is_end(body) &&
       !std::exchange(report->is_replacement, true)) {
-    body.clear_journal();
+    if (body.has_journal()) body.mutable_journal()->Clear();  // an empty note still keeps the form of the step keys
     body.mutable_failed()->Clear();
     body.mutable_failed()->set_message(advice.message());
     body.mutable_failed()->set_is_retryable(advice.is_retryable());

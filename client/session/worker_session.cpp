@@ -12,6 +12,7 @@
 #include "base/released_words.hpp"
 #include "base/wall_clock.hpp"
 #include "client/calls/newer_fields.hpp"
+#include "client/durable/replayer.hpp"
 #include "config/logging.hpp"
 
 namespace hive {
@@ -72,27 +73,6 @@ void worker_session::start() {
   link_->observe(weak_from_this());
   register_now();
   watch_retirement();
-}
-
-v1::WorkerSpec worker_session::make_spec() const {
-  v1::WorkerSpec spec;
-  spec.set_name(options_.name);
-  spec.set_role(options_.role);
-  for (const auto& capability : options_.capabilities) spec.add_capabilities(capability);
-  for (const auto& [key, value] : options_.labels) *spec.add_labels() = make_label(key, value);
-  for (const auto& queue : options_.queues) spec.add_queues(queue);
-  if (!any_handler_) {
-    for (const auto& [type, handler] : handlers_) spec.add_task_types(type);
-  }
-  spec.set_slots(options_.slots);
-  spec.set_grace_ms(options_.grace.count());
-  spec.set_metadata(options_.metadata);
-  spec.set_supports_files(options_.supports_files);
-  for (const auto& [name, pool] : options_.resources) *spec.add_resources() = make_label(name, pool);
-  spec.set_grants_max(grants_max());
-  spec.set_lifetime_ms(lifetime_left_ms());
-  spec.set_incarnation(incarnation_);
-  return spec;
 }
 
 /// Everything held, also what has ended and is not acknowledged: its report is still to be accepted. And what takes a
@@ -160,6 +140,8 @@ void worker_session::register_now() {
     add_running(*request.mutable_running());
   }
   *request.mutable_spec() = make_spec();
+  if (options_.has_durable_functions && !is_release_1_1_or_older(session->hello))
+    request.mutable_spec()->set_journal_level(durable::declared_journal_level);
   request.set_is_executor(true);
   request.mutable_call_identity()->set_sent_unix_ms(link_->log_time().now_unix_ms());
   if (is_release_1_0(session->hello) && uses_level_20(request.spec())) {

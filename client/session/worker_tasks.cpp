@@ -355,7 +355,8 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
     if (!task->assignment.marker_offsets().empty() && !options_.keeps_markers) {
       if (auto outcome = resolve_markers(*task, *calls_)) return *std::move(outcome);
     }
-    if (durable::has_history(task->assignment.journal())) journal_of(task);
+    if (durable::has_history(task->assignment.journal()) || task->assignment.is_structured())
+      journal_of(task).check_supported();
     return handler(context);
   } catch (const durable::suspended&) {
     return task_canceled{};  // the replayer decides what is reported

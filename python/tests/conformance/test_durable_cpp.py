@@ -1,10 +1,12 @@
 """The C++ API of durable functions. The functions are in tests/integration/support/durable_api_handlers.cpp."""
 
+import re
+
 import pytest
 from test_durable_conformance import running
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import EventBus
+from hive_orchestration import Context, EventBus, Worker, task, workflow
 from hive_orchestration.testing import Server
 
 
@@ -66,6 +68,16 @@ def test_changed_code_is_named_or_refused_and_changed_tells_old_runs_from_new(cl
     assert {event.task_id for event in EventBus(client).get_events("task.diverged")} == {old, strict}
 
 
+def test_a_child_that_a_deployment_adds_does_not_get_the_result_of_a_recorded_one(client, tmp_path):
+    flag = tmp_path / "deployed"
+    task_id = client.create_task("paying", str(flag))
+    eventually(lambda: any(entry.name == "go" for entry in client.get_journal(task_id)), "the customer is paid")
+    flag.touch()
+    client.signal_task(task_id, "go")
+    assert ended(client, task_id).result == ["tax", "customer"]
+    assert [entry.value for entry in client.get_journal(task_id) if entry.kind == "call"] == ["customer", "tax"]
+
+
 def test_threads_can_make_steps_of_different_names(client):
     assert ended(client, client.create_task("threaded", ["a", "b"])).result == ["a", "b"]
 
@@ -86,9 +98,9 @@ def test_a_suspension_is_no_exception_and_swallowing_it_changes_nothing(client):
     ],
 )
 def test_a_mistake_fails_the_task_for_good(client, function, payload, message):
-    task = ended(client, client.create_task(function, payload, max_attempts=3))
-    assert (task.state, task.attempt) == ("failed", 1)
-    assert message in task.message
+    failed = ended(client, client.create_task(function, payload, max_attempts=3))
+    assert (failed.state, failed.attempt) == ("failed", 1)
+    assert message in failed.message
 
 
 def test_a_draining_worker_hands_a_function_over_at_its_next_step(tmp_path):
@@ -104,4 +116,34 @@ def test_a_draining_worker_hands_a_function_over_at_its_next_step(tmp_path):
             flag.touch()
             worker.wait(SECONDS)
         with running("cpp", [node]):
-            assert ended(client, task_id).result == [1, 2, f"{task_id}/0/second#2", ""]
+            first, second, key, outside = ended(client, task_id).result
+    assert (first, second, outside) == (1, 2, "")
+    assert re.fullmatch(r"[0-9A-Za-z]{17}/0/second#2", key)
+
+
+@workflow("swallowing")
+def structured_swallowing(ctx: Context, payload):
+    return ctx.signal("go")
+
+
+@task("narrating")
+def shielded_narrating(ctx: Context, payload):
+    with ctx.shield():
+        return ctx.signal("go")
+
+
+@pytest.mark.parametrize(
+    ("function", "cause"),
+    [(structured_swallowing, "it is structured"), (shielded_narrating, "the signal 'go' is shielded")],
+    ids=["structured", "shielded"],
+)
+def test_a_run_that_needs_pythons_calls_is_parked_until_a_python_worker_takes_it(function, cause):
+    with Server() as node:
+        client = node.client
+        with Worker(tasks=[function], url=node.url, token=""):
+            task_id = suspended(client, client.create_task(function.task_type))
+        client.signal_task(task_id, "go", "signaled")
+        with running("cpp", [node]):
+            eventually(lambda: cause in (client.get_task(task_id).message or ""), "the run is parked")
+        with Worker(tasks=[function], url=node.url, token=""):
+            assert ended(client, task_id).result == "signaled"

@@ -72,7 +72,7 @@ class attempt {
       fs::create_directories(work_);
       for (const auto& input : task_.spec().input_files())
         require(files_.get(input.file().tree(), work_ / input.path(), transfer()));
-      const json values = perform(payload_.at("actions"));
+      const json values = perform(deployed_actions());
       return hive::task_output{values.dump(), "application/json", store_outputs(/*has_completed=*/true)};
     } catch (const stopped&) {
       return hive::task_canceled{};
@@ -93,6 +93,12 @@ class attempt {
   }
 
  private:
+  [[nodiscard]] json deployed_actions() const {
+    if (!payload_.contains("code")) return payload_.at("actions");
+    std::ifstream code{folder_ / payload_.at("code").get<std::string>()};
+    return code ? json::parse(code) : payload_.at("actions");
+  }
+
   json perform(const json& actions) {
     json values = json::array();
     for (auto at = actions.begin(); at != actions.end(); ++at) {
@@ -123,7 +129,12 @@ class attempt {
       const auto body = [&] { return perform(argument.at("actions")).dump(); };
       return json::parse(task_.step(argument.at("name").get<std::string>(), body));
     }
+    if (name == "changed") {
+      const bool is_new = task_.changed(argument.at("name").get<std::string>());
+      return perform(argument.value(is_new ? "then" : "else", json::array()));
+    }
     if (name == "note") note(text);
+    if (name == "note_key") note(task_.step_key());
     if (name == "wait" || name == "block") wait(text, /*heeds_stop=*/name == "wait");
     if (name == "log") task_.log(hive::v1::TaskLogChunk::STREAM_STDOUT, text + "\n");
     if (name == "progress") task_.progress(argument.at("ppm").get<double>() / 1e6, argument.at("message"));
@@ -221,8 +232,9 @@ class attempt {
 
 int main(int argument_count, char** arguments) {
   if (argument_count == 2 && std::string_view{arguments[1]} == "describe") {
-    const json features = {"certificates", "client", "cluster", "drain",    "failure_results", "file_values", "files",
-                           "journal",      "logs",   "nohup",   "progress", "resources",       "retry_hints"};
+    const json features = {"certificates",    "client",      "cluster",   "digests",    "drain",
+                           "failure_results", "file_values", "files",     "journal",    "logs",
+                           "nohup",           "progress",    "resources", "retry_hints"};
     std::cout << json{{"task_type", task_type}, {"features", features}} << "\n";
     return 0;
   }
@@ -240,6 +252,10 @@ int main(int argument_count, char** arguments) {
 
   hive::worker worker{options};
   worker.on(task_type, [](hive::task_context& task) { return attempt{task}.run(); });
+  worker.on(std::string{task_type} + ".fail", [](hive::task_context& task) {
+    task.fail_on_change();
+    return attempt{task}.run();
+  });
   const auto ended = worker.run();
   if (!ended) std::cerr << to_string(ended.failure()) << "\n";
   return ended ? 0 : 1;

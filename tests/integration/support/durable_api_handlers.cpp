@@ -87,6 +87,17 @@ task_outcome evolving(task_context& task) {
   return has_changed ? "true" : "false";
 }
 
+/// The flag stands for a deployment that has added a child before a recorded one of the same type.
+task_outcome paying(task_context& task) {
+  task.fail_on_change();
+  std::vector<durable::handle> payments;
+  if (is_flag_set(task)) payments.push_back(task.start("noop", json_word("tax")));
+  payments.push_back(task.start("noop", json_word("customer")));
+  const auto paid = task.all(payments);
+  task.signal("go");
+  return json_list(paid);
+}
+
 /// The payload is a JSON list of the two threads' step names, each one letter long.
 task_outcome threaded(task_context& task) {
   const auto branch = [&task](char name) { return task.step(std::string{name}, [name] { return json_word({name}); }); };
@@ -122,7 +133,7 @@ task_outcome relaying(task_context& task) {
 
 void add_durable_api_handlers(worker& to) {
   to.on("calling", calling).on("tree", tree).on("narrating", narrating).on("paged", paged).on("evolving", evolving);
-  to.on("threaded", threaded).on("swallowing", swallowing).on("relaying", relaying);
+  to.on("threaded", threaded).on("swallowing", swallowing).on("relaying", relaying).on("paying", paying);
   to.on("nesting", [](task_context& task) { return task.step("outer", [&] { return task.call("noop"); }); });
   to.on("unstorable", [](task_context& task) { return task.step("text", [] { return std::string{"no JSON"}; }); });
   to.on("misnamed", [](task_context& task) { return task.step("a#1", [] { return std::string{"1"}; }); });

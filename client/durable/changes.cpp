@@ -1,0 +1,142 @@
+// Compares the code with its journal: which entry a call takes, what lies ahead of it, and whether the two diverge.
+#include <algorithm>
+
+#include "client/durable/replayer.hpp"
+
+namespace hive::durable {
+namespace {
+
+using mismatch = call_matcher::mismatch;
+
+constexpr int names_told_max = 20;
+constexpr std::size_t warnings_max = 20;
+
+std::string mismatch_text(const mismatch& found) {
+  const std::string entry = describe_entry(found.key.kind, found.key.text());
+  const std::string advice = "; add the new call after the recorded ones, or guard it with changed()";
+  if (found.why == mismatch::cause::other_arguments)
+    return entry + " was recorded with other arguments; if the code has not changed, move clocks and random numbers " +
+           "into steps";
+  if (found.why == mismatch::cause::ambiguous)
+    return "the code has changed: a call may be new, or may be " + entry + " with other arguments" + advice;
+  return "the code has changed: an earlier call has received the result of " + entry +
+         ", which belongs to a later one" + advice;
+}
+
+/// What the entry needs that this SDK lacks; null if nothing.
+const char* missing_call_of(const v1::JournalEntry& entry) {
+  if (entry.is_shielded()) return "is shielded";
+  if (entry.outcome() == v1::JournalEntry::OUTCOME_WITHDRAWN || entry.is_withdrawing())
+    return "was canceled through its handle";
+  return entry.has_about_call() ? "signals a child or reads its id" : nullptr;
+}
+
+}  // namespace
+
+void replayer::check_supported() {
+  lock_type lock(mutex_);
+  std::string cause = link_->assignment().is_structured() ? "it is structured" : "";
+  for (const v1::JournalEntry* entry : copy_.entries()) {
+    const char* missing = cause.empty() ? missing_call_of(*entry) : nullptr;
+    if (missing != nullptr)
+      cause = describe_entry(entry->key().kind(), entry_key::of(entry->key()).text()) + " " + missing;
+  }
+  if (cause.empty()) return;
+  // Parking keeps the run and its children for a worker that can continue it.
+  v1::TaskReport report;
+  report.mutable_parked()->set_message("the C++ SDK cannot continue this run, because " + cause +
+                                       "; leave this task type to Python or TypeScript workers");
+  end(lock, std::move(report));
+}
+
+void replayer::decide_deferred(lock_type& lock) {
+  for (auto& [place, record] : std::exchange(deferred_, {})) {
+    waits_[place].key = matcher_.decide(waits_[place].key);
+    queue_open(place, std::move(record));
+  }
+  tell_mismatches(lock);
+}
+
+void replayer::tell_mismatches(lock_type& lock) {
+  for (const mismatch& found : matcher_.take_mismatches()) {
+    const std::string text = mismatch_text(found);
+    const bool is_bug = found.why != mismatch::cause::other_arguments;
+    if (is_bug && fails_on_change_) fail(lock, text);
+    if (++warnings_ > warnings_max) continue;
+    const bool is_swapped = found.why == mismatch::cause::swapped;
+    warn(lock, (is_swapped ? "error: " : "") + text +
+                   (is_swapped ? " (work may be repeated or lost" : " (the call gets the recorded result") +
+                   (is_bug ? "; with fail_on_change(), the run would stop here)" : ")"));
+  }
+}
+
+void replayer::warn(lock_type& lock, const std::string& message) {
+  lock.unlock();
+  link_->log("hive: " + message + "\n");
+  lock.lock();
+}
+
+bool replayer::lies_ahead(std::uint32_t position, bool is_for_marker) const {
+  if (!has_digests_) return !matcher_.unasked().empty();
+  const v1::JournalPage& page = link_->assignment().journal();
+  if (page.has_suspended_position() && page.suspended_position() >= position) return true;
+  // Unasked markers count only for markers. The position ignores inserted entries, so a deleted guard would otherwise
+  // stop it for ever.
+  if (!is_for_marker) return matcher_.has_work_from(position);
+  // Another thread may have moved the position past the entries that this one is still to ask for.
+  return matcher_.has_work_from(is_threaded_ ? 0 : position) || matcher_.has_marker_from(position);
+}
+
+bool replayer::ends_lost_attempt(const v1::JournalEntry& marker) const {
+  if (marker.number() > link_->assignment().journal().lost_after_number()) return false;
+  return marker.number() > recorded_position_;
+}
+
+void replayer::begin_work(lock_type& lock) {
+  first_new_number_ = 0;
+  if (std::exchange(has_begun_work_, true) || is_threaded_) return;
+  v1::JournalRecord record;
+  std::vector<const v1::JournalEntry*> skipped;  // true markers
+  for (const auto& [key, entry] : matcher_.unasked()) {
+    if (entry->is_marker() && entry->value() == "true" && entry->position() <= position_) skipped.push_back(entry);
+    // A rerun does some of the entries before its copies again, so copies are no sign of a change.
+    const bool is_passed_by = !entry->is_marker() && !(has_digests_ && entry->is_copied());
+    if (is_passed_by && record.passed_by_size() < names_told_max) record.add_passed_by(key.text());
+  }
+  if (record.passed_by().empty()) {
+    std::erase_if(skipped, [this](const v1::JournalEntry* marker) { return !ends_lost_attempt(*marker); });
+    if (skipped.empty()) return;
+    record.add_passed_by(entry_key::of(skipped.front()->key()).text());
+  }
+  std::string message = "the code has changed: it starts new work, but has not asked for ";
+  for (int i = 0; i < record.passed_by_size(); ++i) message += (i == 0 ? "" : ", ") + record.passed_by(i);
+  if (!skipped.empty())
+    message += "; this run took the new branch of changed(\"" + skipped.front()->key().name() +
+               "\"), which this code lacks, so restore that guard";
+  warn(lock, message);
+  send(lock, {std::move(record)});
+  if (fails_on_change_) fail(lock, message);
+}
+
+bool replayer::changed(std::string_view name) {
+  lock_type lock(mutex_);
+  claim_name(lock, v1::JournalKey::KIND_STEP, name);
+  const call_matcher::match found = matcher_.marker(std::string{name});
+  v1::JournalRecord record = begin_record(found);
+  decide_deferred(lock);
+  if (copy_.closed(found.key) == nullptr) {
+    const bool is_old_run = lies_ahead(record.position(), /*is_for_marker=*/true);
+    record.set_is_marker(has_digests_);
+    record.set_is_inserted(has_digests_ && is_old_run);
+    v1::JournalRecord::Step answer;
+    answer.set_outcome(v1::JournalEntry::OUTCOME_COMPLETED);
+    answer.set_value(is_old_run ? "false" : "true");
+    record_step(lock, record, std::move(answer));
+  }
+  while (copy_.closed(found.key) == nullptr) send(lock, {v1::JournalRecord{}});
+  const v1::JournalEntry& entry = *copy_.closed(found.key);
+  receive(lock, entry);
+  return checked(lock, entry).value() == "true";
+}
+
+}  // namespace hive::durable

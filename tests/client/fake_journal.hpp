@@ -1,0 +1,102 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/durable/replayer.hpp"
+
+namespace hive::test {
+
+/// A journal in memory, on which a test runs attempts of changing code. A child completes at once with its payload.
+class fake_journal {
+ public:
+  using function = std::function<void(durable::replayer&)>;
+
+  /// Without a prefix, the journal is of release 1.1.0's kind.
+  explicit fake_journal(const std::string& step_key_prefix = "seed/0") {
+    assignment.set_task_id(1);
+    assignment.set_step_key_prefix(step_key_prefix);
+  }
+
+  /// Runs one attempt as the session does, and returns its last report.
+  v1::TaskReport run(const function& code) {
+    log.clear();
+    durable::replayer attempt{std::make_unique<link>(*this), /*replays_always=*/false};
+    try {
+      attempt.check_supported();
+      code(attempt);
+    } catch (const durable::suspended&) {  // NOLINT(bugprone-empty-catch): amend() knows why
+    }
+    attempt.finish();
+    v1::TaskReport report;
+    report.mutable_completed();
+    attempt.amend(report, /*has_stopped=*/false);
+    if (!report.suspended().awaited().empty()) page().set_suspended_position(report.suspended().position());
+    return report;
+  }
+
+  /// Adds a completed entry.
+  v1::JournalEntry& add(const durable::entry_key& key, const std::string& value) {
+    v1::JournalEntry& entry = *page().add_entries();
+    *entry.mutable_key() = key.message();
+    entry.set_outcome(v1::JournalEntry::OUTCOME_COMPLETED);
+    entry.set_value(value);
+    page().set_last_number(page().last_number() + 1);
+    entry.set_number(page().last_number());
+    return entry;
+  }
+
+  v1::JournalPage& page() { return *assignment.mutable_journal(); }
+
+  v1::TaskAssignment assignment;
+  std::vector<v1::JournalRecord> records;  // of all attempts
+  std::string log;                         // of the last attempt
+
+ private:
+  class link final : public durable::attempt_link {
+   public:
+    explicit link(fake_journal& journal) : journal_(journal), assignment_(journal.assignment) {}
+
+    [[nodiscard]] const v1::TaskAssignment& assignment() const override { return assignment_; }
+    std::vector<v1::TaskResultItem> ask(std::vector<v1::TaskReport> reports) override {
+      std::vector<v1::TaskResultItem> items(reports.size());
+      for (std::size_t i = 0; i < reports.size(); ++i)
+        *items[i].mutable_journal() = journal_.apply(reports[i].record());
+      return items;
+    }
+    result<v1::GetJournalResponse> read(const v1::GetJournalRequest&) override { return v1::GetJournalResponse{}; }
+    void log(std::string_view text) override { journal_.log += text; }
+    [[nodiscard]] bool is_draining() const override { return false; }
+    [[nodiscard]] bool is_full() const override { return true; }
+    [[nodiscard]] bool is_over() const override { return false; }
+    [[nodiscard]] std::stop_token stop_token() const override { return {}; }
+    [[nodiscard]] bool may_know_stop() const override { return false; }
+    [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override { return std::nullopt; }
+
+   private:
+    fake_journal& journal_;
+    const v1::TaskAssignment assignment_;
+  };
+
+  v1::JournalAnswer apply(const v1::JournalRecord& record) {
+    records.push_back(record);
+    if (record.has_key()) {
+      v1::JournalEntry& entry = add(durable::entry_key::of(record.key()),
+                                    record.has_call() ? record.call().task().payload() : record.step().value());
+      entry.set_digest(record.digest());
+      entry.set_position(record.position());
+      entry.set_is_marker(record.is_marker());
+      entry.set_is_inserted(record.is_inserted());
+    }
+    v1::JournalAnswer answer;
+    *answer.mutable_closed() = page().entries();
+    answer.set_known_number(page().last_number());
+    answer.set_last_number(page().last_number());
+    return answer;
+  }
+};
+
+}  // namespace hive::test
