@@ -92,6 +92,7 @@ class LoopDriver:
         self.main = None
         self._closing, self._awaits_cleanup = closing, is_canceled
         self._finished = self.loop.create_future()
+        holds_cancel = self.guards.take_cancel()  # no call is left for it to reach
         self.wake()
         try:
             await self._finished
@@ -106,6 +107,8 @@ class LoopDriver:
                     type(task).cancel(task)  # past its shield
                     task.add_done_callback(_retrieve)
             self._tasks.clear()
+        if holds_cancel and self._outside is None:  # it was meant for the caller of a direct call
+            raise asyncio.CancelledError
 
     def _turn(self, survey: Survey) -> None:
         self._is_scheduled = False

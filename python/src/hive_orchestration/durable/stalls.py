@@ -57,14 +57,12 @@ class Stalls:
         while True:
             time.sleep(WAIT_SECONDS / 20)
             with self._lock:
-                for run, watched in self._runs.items():
-                    self._runs[run] = watched or _Watched()
-                runs = list(self._runs.items())
+                runs = [(run, watched or _Watched()) for run, watched in self._runs.items() if not run.has_ended]
+                self._runs = dict(runs)
                 self._has_thread = bool(runs)
             if not runs:
                 return
             for run, watched in runs:
-                assert watched is not None
                 self._look_at(run, watched)
             del runs, run
 

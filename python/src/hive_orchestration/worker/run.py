@@ -178,7 +178,8 @@ class Run(Context):
 
     def _warn_of_swallowed(self, failure: BaseException) -> None:
         """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
-        is_suspended = self._durable is not None and self._durable.journal.ending is not None
+        journal = None if self._durable is None else self._durable.journal
+        is_suspended = journal is not None and bool(journal.ending or journal.restart)
         if is_suspended or (self._is_canceled and isinstance(failure, STOPS)):
             return
         _log.warning(
