@@ -226,7 +226,8 @@ class Journal:
         number = self.waits.next_number(agenda) if self.ending is None else 0
         if not number:
             return False
-        if number > self._horizon:
+        # A running step prevents a suspension, and a structured function may need this result to cancel that step.
+        if number > self._horizon and not (self.running and self.rules.is_structured):
             self._is_withholding = True
             return False
         self.active_at = time.monotonic()

@@ -103,9 +103,10 @@ class LoopDriver:
                 self._unwind_timer.cancel()
             self._tasks.pop(asyncio.current_task(), None)  # type: ignore[arg-type]
             for task in self._tasks:
-                if not task.done() or getattr(task, "_log_traceback", False):
+                if not task.done():
                     type(task).cancel(task)  # past its shield
                     task.add_done_callback(_retrieve)
+            self._branch_errors()  # the attempt has ended before the function, which may still handle them
             self._tasks.clear()
         if holds_cancel and self._outside is None:  # it was meant for the caller of a direct call
             raise asyncio.CancelledError
