@@ -111,7 +111,7 @@ class Scene:
 
     def wait_parked(self, handle):
         """Returns the bug."""
-        return eventually(lambda: self.client.get_task(handle.task_id).parking, "the task is parked").message
+        return eventually(lambda: self.client.get_task(handle.task_id).parking, "the task is parked")["message"]
 
     def log(self, handle):
         return self.client.get_task_logs(handle.task_id)

@@ -13,7 +13,17 @@ import os
 import subprocess
 import threading
 
-from hive_orchestration import Context, HiveExecutor, Worker, create_task, get_client, get_task, task
+from hive_orchestration import (
+    Context,
+    HiveExecutor,
+    StepFailed,
+    Worker,
+    create_task,
+    get_client,
+    get_task,
+    task,
+    workflow,
+)
 from hive_orchestration.testing import eager
 
 SECONDS = 20
@@ -121,7 +131,37 @@ def processes(start_method):
         assert get_task(die.submit().task_id, wait=SECONDS).message == "the task's process exited with code 7"
 
 
+def timeouts():
+    """A timeout around a journal call is a bug in a workflow. Within a step, it only fails the try."""
+
+    def within():
+        with gevent.Timeout(0.001):
+            gevent.sleep(SECONDS)
+
+    @workflow(on_bug="fail")
+    def timed(ctx: Context, place: str) -> str:
+        try:
+            ctx.step("within", within, max_attempts=1)
+        except StepFailed:
+            done.append(place)
+        try:
+            ctx.step("limited", lambda: ctx.canceled.wait(SECONDS) and None, step_timeout=0.001, max_attempts=1)
+        except StepFailed as failure:
+            done.append(failure.error_type)
+        beside = ctx.start(ctx.step, "beside", gevent.sleep, 0.2)
+        with gevent.Timeout(0.05, False):
+            ctx.step("slow", gevent.sleep, SECONDS) if place == "step" else beside.result()
+        return ctx.step("after", done.append, "after")
+
+    with Worker(tasks=[timed]):
+        for place in ("step", "handle"):
+            ended = get_task(timed.submit(place).task_id, wait=SECONDS)
+            assert (ended.state, "a gevent timeout has interrupted" in ended.message) == ("failed", True), ended
+    assert done == ["step", "StepTimeout", "handle", "StepTimeout"]
+
+
 CHECKS = {
+    "timeouts": timeouts,
     "workers": workers,
     "patched": programs_own_loop,
     "unpatched": programs_own_loop,

@@ -1,0 +1,312 @@
+"""Workflows that use the tools of asyncio and anyio."""
+
+import asyncio
+import sys
+
+import anyio
+import pytest
+from durable_scene import only_async, outcomes, scene  # noqa: F401
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import StepFailed, TaskError
+
+# ruff: noqa: F811 - the fixture is imported
+
+pytestmark = only_async
+HOUR = 3600
+replays = pytest.mark.parametrize("replay_always", [False, True])
+
+
+async def in_task_group(*branches):
+    async with asyncio.TaskGroup() as group:
+        for branch in branches:
+            group.create_task(branch)
+
+
+async def in_anyio_group(*branches):
+    async def run(branch):
+        await branch
+
+    async with anyio.create_task_group() as group:
+        for branch in branches:
+            group.start_soon(run, branch)
+
+
+GROUPS = [in_anyio_group, *([in_task_group] if sys.version_info >= (3, 11) else [])]
+groups = pytest.mark.parametrize("in_group", GROUPS)
+
+
+async def hang(scene, text):
+    scene.note(text)
+    try:
+        await asyncio.Event().wait()
+    finally:
+        scene.note(f"{text} ended")
+
+
+async def until_noted(scene, text):
+    await asyncio.to_thread(scene.wait_note, text)
+
+
+@groups
+@replays
+def test_a_failure_in_a_group_withdraws_the_other_calls_before_the_function_goes_on(scene, in_group, replay_always):
+    async def fail():
+        await until_noted(scene, "step")
+        raise TaskError("declined", is_retryable=False)
+
+    @scene.workflow
+    async def function(ctx):
+        others = ctx.step("hang", hang, scene, "step"), ctx.call("nobody"), ctx.sleep("nap", HOUR), ctx.signal("word")
+        try:
+            await in_group(ctx.step("fail", fail), *others)
+        except Exception:
+            await ctx.step("after", scene.note, "after")
+        return await ctx.signal("word")
+
+    scene.work(replay_always=replay_always)
+    handle = function.submit()
+    scene.wait_note("after")
+    handle.signal("word", "kept")
+    assert handle.result(SECONDS) == "kept"
+    assert scene.notes() == ["step", "step ended", "after"]
+    assert sorted(outcomes(handle)[1:5]) == [(name, "withdrawn") for name in ("hang", "nap", "nobody", "word")]
+
+
+@groups
+@replays
+def test_a_group_cannot_cut_a_shield_short(scene, in_group, replay_always):
+    @scene.workflow
+    async def function(ctx):
+        async def transfer():
+            with ctx.shield():
+                await asyncio.gather(ctx.step("debit", scene.note, "debit"), ctx.signal("cleared"))
+                await ctx.step("credit", scene.note, "credit")
+            await ctx.step("notify", scene.note, "notify")
+
+        async def fail():
+            await ctx.step("fail", lambda: scene.note("failed") / 0, max_attempts=1)
+
+        await in_group(transfer(), fail())
+
+    scene.work(replay_always=replay_always)
+    handle = function.submit()
+    eventually(lambda: ("fail", "failed") in outcomes(handle), "the other branch has failed")
+    handle.signal("cleared")
+    assert scene.ended(handle).state == "failed"
+    assert sorted(scene.notes()) == ["credit", "debit", "failed"]
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="TaskGroup is new in Python 3.11")
+def test_a_group_takes_back_the_cancel_of_a_body_that_was_shielded(scene):
+    @scene.workflow
+    async def function(ctx):
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(ctx.step("fail", lambda: 1 / 0, max_attempts=1))
+                with ctx.shield():
+                    await ctx.signal("go")
+        except Exception:
+            return await ctx.step("after", scene.note, "after")
+
+    scene.work()
+    handle = function.submit()
+    eventually(lambda: outcomes(handle)[:1] == [("fail", "failed")], "the branch has failed")
+    handle.signal("go")
+    assert handle.result(SECONDS) == "after"
+
+
+@pytest.mark.parametrize("structured", [False, True])
+@replays
+def test_the_cancel_of_the_task_waits_for_a_branch_that_is_inside_a_shield(scene, structured, replay_always):
+    @scene.workflow(structured=structured)
+    async def function(ctx):
+        async def transfer():
+            with ctx.shield():
+                await ctx.signal("cleared")
+                await ctx.step("credit", lambda: scene.note(f"credit, canceled: {ctx.is_canceled}"))
+            await ctx.step("notify", scene.note, "notify")
+
+        await asyncio.gather(transfer(), ctx.sleep("nap", HOUR))
+
+    scene.work(replay_always=replay_always)
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.cancel()
+    eventually(lambda: ("nap", "canceled") in outcomes(handle), "the other branch has met the cancel")
+    handle.signal("cleared")
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["credit, canceled: False"])
+
+
+@pytest.mark.parametrize("end", ["return", "raise", "restart"])
+@replays
+def test_the_end_waits_for_a_branch_that_is_inside_a_shield(scene, end, replay_always):
+    @scene.workflow
+    async def function(ctx, is_restarted=False):
+        async def transfer():
+            with ctx.shield():
+                await ctx.sleep("clearing", 0.05)
+                await ctx.step("credit", scene.note, "credit")
+            await ctx.step("notify", scene.note, "notify")
+
+        if is_restarted:
+            return
+        await ctx.first(transfer(), ctx.sleep("limit", 0))
+        if end == "raise":
+            raise TaskError("too slow", is_retryable=False)
+        try:
+            if end == "restart":
+                ctx.restart(is_restarted=True)
+        finally:
+            if end == "restart":
+                with ctx.shield():
+                    await ctx.step("finally", scene.note, "finally")
+
+    scene.work(replay_always=replay_always)
+    assert scene.ended(function.submit()).state == ("failed" if end == "raise" else "completed")
+    assert scene.notes() == ["credit"]
+
+
+def test_as_completed_gives_each_branch_its_own_child_and_step(scene):
+    @scene.task
+    def echo(value):
+        return value
+
+    @scene.workflow
+    async def function(ctx):
+        async def branch(key):
+            return key, await ctx.call(echo, key) + await ctx.step("upper", str.upper, key)
+
+        results = dict([await one for one in asyncio.as_completed([branch(key) for key in "abcdef"])])
+        return "".join(results[key] for key in sorted(results))
+
+    scene.work(replay_always=True)
+    assert function.submit().result(SECONDS) == "aAbBcCdDeEfF"
+
+
+def test_wait_takes_ensured_calls_and_leaves_a_losing_signal(scene):
+    @scene.task
+    async def function(ctx):
+        word, limit = asyncio.ensure_future(ctx.signal("word")), asyncio.ensure_future(ctx.sleep("limit", 0.01))
+        done, _ = await asyncio.wait({word, limit}, return_when="FIRST_COMPLETED")
+        if sys.version_info < (3, 10):  # ensure_future has made it a task, which goes on like any branch
+            word.cancel()
+        gathered = ctx.step("both", int, 1)
+        await asyncio.gather(gathered)
+        await ctx.approval("more")
+        return done == {limit}, await asyncio.create_task(gathered), await ctx.signal("word")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_open(handle, "more")
+    handle.signal("word", "kept")
+    handle.approve()
+    assert handle.result(SECONDS) == [True, 1, "kept"]
+
+
+@pytest.mark.parametrize("has_branch", [False, True])
+def test_canceling_a_branch_that_awaits_a_race_cancels_all_its_members(scene, has_branch):
+    @scene.workflow
+    async def function(ctx):
+        async def napping():
+            await ctx.sleep("nap", HOUR)
+
+        async def race():
+            await ctx.first(ctx.step("hang", hang, scene, "step"), napping() if has_branch else ctx.sleep("nap", HOUR))
+
+        branch = asyncio.create_task(race())
+        await ctx.step("wait", until_noted, scene, "step")
+        branch.cancel()
+        await asyncio.gather(branch, return_exceptions=True)
+        await ctx.step("after", scene.note, "after")
+
+    scene.work()
+    handle = function.submit()
+    handle.result(SECONDS)
+    assert scene.notes() == ["step", "step ended", "after"]
+    assert sorted(outcomes(handle)[1:3]) == [("hang", "withdrawn"), ("nap", "withdrawn")]
+
+
+def test_a_withdrawn_handle_is_a_canceled_future_and_fails_the_task_if_nobody_catches_it(scene):
+    @scene.workflow
+    async def function(ctx):
+        async def branch():
+            await ctx.sleep("long", HOUR)
+
+        nap = ctx.sleep("nap", HOUR)
+        nap.cancel()
+        scene.note([await ctx.first(nap, branch()) is nap, nap.cancelled()])
+        await nap
+
+    scene.work()
+    ended = scene.ended(function.submit())
+    assert (ended.state, set(scene.notes())) == ("failed", {"[True, True]"})
+    assert "the function has canceled the sleep nap" in ended.message
+
+
+def test_without_structure_a_cancel_only_stops_waiting(scene):
+    @scene.task
+    async def function(ctx):
+        step = ctx.step("save", scene.note, "saved")
+        return step.cancel(), step.cancelled()
+
+    scene.work()
+    assert (function.submit().result(SECONDS), scene.notes()) == ([True, True], ["saved"])
+
+
+def test_the_end_awaits_a_step_in_a_forgotten_task_and_tells_of_a_forgotten_branch(scene):
+    @scene.workflow
+    async def function(ctx):
+        async def branch():
+            await ctx.step("hang", hang, scene, "branch")
+
+        flaky = ctx.step("save", lambda: 1 / (scene.count("try") - 1))
+        tasks = [asyncio.create_task(flaky), asyncio.create_task(branch())]
+        await ctx.step("wait", until_noted, scene, "branch")
+        return len(tasks)
+
+    scene.work(slots=2)
+    handle = function.submit()
+    handle.result(SECONDS)
+    assert sorted(outcomes(handle)) == [("hang", "withdrawn"), ("save", "completed"), ("wait", "completed")]
+    assert "its branch is canceled at the step hang" in scene.log(handle)
+
+
+@pytest.mark.parametrize("structured", [False, True])
+def test_the_error_of_a_branch_counts_only_if_nobody_has_handled_it(scene, structured, caplog):
+    @scene.workflow(structured=structured)
+    async def function(ctx):
+        async def branch(text):
+            await ctx.sleep(text, 0)
+            raise TaskError(text, is_retryable=False)
+
+        handled, _ = asyncio.create_task(branch("handled")), asyncio.create_task(branch("forgotten"))
+        await ctx.sleep("later", 0.05)
+        await asyncio.gather(handled, return_exceptions=True)
+
+    scene.work()
+    handle = function.submit()
+    ended = scene.ended(handle)
+    if structured:
+        assert (ended.state, ended.message) == ("failed", "forgotten")
+    else:
+        assert ended.state == "completed"
+        assert "nobody has handled the error of a branch: TaskError: forgotten" in scene.log(handle)
+    assert "TaskError: handled" not in caplog.text
+
+
+@groups
+def test_an_exception_group_is_a_bug_only_if_it_holds_one(scene, in_group):
+    @scene.workflow(max_attempts=1, no_retry_on=KeyError)
+    async def function(ctx, is_bug):
+        async def branch():
+            try:
+                await ctx.step("fail", lambda: 1 / 0)
+            except StepFailed as failure:
+                raise (ValueError if is_bug else KeyError)("why") from failure
+
+        await in_group(branch())
+
+    scene.work()
+    assert scene.ended(function.submit(False)).state == "failed"
+    assert "ExceptionGroup" in scene.wait_parked(function.submit(True))

@@ -1,0 +1,255 @@
+"""Timers, thread jobs, I/O and locks outside the steps of durable functions."""
+
+import asyncio
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import anyio
+import pytest
+from durable_scene import in_all_modes, only_async, scene  # noqa: F401
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Worker
+from hive_orchestration.durable import stalls
+
+# ruff: noqa: F811 - the fixture is imported
+
+HOUR = 3600
+PAUSE = 0.05
+
+
+@pytest.fixture
+def impatient(monkeypatch):
+    monkeypatch.setattr(stalls, "WAIT_SECONDS", 0.1)
+    monkeypatch.setattr(stalls, "STRICT_WAIT_SECONDS", 0.3)
+
+
+def pause():
+    threading.Event().wait(PAUSE)
+
+
+async def in_own_executor():
+    with ThreadPoolExecutor(1) as executor:
+        await asyncio.get_running_loop().run_in_executor(executor, pause)
+
+
+def answering_socket():
+    ours, theirs = socket.socketpair()
+    ours.setblocking(False)
+    threading.Timer(PAUSE, theirs.close).start()
+    return ours
+
+
+async def read_stream():
+    reader, writer = await asyncio.open_connection(sock=answering_socket())
+    await reader.read()
+    writer.close()
+
+
+async def read_socket():
+    with answering_socket() as ours:
+        await asyncio.get_running_loop().sock_recv(ours, 1)
+
+
+async def read_anyio_socket():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        threading.Timer(PAUSE, lambda: server.accept()[0].close()).start()
+        async with await anyio.abc.SocketStream.from_socket(socket.create_connection(server.getsockname())) as stream:
+            with pytest.raises(anyio.EndOfStream):
+                await stream.receive()
+
+
+OUTSIDE = {
+    "sleep": lambda: asyncio.sleep(PAUSE),
+    "to_thread": lambda: asyncio.to_thread(pause),
+    "executor": in_own_executor,
+    "stream": read_stream,
+    "socket": read_socket,
+    "anyio sleep": lambda: anyio.sleep(PAUSE),
+    "anyio thread": lambda: anyio.to_thread.run_sync(pause),
+    "anyio socket": read_anyio_socket,
+}
+
+
+@only_async
+@pytest.mark.parametrize("work", OUTSIDE)
+def test_a_suspension_and_a_replay_wait_for_outside_work(scene, work):
+    @scene.task(on_change="fail")
+    async def function(ctx):
+        async def ask():
+            await OUTSIDE[work]()
+            await ctx.step("ask", scene.note, "asked")
+
+        async def listen():
+            return await ctx.step("echo", str, await ctx.signal("reply")), await ctx.changed("later")
+
+        return (await asyncio.gather(ask(), listen()))[1]
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    assert scene.notes() == ["asked"]
+    handle.signal("reply", "yes")
+    assert (handle.result(SECONDS), scene.notes(), scene.log(handle)) == (["yes", True], ["asked"], "")
+
+
+@only_async
+def test_queues_locks_and_the_timers_of_steps_and_hooks_are_not_outside_work(scene, impatient):
+    @scene.workflow
+    async def function(ctx):
+        queue, future = asyncio.Queue(), asyncio.get_running_loop().create_future()
+
+        async def produce():
+            await ctx.all([ctx.step("nap", asyncio.sleep, PAUSE, step_timeout=HOUR), ctx.sleep("beside", 0)])
+            await queue.put(await ctx.signal("item"))
+            future.set_result("set")
+
+        async def wait():
+            return await future
+
+        return (await asyncio.gather(produce(), queue.get(), wait()))[1:]
+
+    worker = Worker(tasks=[function], url=scene.server.url, token="", slots=1)
+
+    @worker.around_task
+    async def beat(ctx):
+        beating = asyncio.create_task(asyncio.sleep(HOUR))
+        try:
+            yield
+        finally:
+            beating.cancel()
+
+    with worker:
+        handle = function.submit()
+        handle.wait_until_asked("item", timeout=SECONDS)
+        handle.signal("item", 1)
+        assert (handle.result(SECONDS), scene.log(handle)) == ([1, "set"], "")
+
+
+@only_async
+@pytest.mark.parametrize("on_change", ["warn", "strict"])
+def test_outside_work_that_does_not_end_is_told(scene, impatient, on_change):
+    release = threading.Event()
+
+    @scene.workflow(on_change=on_change)
+    async def function(ctx):
+        await ctx.step("first", int)
+        await asyncio.gather(asyncio.to_thread(release.wait, SECONDS), ctx.signal("go"))
+
+    scene.work()
+    handle = function.submit()
+    try:
+        if on_change == "strict":
+            assert "has a thread job outside steps" in scene.wait_parked(handle)
+        else:
+            scene.wait_suspended(handle)
+            assert "has a thread job outside steps" in scene.log(handle)
+    finally:
+        release.set()
+
+
+async def against_sleep(ctx, call):
+    return await ctx.first(call, asyncio.sleep(PAUSE)) is call
+
+
+async def against_scope(ctx, call):
+    with anyio.move_on_after(PAUSE):
+        await call
+        return True
+    return False
+
+
+races = pytest.mark.parametrize("race", [against_sleep, against_scope])
+
+
+@only_async
+@races
+def test_a_timer_beside_a_call_parks_a_workflow_before_the_call_starts(scene, race):
+    @scene.workflow
+    async def function(ctx):
+        await ctx.step("first", asyncio.sleep, 0)
+        await asyncio.sleep(0.001)  # no call is awaited meanwhile
+        await race(ctx, ctx.step("pay", scene.note, "paid"))
+
+    scene.work()
+    assert "a timer, such as asyncio.sleep, is pending" in scene.wait_parked(function.submit())
+    assert scene.notes() == []
+
+
+@only_async
+@races
+def test_a_plain_task_fails_before_a_replay_takes_the_other_side_of_a_race(scene, race):
+    @scene.task
+    async def function(ctx):
+        is_paid = await race(ctx, ctx.step("pay", scene.wait_note, "refund"))
+        name = "ship" if is_paid else "refund"
+        await ctx.step(name, scene.note, name)
+        await ctx.signal("go")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    ended = scene.ended(handle)
+    assert (ended.state, scene.notes()) == ("failed", ["refund"])
+    assert "races a timer" in ended.message
+
+
+@only_async
+def test_a_plain_task_with_a_heartbeat_still_survives_changed_code(scene, impatient):
+    steps = ["kept", "removed"]
+
+    @scene.task
+    async def function(ctx):
+        async def beat():
+            while True:
+                await asyncio.sleep(0.01)
+
+        beating = asyncio.create_task(beat())
+        for name in steps:
+            await ctx.step(name, scene.note, name)
+        await ctx.signal("go")
+        beating.cancel()
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    steps[1] = "added"
+    handle.signal("go")
+    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["kept", "removed", "added"])
+
+
+def waiting_for_lock(scene, **options):
+    """Only the second run waits, and it does so before its first call."""
+
+    def function(ctx, waits):
+        if waits:
+            scene.wait_note("unlocked")
+        return ctx.step("work", int, 1)
+
+    async def function_async(ctx, waits):
+        if waits:
+            await asyncio.to_thread(scene.wait_note, "unlocked")
+        return await ctx.step("work", int, 1)
+
+    made = scene.task(function_async if scene.mode.startswith("async") else function, **options)
+    scene.work()
+    assert made.submit(False).result(SECONDS) == 1
+    return made.submit(True)
+
+
+@in_all_modes
+def test_a_function_that_makes_no_call_for_long_is_warned_of_shared_locks(impatient, scene):
+    handle = waiting_for_lock(scene)
+    eventually(lambda: "shared lock" in scene.log(handle), "the function is warned")
+    scene.note("unlocked")
+    assert handle.result(SECONDS) == 1
+
+
+@only_async
+def test_under_strict_that_is_a_bug(impatient, scene):
+    ended = scene.ended(waiting_for_lock(scene, on_change="strict"))
+    scene.note("unlocked")
+    assert ended.state == "failed"
+    assert "neither made nor awaited a journal call" in ended.message
