@@ -554,6 +554,40 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/worker-versions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the versions of the workers' code, with the unfinished runs that are pinned to each. */
+        get: operations["ListWorkerVersions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/worker-versions/{version}/drain": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Give the workers of a version only the runs that are pinned to it, or end that with `undrain`. */
+        post: operations["DrainVersion"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/plans": {
         parameters: {
             query?: never;
@@ -1652,6 +1686,11 @@ export interface components {
             files?: components["schemas"]["FileStoreStatus"];
             /** @description True from a restore with --paused until the hold "restore" is released. */
             is_paused: boolean;
+            /**
+             * Format: uint64
+             * @description The number of durable functions that a bug has parked.
+             */
+            parked_tasks: number;
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -2113,9 +2152,10 @@ export interface components {
          *     - `failed`: A step failed for good; a child failed, was refused, or was canceled by somebody else.
          *     - `timed_out`: Nobody answered an approval in time.
          *     - `canceled`: The function itself was canceled.
+         *     - `withdrawn`: The function canceled this entry.
          * @enum {string}
          */
-        JournalEntryOutcome: "completed" | "failed" | "timed_out" | "canceled";
+        JournalEntryOutcome: "completed" | "failed" | "timed_out" | "canceled" | "withdrawn";
         /** @description An exception that a handler raised. */
         TaskError: {
             /** @description The exception's type, such as "ValueError". It is cut to 256 bytes. */
@@ -2191,9 +2231,10 @@ export interface components {
          *     - `internal_error`: Failed or canceled: a bug in hive kept the task or its plan from continuing.
          *     - `throttled`: Scheduled: the function starts when its plan or call tree has less work queued.
          *     - `parent_canceling`: Scheduled: a task or plan above it is being canceled, so it does not start.
+         *     - `parked`: Scheduled: the function has met a bug, and is retried until its code is fixed.
          * @enum {string}
          */
-        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling";
+        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling" | "parked";
         /** @description The items of an array, counted by state. */
         ItemCounts: {
             /**
@@ -2304,6 +2345,25 @@ export interface components {
             is_plan: boolean;
             /** @description A rerun copied it from an earlier task. */
             is_copied: boolean;
+            /** @description Identifies the arguments of a step or call. Only the worker interprets it. */
+            digest?: string;
+            /**
+             * Format: uint32
+             * @description The function's position when it asked for this entry.
+             */
+            position: number;
+            /** @description For a step: it records the answer of `changed`. */
+            is_marker: boolean;
+            /** @description Changed code added it behind the point that the run had reached. */
+            is_inserted: boolean;
+            /** @description The task's cancel and total timeout do not reach it. */
+            is_shielded: boolean;
+            /** @description For a signal: it did not fit its schema, and the function skips it. */
+            is_rejected: boolean;
+            /** @description For an open call: the function has canceled it, and the child has not ended yet. */
+            is_withdrawing: boolean;
+            /** @description For a step that reads a child's id or signals it: the child's call. */
+            about_call?: components["schemas"]["JournalKey"];
         };
         /** @description The answer to a JournalRecord. */
         JournalAnswer: {
@@ -2522,6 +2582,21 @@ export interface components {
             /** @description Answered approvals are copied too. */
             keeps_approvals: boolean;
         };
+        /** @description The state of a function that keeps meeting a bug. */
+        Parking: {
+            /**
+             * Format: uint32
+             * @description How many attempts in a row have met a bug.
+             */
+            count: number;
+            /**
+             * Format: date-time
+             * @description When the first of them ended.
+             */
+            since_at?: string;
+            /** @description The latest bug, at most 4 KiB. */
+            message?: string;
+        };
         /** @description The summary of a task's journal. */
         JournalStatus: {
             /**
@@ -2611,6 +2686,23 @@ export interface components {
             first_new_number?: number;
             /** @description Internal. A retry is still removing the failed entries; no worker gets the task meanwhile. */
             is_reopening?: boolean;
+            /**
+             * Format: uint32
+             * @description Internal. As in JournalPage.
+             */
+            suspended_position?: number;
+            /**
+             * Format: uint32
+             * @description Internal. As in JournalPage.
+             */
+            lost_after_number?: number;
+            /** @description Set from a bug until the function gets past it, also while it is being retried. */
+            parking?: components["schemas"]["Parking"];
+            /**
+             * Format: uint32
+             * @description Internal. The number of open entries that are shielded.
+             */
+            open_shielded?: number;
         };
         /** @description The worker through which a durable function started a child. */
         CallingWorker: {
@@ -2652,6 +2744,10 @@ export interface components {
             is_detached: boolean;
             /** @description The worker that reported the call. Not set for a sub-plan, or if the call was made before rules level 21. */
             called_by?: components["schemas"]["CallingWorker"];
+            /** @description A cancel of the parent does not reach the child until the parent has ended. */
+            is_shielded: boolean;
+            /** @description The parent has canceled the child. */
+            is_withdrawn: boolean;
         };
         /** @description The state of a step or item that runs a sub-plan. */
         SubPlanRun: {
@@ -2734,6 +2830,36 @@ export interface components {
             staged_steps?: number;
             /** @description Internal. It may start once, however much work its family has pending. */
             has_turn?: boolean;
+        };
+        /** @description The options of a durable function's run. They last until it restarts. */
+        RunOptions: {
+            /** @description Internal. The journal is of level 21's kind, and assignments have a step key prefix. */
+            has_digests?: boolean;
+            /** @description A cancel is final once the function has met it. */
+            is_structured: boolean;
+            /** @description The task keeps its units of concurrency limits while it waits. */
+            keeps_limits: boolean;
+            /** @description Internal. The function has recorded or suspended, so the options no longer change. */
+            is_fixed?: boolean;
+            /**
+             * Format: uint32
+             * @description Only workers that declare this level get the task.
+             */
+            journal_level: number;
+            /** @description Only workers of this version get the task. */
+            version?: string;
+            /** @description Internal. An attempt ended without a report, so it may have used its step keys. */
+            has_lost_attempt?: boolean;
+        };
+        /** @description The units that a workflow keeps between its attempts. */
+        KeptUnits: {
+            /** @description The limits, keys and units. */
+            limits: components["schemas"]["LimitUse"][];
+            /**
+             * Format: date-time
+             * @description When the task took them.
+             */
+            since_at?: string;
         };
         /** @description The current state of a task. */
         TaskStatus: {
@@ -2944,6 +3070,22 @@ export interface components {
             usage?: components["schemas"]["ResourceUsage"];
             /** @description Internal. Set for a task inside a sub-plan or a durable call, from rules level 21. */
             family?: components["schemas"]["FamilyPlace"];
+            /**
+             * Format: uint64
+             * @description Internal. The first 8 bytes of the seed of its step keys. Never in a response.
+             */
+            seed_high?: number;
+            /** @description How a durable function runs, and which workers can continue it. */
+            run?: components["schemas"]["RunOptions"];
+            /** @description Set while a workflow keeps its units of concurrency limits. */
+            kept_units?: components["schemas"]["KeptUnits"];
+            /**
+             * Format: uint32
+             * @description Internal. The other 4 bytes of the seed. Never in a response.
+             */
+            seed_low?: number;
+            /** @description Internal. The current attempt has a step key prefix. This stands for `run` until the task needs one. */
+            has_key_prefix?: boolean;
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -3078,6 +3220,12 @@ export interface components {
             parent_task_id?: string;
             /** @description Only tasks with a label whose value contains this text of up to 256 bytes, ignoring ASCII case. A bulk change refuses this filter. */
             label_contains?: string;
+            /** @description Only durable functions that a bug has parked. */
+            is_parked?: boolean;
+            /** @description Only durable functions that are pinned to this worker version. */
+            version?: string;
+            /** @description Only tasks whose function has recorded or suspended. */
+            has_journal?: boolean;
         };
         /** @description The number of tasks that match a filter. */
         TaskCounts: {
@@ -3259,6 +3407,8 @@ export interface components {
              * @description The new start time, counted from now. 0 means as soon as possible.
              */
             delay_ms?: number;
+            /** @description Pins durable functions to this worker version from their next attempt on. An empty text removes the pin. */
+            to_version?: string;
             /** @description For a single task: the request is refused unless this is its current `revision`. */
             expected_revision?: string;
         };
@@ -3428,6 +3578,8 @@ export interface components {
              * @description How many tasks with a request it runs besides its slots; 0: they take slots.
              */
             grants_max?: number;
+            /** @description The version of its code. Runs that are pinned to a version count only for that one. */
+            version?: string;
         };
         /** @description Queued tasks with the same requirements, which no registered worker meets. */
         UnmatchedTasks: {
@@ -3447,6 +3599,8 @@ export interface components {
              * @example task-0000000000001
              */
             task_id?: string;
+            /** @description The worker version that they are pinned to, if any. */
+            version?: string;
         };
         /** @description The work for one kind of worker. A registered worker is of that kind if it offers at least what was described. */
         GetDemandResponse: {
@@ -3566,6 +3720,10 @@ export interface components {
             only_open?: boolean;
             /** @description Leaves out the values. */
             without_values?: boolean;
+            /** @description Lists only what the function asks others for: open approvals, and the signals that it is suspended for. `wait_ms` then waits for such an entry, or for the task's end. */
+            only_asked?: boolean;
+            /** @description With `only_asked`: only entries of this name. */
+            name?: string;
         };
         /** @description A part of a journal: closed entries in the order of their numbers, and then open entries. */
         JournalPage: {
@@ -3595,6 +3753,20 @@ export interface components {
              * @description Until the function receives a result with this number or a higher one, it repeats code that ran before its last suspension. 0: it has not been suspended.
              */
             first_new_number: number;
+            /**
+             * Format: uint32
+             * @description The highest position at which the function has suspended to await something. A retry of the task clears it.
+             */
+            suspended_position?: number;
+            /**
+             * Format: uint32
+             * @description The journal's `last_number` when an attempt last ended without its worker's report. A step may have been running.
+             */
+            lost_after_number?: number;
+            /** @description As in an assignment. Set only in the first page of a GetJournal response. */
+            step_key_prefix?: string;
+            /** @description As in an assignment. Set only in the first page of a GetJournal response. */
+            is_structured: boolean;
         };
         /** @description A page of a task's journal. */
         GetJournalResponse: {
@@ -3616,7 +3788,7 @@ export interface components {
             name?: string;
             /** @description The signal's value: JSON, at most as large as a payload. Default: null. */
             value?: unknown;
-            /** @description A second signal with this key is not sent; at most 128 bytes. */
+            /** @description A second signal with this key is not sent, and is refused if it has another name; at most 128 bytes. The key lasts as long as the journal, and at least 24 hours. */
             idempotency_key?: string;
         };
         /** @description The signal is durable. */
@@ -3633,6 +3805,8 @@ export interface components {
             count: number;
             /** @description The idempotency key was known, and nothing was sent. */
             is_replay: boolean;
+            /** @description Set if the idempotency key was first sent with another value. */
+            warning?: string;
         };
         /** @description Sends a signal to the task that holds a unique key. */
         SignalByKeyRequest: {
@@ -3954,6 +4128,8 @@ export interface components {
              * @example worker-0000000000001
              */
             worker_id?: string;
+            /** @description True for a workflow that keeps the units while it waits. */
+            is_kept: boolean;
         };
         /** @description One key of a limit, with its usage. */
         LimitKeyView: {
@@ -4276,6 +4452,8 @@ export interface components {
             rate?: number;
             /** @description Only counts the tasks that would change. */
             is_dry_run?: boolean;
+            /** @description For `move`: the worker version to pin runs to. */
+            to_version?: string;
             /**
              * Format: date-time
              * @description Output only. When the change began.
@@ -4374,6 +4552,15 @@ export interface components {
              */
             next_older_than: number;
         };
+        /** @description The options of a task type that a worker runs as a workflow. A run keeps those of its first record until it restarts. */
+        WorkflowType: {
+            /** @description The task type. */
+            type?: string;
+            /** @description A cancel is final once the function has met it, and its default grace period is 24 hours. */
+            is_structured?: boolean;
+            /** @description The task keeps its units of concurrency limits while it waits. */
+            keeps_limits?: boolean;
+        };
         /** @description What a worker offers. */
         WorkerSpec: {
             /** @description A unique name of at most 128 bytes. Registering a name again continues the same worker. */
@@ -4422,6 +4609,15 @@ export interface components {
              * @description How many tasks with a resource request it runs at a time beside its slots; at most 4096. 0: each takes a slot.
              */
             grants_max?: number;
+            /**
+             * Format: uint32
+             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. Default: that of 1.1.0.
+             */
+            journal_level?: number;
+            /** @description The version of its code, at most 64 bytes. A durable function that it begins runs only on workers of this version. */
+            version?: string;
+            /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
+            workflows?: components["schemas"]["WorkflowType"][];
         };
         /**
          * @description The state of a worker.
@@ -4526,6 +4722,8 @@ export interface components {
             reserved_task_id?: string;
             /** @description Live: the usage of its pools, sorted by name. */
             resource_loads: components["schemas"]["ResourceLoad"][];
+            /** @description True if it gets only runs that are pinned to its version. */
+            is_version_draining: boolean;
         };
         /** @description The registered worker. */
         RegisterWorkerResponse: {
@@ -4669,6 +4867,47 @@ export interface components {
         GetWorkerResponse: {
             /** @description The worker. */
             worker: components["schemas"]["Worker"];
+        };
+        /** @description Lists the versions that have workers or unfinished runs. */
+        ListWorkerVersionsRequest: Record<string, never>;
+        /** @description A version of the workers' code, and the work that still needs it. */
+        WorkerVersion: {
+            /** @description The version. */
+            version?: string;
+            /** @description True if its workers get only runs that are pinned to it. */
+            is_draining: boolean;
+            /**
+             * Format: uint64
+             * @description The number of unfinished runs that are pinned to it, including suspended and parked ones.
+             */
+            runs: number;
+            /**
+             * Format: uint64
+             * @description The number of other tasks that its workers hold.
+             */
+            held_tasks: number;
+            /**
+             * Format: uint32
+             * @description The number of its workers that are active or draining.
+             */
+            workers: number;
+        };
+        /** @description The versions of the workers' code. */
+        ListWorkerVersionsResponse: {
+            /** @description The versions, sorted by name. */
+            versions: components["schemas"]["WorkerVersion"][];
+        };
+        /** @description Gives the workers of a version only the runs that are pinned to it. */
+        DrainVersionRequest: {
+            /** @description Leave this out of the body, because the path gives it. */
+            version?: string;
+            /** @description Gives them new tasks again. */
+            undrain?: boolean;
+        };
+        /** @description The drain is durable. */
+        DrainVersionResponse: {
+            /** @description The version afterwards. */
+            version?: components["schemas"]["WorkerVersion"];
         };
         /**
          * @description What a plan does after a step has failed.
@@ -6331,8 +6570,10 @@ export interface components {
          *     - task.annotated: The task's stage or annotations change. The message is the stage.
          *     - task.recorded: An entry of the task's journal is opened or closed. The message names it and its outcome.
          *     - task.signaled: The task receives a signal. The message names it.
+         *     - task.signal_rejected: A signal did not fit its schema, and the function will skip it. The message names it.
          *     - task.approval_requested: A durable function asks for an approval. The message names it.
          *     - task.suspended: A durable function gives up its worker to wait.
+         *     - task.parked: A durable function has met a bug, and is retried later. The message describes the bug.
          *     - task.restarted: A durable function starts over with an empty journal.
          *     - task.diverged: The code of a durable function no longer asks for steps in its journal. The message names them.
          *     - task.journal_large: The task's journal has reached half of its limit.
@@ -7546,6 +7787,15 @@ export interface components {
              * @description How many more attempts may fail, including this one. At 1, a failure is not retried. Not set until all members run release 1.2.0 or later.
              */
             attempts_left: number;
+            /**
+             * Format: uint32
+             * @description 21 if the worker has declared that `journal_level` and all members know it. Otherwise reports must not use its fields.
+             */
+            journal_level: number;
+            /** @description A step's key is this text, "/" and NAME#COUNT. If it is not set, the journal is of release 1.1.0's kind: the prefix is TASK/GENERATION, and entries have no digests, positions or markers. */
+            step_key_prefix?: string;
+            /** @description The run's option of that name; see WorkflowType. */
+            is_structured: boolean;
             /** @description True if the node has replaced the payload's markers. Whatever still looks like a marker is then data. */
             is_payload_resolved?: boolean;
         };
@@ -7606,6 +7856,15 @@ export interface components {
              * @description How many tasks with a resource request it runs at a time beside its slots; at most 4096. 0: each takes a slot.
              */
             grants_max?: number;
+            /**
+             * Format: uint32
+             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. Default: that of 1.1.0.
+             */
+            journal_level?: number;
+            /** @description The version of its code, at most 64 bytes. A durable function that it begins runs only on workers of this version. */
+            version?: string;
+            /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
+            workflows?: components["schemas"]["WorkflowType"][];
             /**
              * Format: uint64
              * @description A random number for each process. It tells a reconnect from a restart. By default the node picks one.
@@ -7789,6 +8048,19 @@ export interface components {
             /** @description A priority of 0 is meant, and does not stand for the parent's. */
             has_priority?: boolean;
         };
+        /** @description Opens a step before its first try. An entry that exists stays as it is. */
+        Open: Record<string, never>;
+        /** @description Cancels an entry, even a shielded one. A child is canceled, and its entry closes when it has ended. Any other open entry closes as withdrawn at once, and so does one that was not recorded yet. A closed entry stays as it is. */
+        Withdraw: Record<string, never>;
+        /** @description A step that the node performs on a child. Its value is the child's id. It fails if the child was refused, or cannot take the signal. */
+        Send: {
+            /** @description The child's call, which must be recorded. */
+            call?: components["schemas"]["JournalKey"];
+            /** @description The name of a signal to send to the child. If empty, the step only gives the id. */
+            signal?: string;
+            /** @description The signal's value: JSON, at most as large as a payload. Default: null. Bytes that are not UTF-8 are written as {"base64": "..."}. */
+            value?: unknown;
+        };
         /** @description A worker's request to add to the journal of a task that it holds. Without a key, it only asks what is new. */
         JournalRecord: {
             /** @description The entry. */
@@ -7799,6 +8071,12 @@ export interface components {
             wait?: components["schemas"]["Wait"];
             /** @description The start of a child. */
             call?: components["schemas"]["Call"];
+            /** @description The start of a step. */
+            open?: components["schemas"]["Open"];
+            /** @description A cancel of the entry. */
+            withdraw?: components["schemas"]["Withdraw"];
+            /** @description A step that reads a child's id or signals it. */
+            send?: components["schemas"]["Send"];
             /**
              * Format: uint32
              * @description The answer lists the entries that were closed after this number.
@@ -7813,6 +8091,19 @@ export interface components {
             passed_by?: string[];
             /** @description The answer lists no other entries; for all but the last record of a batch. */
             is_quiet?: boolean;
+            /** @description Identifies the arguments of a step or call, in at most 32 bytes. The entry keeps the digest, position and flags of its first record. */
+            digest?: string;
+            /**
+             * Format: uint32
+             * @description The highest number that the function had received when it asked for this entry, ignoring inserted entries.
+             */
+            position?: number;
+            /** @description The step records the answer of `changed`. */
+            is_marker?: boolean;
+            /** @description The entry starts while recorded work lies ahead of it. */
+            is_inserted?: boolean;
+            /** @description The task's cancel and total timeout must not reach the entry or its child. */
+            is_shielded?: boolean;
         };
         /** @description Ends an attempt until entries have closed. The task is blocked meanwhile, and holds no worker. */
         JournalSuspension: {
@@ -7825,6 +8116,13 @@ export interface components {
              * @description The highest number that the function has received.
              */
             seen_number?: number;
+            /**
+             * Format: uint32
+             * @description The same, ignoring inserted entries.
+             */
+            position?: number;
+            /** @description The signals in `awaited` that a cancel must not reach. */
+            shielded_signals?: components["schemas"]["JournalKey"][];
         };
         /** @description Ends an attempt, and queues the task again with an empty journal. Signals that it has not taken are kept. */
         JournalRestart: {
@@ -7832,6 +8130,15 @@ export interface components {
             payload?: unknown;
             /** @description The payload's media type. By default it stays the same. */
             content_type?: string;
+        };
+        /** @description Ends an attempt that has met a bug. The task keeps its journal and children, and is retried without limit. If the function has never recorded, suspended or restarted, this counts as an ordinary failure. */
+        JournalParking: {
+            /** @description What is wrong. It is cut to 4 KiB. */
+            message?: string;
+            /** @description The exception, if the bug is one. */
+            error?: components["schemas"]["TaskError"];
+            /** @description If this counts as an ordinary failure: true if another attempt may succeed. */
+            is_retryable?: boolean;
         };
         /** @description What any report can add about the journal. */
         JournalNote: {
@@ -7842,6 +8149,8 @@ export interface components {
              * @description With a failure: the entry whose error the function did not catch.
              */
             failed_number?: number;
+            /** @description With `failed` or `parked`: the signal whose schema error the function did not catch. Unless an earlier report has marked it as taken, the node rejects it: at once for `parked`, and otherwise when the task fails for good. */
+            rejected_signal?: components["schemas"]["JournalKey"];
         };
         /** @description A worker's report on a task that it holds. Set exactly one kind of report; `journal` and `usage` go with it. */
         TaskReport: {
@@ -7875,6 +8184,8 @@ export interface components {
             suspended?: components["schemas"]["JournalSuspension"];
             /** @description Ends the attempt, and starts over with an empty journal. */
             restarted?: components["schemas"]["JournalRestart"];
+            /** @description Ends the attempt because of a bug, and keeps the task for fixed code. */
+            parked?: components["schemas"]["JournalParking"];
             /** @description Journal details, which go with any report of a durable function. */
             journal?: components["schemas"]["JournalNote"];
             /** @description With the last report of an attempt: what its process has used. */
@@ -7989,6 +8300,7 @@ export type PastAttempt = components['schemas']['PastAttempt'];
 export type Rerun = components['schemas']['Rerun'];
 export type Stop = components['schemas']['Stop'];
 export type Copy = components['schemas']['Copy'];
+export type Parking = components['schemas']['Parking'];
 export type JournalStatus = components['schemas']['JournalStatus'];
 export type CallingWorker = components['schemas']['CallingWorker'];
 export type ParentLink = components['schemas']['ParentLink'];
@@ -7997,6 +8309,8 @@ export type CacheStatus = components['schemas']['CacheStatus'];
 export type ResourceShare = components['schemas']['ResourceShare'];
 export type ResourceGrant = components['schemas']['ResourceGrant'];
 export type FamilyPlace = components['schemas']['FamilyPlace'];
+export type RunOptions = components['schemas']['RunOptions'];
+export type KeptUnits = components['schemas']['KeptUnits'];
 export type TaskStatus = components['schemas']['TaskStatus'];
 export type NamedFile = components['schemas']['NamedFile'];
 export type TaskResult = components['schemas']['TaskResult'];
@@ -8080,6 +8394,7 @@ export type GetBulkChangeRequest = components['schemas']['GetBulkChangeRequest']
 export type GetBulkChangeResponse = components['schemas']['GetBulkChangeResponse'];
 export type ListBulkChangesRequest = components['schemas']['ListBulkChangesRequest'];
 export type ListBulkChangesResponse = components['schemas']['ListBulkChangesResponse'];
+export type WorkflowType = components['schemas']['WorkflowType'];
 export type WorkerSpec = components['schemas']['WorkerSpec'];
 export type WorkerState = components['schemas']['WorkerState'];
 export type TaskAttempt = components['schemas']['TaskAttempt'];
@@ -8096,6 +8411,11 @@ export type ListWorkersRequest = components['schemas']['ListWorkersRequest'];
 export type ListWorkersResponse = components['schemas']['ListWorkersResponse'];
 export type GetWorkerRequest = components['schemas']['GetWorkerRequest'];
 export type GetWorkerResponse = components['schemas']['GetWorkerResponse'];
+export type ListWorkerVersionsRequest = components['schemas']['ListWorkerVersionsRequest'];
+export type WorkerVersion = components['schemas']['WorkerVersion'];
+export type ListWorkerVersionsResponse = components['schemas']['ListWorkerVersionsResponse'];
+export type DrainVersionRequest = components['schemas']['DrainVersionRequest'];
+export type DrainVersionResponse = components['schemas']['DrainVersionResponse'];
 export type FailurePolicy = components['schemas']['FailurePolicy'];
 export type OnLimit = components['schemas']['OnLimit'];
 export type StepWait = components['schemas']['StepWait'];
@@ -8277,9 +8597,13 @@ export type Returned = components['schemas']['Returned'];
 export type Step = components['schemas']['Step'];
 export type Wait = components['schemas']['Wait'];
 export type Call = components['schemas']['Call'];
+export type Open = components['schemas']['Open'];
+export type Withdraw = components['schemas']['Withdraw'];
+export type Send = components['schemas']['Send'];
 export type JournalRecord = components['schemas']['JournalRecord'];
 export type JournalSuspension = components['schemas']['JournalSuspension'];
 export type JournalRestart = components['schemas']['JournalRestart'];
+export type JournalParking = components['schemas']['JournalParking'];
 export type JournalNote = components['schemas']['JournalNote'];
 export type TaskReport = components['schemas']['TaskReport'];
 export type SessionReports = components['schemas']['SessionReports'];
@@ -8414,6 +8738,12 @@ export interface operations {
                 parent_task_id?: string;
                 /** @description Only tasks with a label whose value contains this text of up to 256 bytes, ignoring ASCII case. A bulk change refuses this filter. */
                 label_contains?: string;
+                /** @description Only durable functions that a bug has parked. */
+                is_parked?: boolean;
+                /** @description Only durable functions that are pinned to this worker version. */
+                version?: string;
+                /** @description Only tasks whose function has recorded or suspended. */
+                has_journal?: boolean;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
@@ -8872,6 +9202,8 @@ export interface operations {
                 lifetime_ms?: number;
                 /** @description How many tasks with a request it runs besides its slots; 0: they take slots. */
                 grants_max?: number;
+                /** @description The version of its code. Runs that are pinned to a version count only for that one. */
+                version?: string;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
@@ -8953,6 +9285,10 @@ export interface operations {
                 only_open?: boolean;
                 /** @description Leaves out the values. */
                 without_values?: boolean;
+                /** @description Lists only what the function asks others for: open approvals, and the signals that it is suspended for. `wait_ms` then waits for such an entry, or for the task's end. */
+                only_asked?: boolean;
+                /** @description With `only_asked`: only entries of this name. */
+                name?: string;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
@@ -10063,6 +10399,80 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["DeregisterWorkerResponse"];
+                };
+            };
+            /** @description An error, as problem details (RFC 9457) */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    ListWorkerVersions: {
+        parameters: {
+            query?: {
+                /** @description Server-side timeout, such as 10s; at most 10m */
+                timeout?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListWorkerVersionsResponse"];
+                };
+            };
+            /** @description An error, as problem details (RFC 9457) */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    DrainVersion: {
+        parameters: {
+            query?: {
+                /** @description Server-side timeout, such as 10s; at most 10m */
+                timeout?: string;
+            };
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
+            path: {
+                /** @description The version. */
+                version: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["DrainVersionRequest"];
+            };
+        };
+        responses: {
+            /** @description Success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DrainVersionResponse"];
                 };
             };
             /** @description An error, as problem details (RFC 9457) */
