@@ -1,10 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { hasCode } from "../base/errors.js";
+import { hasCode, invalid } from "../base/errors.js";
 import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
-import { Connection, inPath, type Query, type RequestOptions } from "../http/connection.js";
+import { Connection, inPath, pause, type Query, type RequestOptions } from "../http/connection.js";
 import { nodeSender, sendWithFetch } from "../http/send.js";
 import { type ClientOptions, consoleLogger, readSettings } from "../http/settings.js";
 import { ITEM_MARKER } from "../base/markers.js";
@@ -53,6 +53,8 @@ export type ScheduleAction<Input> =
   | { task: Target<Input, unknown>; input?: NoInfer<Input>; options?: TaskOptions }
   | { plan: PlanLike }
   | { definition: string; params?: object };
+
+const MOVE_CHECK_MS = 100;
 
 /** The fields in which responses carry warnings. */
 interface Warned {
@@ -170,6 +172,44 @@ export class Client {
 
   listTasks(filter: TaskFilter = {}): AsyncGenerator<Api.Task> {
     return this.#list("/tasks", "tasks", "page_token", filter as Query);
+  }
+
+  /** The durable functions that a bug has parked. `status.journal.parking` describes the bug. */
+  listParked(filter: TaskFilter = {}): AsyncGenerator<Api.Task> {
+    return this.listTasks({ ...filter, is_parked: true });
+  }
+
+  // Versions of the workers' code
+
+  /** The versions that have workers or unfinished runs, sorted by name. */
+  async listWorkerVersions(): Promise<Api.WorkerVersion[]> {
+    return (await this.request<Api.ListWorkerVersionsResponse>("GET", "/worker-versions")).versions;
+  }
+
+  /** Gives the workers of a version only the runs that are pinned to it, or with `undrain` new tasks again. */
+  async drainWorkerVersion(version: string, { undrain = false, ...unknown } = {}): Promise<Api.WorkerVersion> {
+    refuseUnknown(unknown);
+    const path = `/worker-versions/${inPath(version, "version")}/drain`;
+    const request = { body: { undrain }, isRepeatable: true };
+    return (await this.request<Api.DrainVersionResponse>("POST", path, request)).version as Api.WorkerVersion;
+  }
+
+  /**
+   * Pins the unfinished runs of one version to another, from their next attempts on. An empty `toVersion` removes their
+   * pins. Resolves with the counts when all have been moved.
+   */
+  async moveRuns(how: { version: string; toVersion: string; type?: string }): Promise<Api.BulkChange> {
+    const { version, toVersion, type, ...unknown } = how;
+    refuseUnknown(unknown);
+    if (typeof version !== "string" || !version) throw invalid("version", "must name the version that the runs have");
+    if (typeof toVersion !== "string") throw invalid("toVersion", "must name a version, or be empty");
+    const body = { action: "move", filter: { version, type }, to_version: toVersion };
+    let { change } = await this.request<Api.StartBulkChangeResponse>("POST", "/bulk-changes", { body });
+    while (!change.ended_at) {
+      await pause(MOVE_CHECK_MS, undefined);
+      ({ change } = await this.request<Api.GetBulkChangeResponse>("GET", `/bulk-changes/${change.id}`));
+    }
+    return change;
   }
 
   // Plans and definitions

@@ -1,11 +1,14 @@
 import { type Duration, milliseconds } from "../base/duration.js";
-import { invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
+import { HiveError, invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { inPath, type RequestOptions } from "../http/connection.js";
-import { newKey } from "../base/options.js";
+import { newKey, refuseUnknown } from "../base/options.js";
 import { decode, encodeJson, type Schema, validate } from "../base/values.js";
 import type { StepRef } from "./plan.js";
 import type { WaitOptions } from "./waiter.js";
+
+const ASKED_WAIT_MS_MAX = 1000; // the node's limit
+const FINAL_STATES: readonly unknown[] = ["completed", "failed", "canceled", "skipped"];
 
 /** What a handle needs of its client. */
 interface TaskClient {
@@ -19,6 +22,16 @@ export interface AnswerOptions {
   /** JSON for the function or the later steps. */
   data?: unknown;
   message?: string;
+}
+
+/** What `move` changes. The rest stays. */
+export interface MoveOptions {
+  queue?: string;
+  priority?: number;
+  /** The new start time, counted from now. 0 also retries a parked task at once. */
+  delay?: Duration;
+  /** Pins a durable function to this worker version from its next attempt on. An empty text removes the pin. */
+  toVersion?: string;
 }
 
 function answerBody({ reject, data, message }: AnswerOptions) {
@@ -76,9 +89,16 @@ export class Handle<Result = unknown> {
     await this.#client.request("POST", `${this.#path}/cancel`, { body, isRepeatable: true });
   }
 
-  /** Runs a failed or canceled task again, or the failed items of an array. */
+  /** Runs a failed or canceled task again, or the failed items of an array. A parked task is retried now. */
   async retry(): Promise<void> {
     await this.#client.request("POST", `${this.#path}/retry`, { body: {} });
+  }
+
+  /** Changes the queue, priority, start time or worker version of a task that waits. */
+  async move({ queue, priority, delay, toVersion, ...unknown }: MoveOptions): Promise<void> {
+    refuseUnknown(unknown);
+    const body = { queue, priority, delay_ms: milliseconds(delay, "delay"), to_version: toVersion };
+    await this.#client.request("POST", `${this.#path}/move`, { body, isRepeatable: true });
   }
 
   /** Says why the task is not running. */
@@ -99,7 +119,36 @@ export class Handle<Result = unknown> {
     }
   }
 
-  /** Sends a signal to a durable function or a plan. It is kept until it is asked for. */
+  /**
+   * Waits until a durable function has an open approval or is suspended for a signal, and returns that entry. With
+   * `name`, only one of that name counts. Throws `failed_precondition` if the task ends first.
+   */
+  async waitUntilAsked(name?: string, { timeout, signal, ...unknown }: WaitOptions = {}): Promise<Api.JournalEntry> {
+    refuseUnknown(unknown);
+    if (name !== undefined && (typeof name !== "string" || !name)) throw invalid("name", "must be a name or undefined");
+    const timeoutMs = milliseconds(timeout, "timeout") ?? Number.POSITIVE_INFINITY;
+    const what = name ?? "an approval or a signal";
+    for (const endsAt = performance.now() + timeoutMs; ; ) {
+      const waitMs = Math.ceil(Math.min(Math.max(endsAt - performance.now(), 0), ASKED_WAIT_MS_MAX));
+      const request = { query: { only_asked: true, name, wait_ms: waitMs }, waitMs, signal };
+      const answer = await this.#client.request<Api.GetJournalResponse>("GET", `${this.#path}/journal`, request);
+      if (FINAL_STATES.includes(answer.state)) {
+        const { reason_text } = (await this.get()).status;
+        const text = `${this.id} has ended as ${answer.state}, and does not ask for ${what}`;
+        throw new HiveError("failed_precondition", reason_text ? `${text}: ${reason_text}` : text);
+      }
+      const [entry] = answer.journal?.entries ?? [];
+      if (entry) return entry;
+      if (performance.now() < endsAt) continue;
+      const nextStep = "explain() says what it is doing";
+      throw new HiveError("deadline_exceeded", `${this.id} has not asked for ${what} in ${timeoutMs} ms`, { nextStep });
+    }
+  }
+
+  /**
+   * Sends a signal to a durable function or a plan. It is kept until it is asked for. A repeated `idempotencyKey` sends
+   * nothing, and the client logs a warning if the value differs.
+   */
   async signal(name: string, value?: unknown, options: { idempotencyKey?: string } = {}): Promise<void> {
     const body = { value: encodeJson(value, "value"), idempotency_key: options.idempotencyKey || newKey() };
     await this.#client.request("POST", `${this.#path}/signals/${inPath(name, "name")}`, { body, isRepeatable: true });
