@@ -1,4 +1,4 @@
-// A real node for tests.
+// A real node for tests, and replays without one.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -6,7 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "./client/client.js";
-import { HiveError } from "./base/errors.js";
+import { HiveError, invalid } from "./base/errors.js";
+import { isRecord, parse } from "./base/json.js";
+import type { TaskRef } from "./base/target.js";
+import { encode } from "./base/values.js";
+import type * as Api from "./generated/api.js";
+import { DryRun } from "./worker/dry_run.js";
 
 const READY_MS = 20_000;
 const END_MS = 10_000;
@@ -147,4 +152,54 @@ export class Server implements AsyncDisposable {
 
 function isRunning(child: ChildProcess): boolean {
   return child.exitCode === null && child.signalCode === null;
+}
+
+/** Where a replay has ended. */
+export interface Replay<Result> {
+  /** Whether the function has returned or restarted. */
+  isFinished: boolean;
+  result: Result | undefined;
+  /** Otherwise, the entries that it would start or await next, such as `charge#2`. */
+  next: string[];
+}
+
+/** What `handle.journal()` returns, or the output of `hivectl task journal -o json`, parsed or as a path. */
+export type SavedJournal = readonly Api.JournalEntry[] | Api.JournalPage | Api.GetJournalResponse | string;
+
+function pageOf(saved: SavedJournal): Api.JournalPage {
+  const value = typeof saved === "string" ? parse(readFileSync(saved, "utf8")) : saved;
+  const page = Array.isArray(value) ? { entries: value } : isRecord(value) ? (value.journal ?? value) : undefined;
+  if (!isRecord(page) || !Array.isArray(page.entries) || !page.entries.every((entry) => isRecord(entry?.key))) {
+    throw invalid("journal", "must be a list of journal entries", "save one with hivectl task journal -o json");
+  }
+  if (page.next_page_token) throw invalid("journal", "is only the first page", "use handle.journal()");
+  return page as Api.JournalPage;
+}
+
+/**
+ * Calls a durable function against a saved journal, with the checks of `worker.rehearse()`. Needs no node, and runs no
+ * step. Throws `failed_precondition` if the run would warn or meet a bug, and else what the function throws.
+ */
+export async function replay<Input, Result>(
+  task: TaskRef<Input, Result>,
+  journal: SavedJournal,
+  input?: NoInfer<Input>,
+): Promise<Replay<Result>> {
+  if (typeof task?.handler !== "function") throw invalid("task", "must be a task function with a handler");
+  const page = { ...pageOf(journal) };
+  if (page.is_structured === undefined) {
+    // A list of entries does not say which release began it.
+    const isOld = page.entries.some(({ key, digest }) => (key.kind === "step" || key.kind === "call") && !digest);
+    Object.assign(page, isOld ? {} : { step_key_prefix: "replay/0", is_structured: task.config.structured });
+  }
+  const { value, contentType } = encode(input, "input");
+  const spec = { type: task.type, payload: value && parse(value.text), content_type: contentType };
+  const { findings, thrown, ...end } = await new DryRun(task as TaskRef, { spec, journal: page }).check();
+  if (findings.length > 0) {
+    throw new HiveError("failed_precondition", findings.map(({ message }) => message).join("\n"), {
+      cause: thrown?.error,
+    });
+  }
+  if (thrown) throw thrown.error;
+  return end as Replay<Result>;
 }

@@ -52,7 +52,9 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
       return [await tenant.run("acme", () => ctx.step("charge", charge)), ctx.stepKey];
     });
     expect(await handle.result()).toEqual([3, ""]);
-    expect(keys).toEqual(Array(3).fill(`${handle.id}/0/charge#1 acme`));
+    expect(keys).toEqual(Array(3).fill(keys[0]));
+    expect(keys[0]).toMatch(/^[^/]{1,18}\/0\/charge#1 acme$/);
+    expect(keys[0]).not.toContain(handle.id); // ids repeat after a restore
   });
 
   test("a suspension runs no catch or finally block, and repeats no log line", async () => {

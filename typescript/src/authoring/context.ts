@@ -2,7 +2,8 @@ import { DurableCalls } from "../durable/calls.js";
 import { invalid } from "../base/errors.js";
 import type { Files } from "../files/transfer.js";
 import type { TaskRef } from "../base/target.js";
-import type { Journal } from "../durable/journal.js";
+import type { Caller } from "../durable/caller.js";
+import type { Activity, StepTry } from "../durable/scope.js";
 import type * as Api from "../generated/api.js";
 import type { Reporter } from "../reports/reporter.js";
 
@@ -19,7 +20,9 @@ interface Attempt {
   readonly inputs: Record<string, unknown>;
   readonly folder: { readonly path: string };
   readonly files: Files;
-  readonly journal: Journal;
+  readonly caller: Caller;
+  readonly activity: Activity;
+  readonly stepTry: StepTry | undefined;
   readonly reporter: Reporter;
 }
 
@@ -78,7 +81,8 @@ export class Context extends DurableCalls {
    * Aborts after a cancel, a timeout, or the end of the worker's drain. A handler that has read this property, and then
    * throws or returns undefined, counts as stopped. After a drain, its task is queued again without using up a retry.
    *
-   * A durable function should read it inside each step. It gets a new signal for the steps that undo its work.
+   * A durable function should read it inside each step. There it is the step's own signal, which also aborts after the
+   * step's timeout or `cancel()`, and which a shield keeps from the task's cancel.
    */
   get abortSignal(): AbortSignal {
     return this.#attempt.abortSignal;

@@ -2,12 +2,19 @@ import { getClient } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import { invalid } from "../base/errors.js";
 import type { ArrayOptions, Items, TaskOptions } from "../base/options.js";
-import type { TaskConfig, TaskRef, types } from "../base/target.js";
+import type { DurableOptions, TaskConfig, TaskRef, types } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import type { Context } from "./context.js";
 
 /** The code of a task. It gets the payload, and returns the result. */
 export type Handler<Input, Output> = (input: Input, ctx: Context) => Output | PromiseLike<Output>;
+
+const WORKFLOW_DEFAULTS = { onChange: "strict", onBug: "park", structured: true, keepLimits: true } as const;
+
+function checkChoice(field: keyof DurableOptions, value: unknown, choices: readonly unknown[]): void {
+  if (value === undefined || choices.includes(value)) return;
+  throw invalid(field, `must be ${choices.map((choice) => JSON.stringify(choice)).join(" or ")}, got ${String(value)}`);
+}
 
 /** A kind of task, defined once for its callers and its workers. Create one with {@link task}. */
 export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implements TaskRef<Input, Result> {
@@ -21,8 +28,11 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     readonly handler: Handler<Parsed, Output> | undefined,
   ) {
     if (typeof type !== "string" || !type) throw invalid("type", "must be a string that names the task");
-    const { input, output, retryIf, onChange, ...options } = config;
-    this.config = { input, output, retryIf, onChange };
+    const { input, output, retryIf, onChange, onBug, structured, keepLimits, ...options } = config;
+    checkChoice("onBug", onBug, ["fail", "park"]);
+    checkChoice("structured", structured, [true, false]);
+    checkChoice("keepLimits", keepLimits, [true, false]);
+    this.config = { input, output, retryIf, onChange, onBug, structured, keepLimits };
     this.options = options;
   }
 
@@ -70,4 +80,28 @@ export function task(type: string, second?: TaskConfig | Handler<unknown, unknow
   return typeof second === "function"
     ? new TaskFunction(type, {}, second)
     : new TaskFunction(type, second ?? {}, third);
+}
+
+/**
+ * Defines a durable function that either does what its code says, once, or stops and says why. It is {@link task} with
+ * other defaults for the {@link DurableOptions}.
+ */
+export function workflow<Input = void, Output = void>(
+  type: string,
+  handler: Handler<Input, Output>,
+): TaskFunction<Input, Stored<Output>, Input, Output>;
+export function workflow<Parsed = void, Output = void, Input = Parsed, Result = Stored<Output>>(
+  type: string,
+  config?: TaskConfig<Input, Result, Parsed, Output>,
+  handler?: Handler<Parsed, Output>,
+): TaskFunction<Input, Result, Parsed, Output>;
+export function workflow(
+  type: string,
+  second?: TaskConfig | Handler<unknown, unknown>,
+  third?: Handler<unknown, unknown>,
+) {
+  const [config = {}, handler] = typeof second === "function" ? [undefined, second] : [second, third];
+  checkChoice("onChange", config.onChange, ["warn", "fail", "strict"]);
+  const given = Object.entries(config).filter(([, value]) => value !== undefined);
+  return new TaskFunction(type, { ...WORKFLOW_DEFAULTS, ...Object.fromEntries(given) }, handler);
 }

@@ -2,16 +2,38 @@ import { invalid } from "./errors.js";
 import type { TaskOptions } from "./options.js";
 import type { Schema } from "./values.js";
 
+/** How a worker runs a durable function. `task` and `workflow` differ only in these defaults. */
+export interface DurableOptions {
+  /**
+   * What happens if the code no longer fits the journal. `"warn"` logs it and goes on. Under `"fail"` it is a bug, but
+   * changed arguments only give a warning. Under `"strict"` those are a bug too, and so are timers outside steps.
+   * Default: `"warn"` for a task, `"strict"` for a workflow.
+   */
+  onChange?: "warn" | "fail" | "strict";
+  /**
+   * What a bug, such as an uncaught TypeError, does to the task. A parked task keeps its journal and children, and is
+   * retried until the code is fixed. Default: `"fail"` for a task, `"park"` for a workflow.
+   */
+  onBug?: "fail" | "park";
+  /**
+   * A cancel is final, and no step outlives the function: its end awaits the steps that nobody has awaited, and cancels
+   * the others. Default: true for a workflow.
+   */
+  structured?: boolean;
+  /** The task keeps its units of concurrency limits while it waits. Default: true for a workflow. */
+  keepLimits?: boolean;
+}
+
 /** The schemas and default options of a task function. */
-export interface TaskConfig<Input = unknown, Result = unknown, Parsed = Input, Output = Result> extends TaskOptions {
+export interface TaskConfig<Input = unknown, Result = unknown, Parsed = Input, Output = Result>
+  extends TaskOptions,
+    DurableOptions {
   /** Checks the payload at the caller, and parses it for the handler. */
   input?: Schema<Input, Parsed>;
   /** Checks the result at the worker, and parses it for the caller. */
   output?: Schema<Output, Result>;
   /** Whether an error other than a TaskError is retried. By default it is, unless it says that a request was wrong. */
   retryIf?: (error: unknown) => boolean;
-  /** What a durable function does when it starts new work but has skipped recorded entries. Default: `"warn"`. */
-  onChange?: "warn" | "fail";
 }
 
 export declare const types: unique symbol;
@@ -20,7 +42,7 @@ export declare const types: unique symbol;
 export interface TaskRef<Input = never, Result = unknown> {
   readonly type: string;
   readonly options: TaskOptions;
-  readonly config: Pick<TaskConfig, "input" | "output" | "retryIf" | "onChange">;
+  readonly config: Pick<TaskConfig, "input" | "output" | "retryIf" | keyof DurableOptions>;
   // biome-ignore lint/suspicious/noExplicitAny: it is a Context, which belongs to a higher layer
   readonly handler: ((input: never, ctx: any) => unknown) | undefined;
   /** Only for the type checker. */
@@ -29,6 +51,11 @@ export interface TaskRef<Input = never, Result = unknown> {
 
 /** A task function, or the name of a type. */
 export type Target<Input, Result> = TaskRef<Input, Result> | string;
+
+/** Whether a task function has an option that older nodes and workers do not know. */
+export function isWorkflow({ config }: TaskRef): boolean {
+  return config.onChange === "strict" || config.onBug === "park" || Boolean(config.structured || config.keepLimits);
+}
 
 /** A task function as it is, or a type as a task function without schemas and options. */
 export function refOf(target: Target<never, unknown>): TaskRef {

@@ -2,25 +2,30 @@ import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid, TaskStoppedError } from "../base/errors.js";
 import * as options from "../base/options.js";
 import type { Target } from "../base/target.js";
-import { encode, encodeJson, JSON_TYPE, type Schema, type Stored, validate } from "../base/values.js";
+import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
+import { type Caller, never, type Request } from "./caller.js";
 import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
 import * as entries from "./entries.js";
-import type { Journal } from "./journal.js";
-import { Group, Signal, Single, type Wait } from "./waits.js";
-import { Change, inStep, type RecordBody, Step, Work } from "./work.js";
+import { Pending, Started, startBranch, startPromise } from "./handles.js";
+import { type Activity, Scope, type StepTry } from "./scope.js";
+import { Step } from "./step.js";
+import { Group, type Wait } from "./waits.js";
+import { Change, type RecordBody, Work } from "./work.js";
 
-/** A call that `ctx.start` has started. It is not a promise, so `await ctx.start(...)` does not wait for its end. */
-export class Started<Value = unknown> {
-  readonly #promise: Promise<Value>;
+/** The options of `ctx.step`. The retry options default to those of the task. */
+export interface DurableStepOptions extends options.RetryOptions {
+  /**
+   * Limits each try. It aborts the step's `ctx.abortSignal`, and the try fails with the error type `StepTimeout`. A
+   * body that goes on for 5 s more is abandoned.
+   */
+  timeout?: Duration;
+}
 
-  constructor(promise: Promise<Value>) {
-    this.#promise = promise;
-  }
-
-  /** Waits for the end, and returns the result or throws the failure. */
-  result(): Promise<Value> {
-    return this.#promise;
-  }
+interface Source {
+  readonly caller: Caller;
+  readonly activity: Activity;
+  /** The step whose body runs here. */
+  readonly stepTry: StepTry | undefined;
 }
 
 type ResultOf<Member> = Member extends Started<infer Value> ? Value : Awaited<Member>;
@@ -32,36 +37,6 @@ export type Winner<List extends readonly unknown[]> = {
     value: ResultOf<List[Place]>;
   };
 }[number];
-
-/** The result of a journal call. The journal learns that the function waits for it when it is first awaited. */
-class Pending<Value> implements Promise<Value> {
-  readonly [Symbol.toStringTag] = "Promise";
-  #promise: Promise<Value> | undefined;
-
-  constructor(
-    readonly journal: Journal,
-    readonly wait: Wait,
-  ) {}
-
-  // biome-ignore lint/suspicious/noThenProperty: this class is meant to be awaited
-  then<Next = Value, Rescued = never>(
-    onValue?: ((value: Value) => Next | PromiseLike<Next>) | null,
-    onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null,
-  ): Promise<Next | Rescued> {
-    this.#promise ??= new Promise<Wait>((resolve) => this.journal.addRoot(this.wait, resolve)).then(
-      (result) => result.value() as Value,
-    );
-    return this.#promise.then(onValue, onError);
-  }
-
-  catch<Rescued = never>(onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null) {
-    return this.then(undefined, onError);
-  }
-
-  finally(onEnd?: (() => void) | null): Promise<Value> {
-    return this.then().finally(onEnd);
-  }
-}
 
 /** Waits for all, and then throws a cancel, or else the first failure, unless failures count as results. */
 async function allOf(promises: readonly unknown[], returnsErrors: boolean): Promise<unknown[]> {
@@ -83,42 +58,42 @@ function promisesOf(list: readonly unknown[]): unknown[] {
  * Names have 1 to 128 bytes and no `#`, and may repeat. A call starts at once, and may be awaited later.
  *
  * A function that waits for long is suspended: its promises never settle, and a later attempt starts from the top.
- * A cancel reaches the function once, as a TaskStoppedError from these calls. It may then make more, to clean up.
+ * A cancel reaches the function as a TaskStoppedError from these calls. Make the calls that clean up inside `shield`.
  */
 export class DurableCalls {
-  readonly #source: { readonly journal: Journal };
+  readonly #source: Source;
 
-  constructor(source: { readonly journal: Journal }) {
+  constructor(source: Source) {
     this.#source = source;
   }
 
   /** Inside a step: an idempotency key that is the same for all its tries. Empty elsewhere. */
   get stepKey(): string {
-    const step = inStep.getStore();
-    if (!step || step.journal.link !== (this.#source as unknown)) return "";
-    return `${step.journal.link.assignment.task_id}/${step.journal.generation}/${step.key.name}#${step.key.count}`;
+    return this.#source.stepTry?.stepKey ?? "";
   }
 
   /**
-   * Calls `run` unless its result is recorded, and resolves once the result is durable. An error is retried by `retry`,
+   * Calls `run` unless its result is recorded, and resolves once the result is durable. An error is retried by `how`,
    * or else by the task's policy. After the last try this throws StepFailed.
+   *
+   * A replay knows a step only by its name and count, so in a loop the name should identify the item.
    */
-  step<Value>(name: string, run: () => Value, retry: options.RetryOptions = {}): Promise<Stored<Awaited<Value>>> {
+  step<Value>(name: string, run: () => Value, how: DurableStepOptions = {}): Promise<Stored<Awaited<Value>>> {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
-    const [policy, unknown] = options.splitRetry(retry);
+    const [retry, { timeout, ...unknown }] = options.splitRetry(how);
     options.refuseUnknown(unknown);
-    encodeJson(policy, "retry"); // throws here, and not when a try has failed
-    const { journal } = this.#source;
-    const key = journal.nextKey("step", name);
-    if (!journal.ledger.closed.has(key.id)) journal.addWork(new Step(journal, key, run, policy));
-    return new Pending(journal, new Single(key, entries.stepOutcome));
+    encodeJson(retry, "retry"); // throws here, and not when a try has failed
+    const body = { run, retry, timeoutMs: milliseconds(timeout, "timeout") ?? 0 };
+    const { journal } = this.#source.caller;
+    const work: Request["work"] = (wait, origin) => new Step(journal, wait, origin, body);
+    return this.#issue({ kind: "step", name, outcome: entries.stepOutcome, work });
   }
 
   /** Waits for a duration or until a time, without holding a slot. */
   sleep(name: string, time: Duration | Date): Promise<void> {
     const wait =
       time instanceof Date ? { until_at: options.timeText(time, "time") } : { duration_ms: milliseconds(time, "time") };
-    return this.#open("sleep", name, { wait }, () => undefined);
+    return this.#open({ kind: "sleep", name, outcome: () => undefined }, { wait });
   }
 
   /** Takes the next signal of this name, and returns its value. After `timeout` it returns undefined. */
@@ -133,16 +108,9 @@ export class DurableCalls {
   ): Promise<unknown> {
     options.refuseUnknown(unknown);
     const duration_ms = milliseconds(timeout, "timeout");
-    const outcome = (entry: entries.Entry) => {
-      if (entry.key?.kind !== "signal") return undefined;
-      return schema ? validate(schema, entries.valueOfEntry(entry), "signal") : entries.valueOfEntry(entry);
-    };
-    const { journal } = this.#source;
-    const wait = new Signal(journal.nextKey("timeout", name), outcome, journal.seenNumber);
-    if (duration_ms !== undefined && !journal.ledger.has(wait.key)) {
-      journal.addWork(new Work(journal, wait.key, { wait: { duration_ms } }, wait));
-    }
-    return new Pending(journal, wait);
+    const outcome = (entry: entries.Entry) => entries.signalOutcome(entry, schema);
+    const isUnrecorded = duration_ms === undefined;
+    return this.#open({ kind: "timeout", name, outcome, isUnrecorded }, isUnrecorded ? {} : { wait: { duration_ms } });
   }
 
   /** Waits for a person's answer. `by` says who may answer; by default, whoever may change the task. */
@@ -153,12 +121,8 @@ export class DurableCalls {
     const { prompt, by, timeout, ...unknown } = how;
     options.refuseUnknown(unknown);
     const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
-    return this.#open(
-      "approval",
-      name,
-      { wait: { prompt, approvers: by?.slice(), duration_ms } },
-      entries.approvalOutcome,
-    );
+    const wait = { prompt, approvers: by?.slice(), duration_ms };
+    return this.#open({ kind: "approval", name, outcome: entries.approvalOutcome }, { wait });
   }
 
   /** Runs a child plan or definition. */
@@ -177,6 +141,8 @@ export class DurableCalls {
 
   /** Makes a handle of any call, as in `ctx.start(ctx.sleep("nap", "1m"))`. */
   start<Value>(call: Promise<Value>): Started<Value>;
+  /** Runs a function as a branch, whose handle can cancel its calls. */
+  start<Value>(branch: () => Value): Started<Awaited<Value>>;
   start(plan: ChildPlan, how?: ChildOptions): Started;
   start<Input = unknown>(array: ChildArray<Input>, how?: options.ArrayOptions & ChildOptions): Started<ArrayCounts>;
   /** Like `call`, but returns a handle. */
@@ -187,9 +153,24 @@ export class DurableCalls {
   ): Started<Result>;
   start(...args: Parameters<typeof childOf>): Started {
     const [call] = args;
-    if (typeof call === "function") throw invalid("call", "is a function", 'write ctx.start(ctx.sleep("nap", "1m"))');
-    if (call instanceof Promise) call.catch(() => {}); // `result` reports the failure, however late it is called
-    return new Started(call instanceof Promise || call instanceof Pending ? call : this.#call(args));
+    if (typeof call === "function") return startBranch(this.#source.caller, call as () => unknown);
+    if (call instanceof Promise) return startPromise(this.#source.activity, call);
+    return new Started(call instanceof Pending ? call : this.#call(args));
+  }
+
+  /**
+   * Calls `run`, and returns what it returns. The calls that it makes, with their retries and children, are safe from
+   * the task's cancel and total timeout, and from any `cancel()` outside `run`. The task's end waits for `run`, and for
+   * such steps and children. A cancel that arrives meanwhile reaches the next call outside a shield.
+   */
+  shield<Value>(run: () => Value): Value {
+    if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
+    const { caller } = this.#source;
+    const scope = caller.scopeForNew("ctx.shield");
+    const value = new Scope(scope.activity, scope, { isShield: true }).run(run);
+    if (!(value instanceof Promise)) return value;
+    caller.journal.openShields++;
+    return value.finally(() => caller.journal.openShields--) as Value;
   }
 
   /**
@@ -208,10 +189,11 @@ export class DurableCalls {
   all(list: readonly unknown[], { returnExceptions = false, ...unknown } = {}): Promise<unknown[]> {
     options.refuseUnknown(unknown);
     const promises = promisesOf(list);
-    const waits = this.#waitsOf(promises);
-    if (!waits) return allOf(promises, returnExceptions);
+    const calls = promises.filter((one) => this.#isCall(one));
+    if (calls.length < promises.length) return allOf(promises, returnExceptions);
+    const waits = calls.map(({ wait }) => wait);
     const values = () => waits.map(async (wait) => wait.value());
-    return new Pending(this.#source.journal, new Group(waits, true, () => allOf(values(), returnExceptions)));
+    return new Pending(this.#source.caller, new Group(waits, true, () => allOf(values(), returnExceptions)), calls);
   }
 
   /** Returns the handle that ends first, also if it has failed. The others go on, and a losing signal is not taken. */
@@ -227,49 +209,63 @@ export class DurableCalls {
       await allOf([Promise.resolve().then(value)], true); // throws a cancel
       return handles[index];
     };
-    const waits = this.#waitsOf(promises);
-    if (waits) {
-      const outcome = ({ winner }: Group) => won(waits.indexOf(winner as Wait), () => winner?.value());
-      return new Pending(this.#source.journal, new Group(waits, false, outcome));
-    }
-    const ends = promises.map((promise, index) => Promise.allSettled([promise]).then(() => index));
-    return Promise.race(ends).then((index) => won(index, () => promises[index]));
+    const { caller } = this.#source;
+    const calls = promises.filter((one) => this.#isCall(one));
+    const waits = calls.map(({ wait }) => wait);
+    const placeOf = ({ winner }: Group) => promises.indexOf(calls[waits.indexOf(winner as Wait)]);
+    const group: Group = new Group(waits, false, () => won(placeOf(group), () => group.winner?.value()));
+    if (calls.length === promises.length) return new Pending(caller, group, calls);
+    // The group is given up when another promise wins. In a journal that release 1.1.0 began, its signals were taken.
+    const isGrouped = calls.length > 0 && caller.journal.history.hasDigests;
+    const ends = promises.flatMap((promise, index) => {
+      const outcome = () => won(index, () => promise);
+      return isGrouped && this.#isCall(promise) ? [] : [Promise.allSettled([promise]).then(() => outcome)];
+    });
+    if (!isGrouped) return Promise.race(ends).then((outcome) => outcome());
+    caller.scopeFor("for the result of another entry");
+    return new Promise<() => unknown>((resolve) => {
+      const giveUp = caller.journal.addRoot(group, (result) => resolve(() => result.value()));
+      void Promise.race(ends).then(resolve).then(giveUp);
+    }).then((outcome) => outcome());
   }
 
   /** Guards new code: false in runs that had passed this point before the call was added, and true in all others. */
   changed(name: string): Promise<boolean> {
-    const { journal } = this.#source;
-    const key = journal.nextKey("step", name);
-    if (!journal.ledger.closed.has(key.id)) journal.addWork(new Change(journal, key));
-    return new Pending(journal, new Single(key, entries.stepOutcome));
+    const { journal } = this.#source.caller;
+    const work: Request["work"] = (wait, origin) => new Change(journal, wait, origin);
+    return this.#issue({ kind: "step", name, outcome: entries.stepOutcome, work });
   }
 
   /** Begins again under the same id, with an empty journal and this input. Signals that were not taken move over. */
   restart(input?: unknown): Promise<never> {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");
-    const { journal } = this.#source;
-    journal.restart({ payload: value, content_type: contentType });
-    return new Pending(journal, new Group([], true, () => undefined)); // nothing is handed over any more
+    const { caller } = this.#source;
+    caller.scopeFor("restart");
+    caller.journal.leave("return", { restarted: { payload: value, content_type: contentType } });
+    return new Pending(caller, never());
   }
 
-  #call(args: Parameters<typeof childOf>): Promise<unknown> {
-    const { name, call, outcome } = childOf(...args);
-    return this.#open("call", name, { call }, outcome);
+  #call(given: Parameters<typeof childOf>): Promise<unknown> {
+    const { name, call, args, outcome } = childOf(...given);
+    return this.#open({ kind: "call", name, args, outcome }, { call });
   }
 
-  #open<Value>(kind: entries.Kind, name: string, body: RecordBody, outcome: Single["outcome"]): Promise<Value> {
-    const { journal } = this.#source;
+  #open<Value>(request: Omit<Request, "work">, body: RecordBody): Promise<Value> {
+    const { journal } = this.#source.caller;
     // The copy cannot be changed by the function before it is sent, and a mistake in it is thrown here.
     const snapshot = Object.fromEntries(Object.entries(body).map(([field, part]) => [field, encodeJson(part, field)]));
-    const key = journal.nextKey(kind, name);
-    if (!journal.ledger.has(key)) journal.addWork(new Work(journal, key, snapshot));
-    return new Pending(journal, new Single(key, outcome));
+    const isDetached = Boolean(body.call?.is_detached);
+    const work: Request["work"] = (wait, origin) =>
+      Object.assign(new Work(journal, wait, origin, snapshot), { isDetached });
+    return this.#issue({ ...request, work });
   }
 
-  /** Undefined if the list holds promises of the function's own. */
-  #waitsOf(list: readonly unknown[]): Wait[] | undefined {
-    const { journal } = this.#source;
-    const waits = list.flatMap((one) => (one instanceof Pending && one.journal === journal ? [one.wait] : []));
-    return waits.length === list.length ? waits : undefined;
+  #issue<Value>(request: Request): Promise<Value> {
+    return Pending.of(this.#source.caller, request);
+  }
+
+  /** Whether this is a journal call, and not a promise of the function's own. */
+  #isCall(promise: unknown): promise is Pending<unknown> {
+    return promise instanceof Pending && promise.caller === this.#source.caller;
   }
 }

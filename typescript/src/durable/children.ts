@@ -12,6 +12,8 @@ import type { RecordBody } from "./work.js";
 export interface ChildOptions {
   /** The child goes on when this task ends. Otherwise it is canceled then. */
   detach?: boolean;
+  /** The name of its journal entry. Default: the task's type, or the plan's name. */
+  name?: string;
 }
 
 /** An array, which runs the task once for each item. */
@@ -30,36 +32,39 @@ export interface Child {
   /** The name of its journal entry. */
   name: string;
   call: NonNullable<RecordBody["call"]>;
+  /** What its digest covers. */
+  args: unknown;
   outcome(entry: Entry): unknown;
 }
 
 type Options = ArrayOptions & ChildOptions;
 
-function taskChild(task: Api.TaskSpec, detach: boolean | undefined, outcome = callOutcome): Child {
+function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOptions, outcome = callOutcome): Child {
   const call = { task, is_detached: detach, has_priority: task.priority !== undefined };
-  return { name: task.type as string, call, outcome };
+  return { name: name ?? (task.type as string), call, args, outcome };
 }
 
-function arrayChild({ task, items, ...unknown }: ChildArray<unknown>, { detach, ...given }: Options = {}): Child {
+function arrayChild({ task, items, ...unknown }: ChildArray<unknown>, { detach, name, ...given }: Options = {}): Child {
   refuseUnknown(unknown);
   const { type, options } = refOf(task);
-  return taskChild(arraySpec(type, ITEM_MARKER, items, { ...options, ...given }), detach);
+  return taskChild(arraySpec(type, ITEM_MARKER, items, { ...options, ...given }), { items }, { detach, name });
 }
 
-function planChild(plan: ChildPlan, { detach, ...others }: ChildOptions = {}): Child {
+function planChild(plan: ChildPlan, { detach, name, ...others }: ChildOptions = {}): Child {
   refuseUnknown(others);
   if (!("definition" in plan)) {
     const document = documentOf(plan);
-    return { name: document.name || "plan", call: { plan: document, is_detached: detach }, outcome: callOutcome };
+    const call = { plan: document, is_detached: detach };
+    return { name: name ?? (document.name || "plan"), call, args: document, outcome: callOutcome };
   }
   const { definition, params, ...unknown } = plan;
   refuseUnknown(unknown);
   const call = { definition, arguments: params, is_detached: detach };
-  return { name: splitDefinition(definition).name, call, outcome: callOutcome };
+  return { name: name ?? splitDefinition(definition).name, call, args: params, outcome: callOutcome };
 }
 
 /** The child that the arguments of `ctx.call` describe. */
-export function childOf(target: unknown, second?: unknown, { detach, ...given }: Options = {}): Child {
+export function childOf(target: unknown, second?: unknown, { detach, name, ...given }: Options = {}): Child {
   if (target instanceof PlanBuilder || (isRecord(target) && ("steps" in target || "definition" in target))) {
     return planChild(target as ChildPlan, second as ChildOptions);
   }
@@ -69,5 +74,5 @@ export function childOf(target: unknown, second?: unknown, { detach, ...given }:
   const { type, options, config } = refOf(target as Target<never, unknown>);
   const { output } = config;
   const outcome = output && ((entry: Entry) => validate(output, callOutcome(entry), "result"));
-  return taskChild(taskSpec(type, second, { ...options, ...given }), detach, outcome);
+  return taskChild(taskSpec(type, second, { ...options, ...given }), second, { detach, name }, outcome);
 }

@@ -1,7 +1,7 @@
 // Journal entries, and what a function sees of them.
-import { invalid, StepFailed, TaskCanceledError, TaskFailedError } from "../base/errors.js";
+import { hasCode, invalid, StepFailed, TaskCanceledError, TaskFailedError, TaskStoppedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { decode } from "../base/values.js";
+import { decode, type Schema, validate } from "../base/values.js";
 
 export type Kind = "step" | "sleep" | "approval" | "signal" | "call" | "timeout";
 export type Entry = Api.JournalEntry;
@@ -35,9 +35,16 @@ export class Key {
 /** In a worker's copy of a journal, another name for the canceled entry with the lowest number. */
 export const FIRST_CANCEL = new Key("signal", "#cancel", 0);
 
+const NAME_BYTES_MAX = 128;
+
+/** The start of a name that may be too long. */
+export function cutName(name: string): string {
+  return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(NAME_BYTES_MAX)).read);
+}
+
 export function checkName(name: string): void {
-  const hasValidSize = typeof name === "string" && name !== "" && Buffer.byteLength(name) <= 128;
-  if (!hasValidSize || !name.isWellFormed() || [...name].some((one) => one < " " || one === "#" || one === "\x7f")) {
+  const hasValidSize = typeof name === "string" && name !== "" && Buffer.byteLength(name) <= NAME_BYTES_MAX;
+  if (!hasValidSize || !name.isWellFormed() || /[^ -"$-~\x80-\uffff]/.test(name)) {
     throw invalid("name", `must be a string of 1 to 128 bytes without '#' or control characters, got ${String(name)}`);
   }
 }
@@ -79,6 +86,42 @@ export function firstOf(errors: unknown[]): unknown {
 function throwFor(entry: Entry, error: Error): never {
   failedNumbers.set(error, entry.number);
   throw error;
+}
+
+const withdrawals = new WeakSet<object>();
+
+/** The error of a call that the function itself has canceled. */
+export function withdrawal(what: string, entry?: Entry): TaskCanceledError {
+  const error = new TaskCanceledError(`${what} was canceled by the function`, { id: entry?.child_task_id ?? "" });
+  withdrawals.add(error);
+  if (entry) failedNumbers.set(error, entry.number);
+  return error;
+}
+
+/** Whether an error only says that the task or a call was canceled. */
+export function isCancel(error: unknown): boolean {
+  return error instanceof TaskStoppedError || isWithdrawal(error);
+}
+
+export function isWithdrawal(error: unknown): boolean {
+  return withdrawals.has(error as object);
+}
+
+const unfitSignals = new WeakMap<object, Key>();
+
+/** A signal's value, as its schema gives it. */
+export function signalOutcome(entry: Entry, schema: Schema | undefined): unknown {
+  if (entry.key?.kind !== "signal") return undefined;
+  if (!schema) return valueOfEntry(entry);
+  return validate(schema, valueOfEntry(entry), "signal").catch((error) => {
+    if (hasCode(error, "invalid_argument")) unfitSignals.set(error, Key.of(entry));
+    throw error;
+  });
+}
+
+/** The signal whose schema has thrown this error. */
+export function unfitSignal(error: unknown): Key | undefined {
+  return unfitSignals.get(error as object);
 }
 
 export function valueOfEntry(entry: Entry): unknown {

@@ -1,22 +1,23 @@
-// One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend.
+// One attempt of a durable function: replays what is recorded, starts what is new, and decides when to suspend.
 // docs/clients/journal-protocol.md describes the algorithm.
-import { setTimeout as sleep } from "node:timers/promises";
-import { HiveError } from "../base/errors.js";
+import { TaskStoppedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { finalFailure } from "../reports/failures.js";
-import type { Answer } from "../reports/advice.js";
 import type { Body } from "../reports/reporter.js";
-import { checkName, Key, type Kind } from "./entries.js";
+import type { Key } from "./entries.js";
+import { Finale } from "./finale.js";
+import { History } from "./history.js";
+import { Judge } from "./judge.js";
 import { Ledger } from "./ledger.js";
-import type { Link } from "./link.js";
-import { Single, type Wait, Waits } from "./waits.js";
-import { inStep, type RecordBody, type Step, type Work } from "./work.js";
+import type { End, Link } from "./link.js";
+import { patienceMs } from "./patience.js";
+import { Recorder } from "./recorder.js";
+import { unscoped } from "./scope.js";
+import { Step, Tries } from "./step.js";
+import { type Awaiting, Single, type Wait, Waits } from "./waits.js";
+import { type Origin, Withdrawal, type Work } from "./work.js";
 
-const LINGER_MS = 1000; // how long a function may keep its slot while it only waits
-const SIGNAL_LINGER_MS = 250;
-const POLL_PAUSE_MS = 20;
 const LOOK_MS_MAX = 60_000;
-const NAMES_TOLD = 20;
+const OUTSIDE_LOOK_MS = 5;
 
 /** Whether a function has used the journal. A task can get signals without being a durable function. */
 export function hasHistory(page: Api.JournalPage | undefined): boolean {
@@ -27,30 +28,38 @@ export function hasHistory(page: Api.JournalPage | undefined): boolean {
 
 export class Journal {
   readonly ledger = new Ledger();
-  readonly generation: number;
-  /** The recorded entries that the function has not asked for yet, by id. */
-  readonly unasked = new Map<string, Key>();
-  readonly running = new Set<Step>();
-  /** The highest number that the function has received. */
-  seenNumber = 0;
+  readonly waits = new Waits(this.ledger.closed);
+  readonly recorder: Recorder = new Recorder(this);
+  readonly history: History;
+  readonly tries: Tries;
   /** The report that ends the attempt, whatever the function does from now on. */
   ending: Body | "stopped" | undefined;
-  readonly #waits = new Waits(this.ledger.closed);
+  /** The first canceled result that was handed over, and what else the function was waiting for then. */
+  cancel: { wait: Single; roots: Set<Wait> } | undefined;
+  /** False once unshielded calls come too late. */
+  takesCalls = true;
+  /** How many async functions are running in shields. */
+  openShields = 0;
+  readonly #judge: Judge;
   /** What the function is waiting for. */
   readonly #roots = new Set<Wait>();
-  readonly #queue = new Map<string, Work>();
-  readonly #counts = new Map<string, number>();
-  readonly #toldSignals = new Map<string, number>();
+  readonly #queue = new Set<Work>();
+  /** The steps of a structured function. */
+  readonly #steps: Work[] = [];
+  /** The shielded steps and children that the finale has not taken yet. */
+  readonly #shielded: Work[] = [];
   /** Results above this number are withheld, so that the function is replayed. */
   readonly #horizon: number;
+  #seenNumber = 0;
+  #position = 0;
   /** The code before this number's result has run in an earlier attempt. */
   #firstNewNumber: number;
   /** Running steps and unanswered records. */
   #busy = 0;
-  #loudRecords = 0;
   #activeAt = performance.now();
+  #calledAt = 0;
   #timer: NodeJS.Timeout | undefined;
-  #poll: AbortController | undefined;
+  #finale: Finale | undefined;
   #onFinished: (() => void) | undefined;
   #isFinishing = false;
   #isScheduled = false;
@@ -58,20 +67,22 @@ export class Journal {
   #hasBegunWork = false;
   #hasTakenWork = false;
   #hasWaits = false;
-  #hasMetCancel: boolean;
-  /** The first canceled result that was handed over, and what else the function was waiting for then. */
-  #cancel: { wait: Wait; roots: Set<Wait> } | undefined;
+  /** Whether the function has had results that a cancel does not reach: shielded or inserted ones. */
+  #mayPassCancel = false;
+  #hasNotedCancel: boolean;
 
   constructor(
     readonly link: Link,
     page: Api.JournalPage | undefined,
   ) {
     if (page) this.ledger.addPage(page);
-    for (const key of page?.entries.map(Key.of) ?? []) if (key.kind !== "signal") this.unasked.set(key.id, key);
-    this.generation = page?.generation ?? 0;
+    const judge = new Judge(link, (message) => this.bug(message));
+    this.#judge = judge;
+    this.history = new History(page, Boolean(link.assignment.step_key_prefix), (...sign) => judge.mismatch(...sign));
+    this.tries = new Tries(link);
     this.#firstNewNumber = page?.first_new_number ?? 0;
     this.#horizon = link.services.replaysAlways ? this.ledger.knownNumber : Number.POSITIVE_INFINITY;
-    this.#hasMetCancel = this.ledger.canceledNumber > 0;
+    this.#hasNotedCancel = this.ledger.canceledNumber > 0;
   }
 
   // For the function's calls
@@ -79,58 +90,68 @@ export class Journal {
   /** Whether the code that runs now has run before. */
   get isReplaying(): boolean {
     if (this.#isFinishing) return false;
-    return (this.unasked.size > 0 && !this.#hasBegunWork) || this.seenNumber < this.#firstNewNumber;
+    return (this.history.unasked.size > 0 && !this.#hasBegunWork) || this.#seenNumber < this.#firstNewNumber;
   }
 
   /** Whether work is under way whose record resets the task's count of failures. */
   get willResetFailures(): boolean {
     if (this.ledger.isCancelPending || this.ledger.canceledNumber > 0) return false;
-    return (this.#busy > 0 && this.#hasTakenWork) || [...this.#queue.values()].some((work) => !this.#isObsolete(work));
+    return (this.#busy > 0 && this.#hasTakenWork) || [...this.#queue].some((work) => !work.isObsolete);
   }
 
-  #isObsolete(work: Work): boolean {
-    return this.ledger.closed.has(work.key.id) || Boolean(work.wait?.number);
+  /** Since when the function has neither made nor awaited a call. 0 if it has made none. */
+  get idleSince(): number {
+    return this.#roots.size > 0 || this.#finale || this.ending ? Number.POSITIVE_INFINITY : this.#calledAt;
   }
 
-  /** Fails the task if the body of one of its steps makes a journal call. A replay would skip that call. */
-  checkCall(what: string): void {
-    const step = inStep.getStore();
-    if (step?.journal !== this || !this.running.has(step)) return;
-    const message = `the step ${step.key} calls ${what}, but a step cannot use the journal`;
-    this.end({ failed: finalFailure(message) });
-    throw new HiveError("failed_precondition", message);
+  /** Where the function stands. A shielded or inserted result must not carry it past a cancel that it has not met. */
+  get origin(): Origin {
+    const unmet = this.#mayPassCancel && !this.cancel && this.ledger.firstCanceledNumber;
+    return { seenNumber: unmet ? Math.min(this.#seenNumber, unmet - 1) : this.#seenNumber, position: this.#position };
   }
 
-  /** Counts a call. */
-  nextKey(kind: Kind, name: string): Key {
-    const count = (this.#counts.get(`${kind} ${name}`) ?? 0) + 1;
-    if (count === 1) checkName(name);
-    this.checkCall(`the ${kind === "timeout" ? "signal" : kind} ${name}`);
-    this.#counts.set(`${kind} ${name}`, count);
-    const key = new Key(kind, name, count);
-    this.unasked.delete(key.id);
-    this.#hasWaits ||= kind !== "step";
-    return key;
+  /** The function has made a call, which may not have its entry yet. */
+  noteCall(work: Work): void {
+    const { key, wait } = work;
+    this.#calledAt = performance.now();
+    this.#hasWaits ||= key.kind !== "step";
+    if (key.kind === "step" && work.isNew && this.link.assignment.is_structured) this.#steps.push(work);
+    if (wait.isShielded && (key.kind === "step" || (key.kind === "call" && !work.isDetached)))
+      this.#shielded.push(work);
+    this.#wake();
   }
 
   /** Queues work. It starts when the function has no recorded result left to receive. */
   addWork(work: Work): void {
-    this.#queue.set(work.key.id, work);
+    if (!work.isObsolete) this.#queue.add(work);
     this.#wake();
+  }
+
+  /** Cancels the entry of this work. */
+  withdraw(work: Work, origin = this.origin): void {
+    work.wait.isWithdrawn = true;
+    work.withdraw();
+    this.addWork(new Withdrawal(work, origin));
   }
 
   /**
    * The function begins to wait. `onResult` gets the wait that has the result. That is the cancel, if another branch
    * meets it first: this branch would otherwise go on, and its later calls would count as cleanup.
+   *
+   * Returns a function that ends the waiting.
    */
-  addRoot(wait: Wait, onResult: (result: Wait) => void): void {
-    this.checkCall("for the result of another entry");
-    this.#roots.add(wait);
-    this.#waits.listen(wait, () => {
+  addRoot(wait: Wait, onResult: (result: Wait) => void): () => void {
+    const listener = () => {
       this.#roots.delete(wait);
-      onResult(this.#cancel?.roots.has(wait) ? this.#cancel.wait : wait);
-    });
+      onResult(this.cancel?.roots.has(wait) && !wait.isShielded ? this.cancel.wait : wait);
+    };
+    this.#roots.add(wait);
+    this.waits.listen(wait, listener);
     this.#wake();
+    return () => {
+      this.#roots.delete(wait);
+      this.waits.unlisten(wait, listener);
+    };
   }
 
   // Endings
@@ -138,47 +159,106 @@ export class Journal {
   /** Decides how the attempt ends. The first decision counts. */
   end(ending: Body | "stopped"): void {
     this.ending ??= ending;
-    this.#poll?.abort();
+    unscoped(() => this.recorder.stopPolling());
     this.#wake();
   }
 
-  /** Ends the attempt with a restart. Work that was asked for, such as a detached child, starts first. */
-  restart(restarted: Api.JournalRestart): void {
-    this.checkCall("restart");
-    this.#startWork();
-    this.end({ restarted });
+  /** Ends the attempt as a suspension does, so that no cleanup runs. */
+  bug(message: string): void {
+    if (!this.ending) this.end(this.link.bugReport(message));
+  }
+
+  /** Ends the function where it stands. Work that was asked for, such as a detached child, starts first. */
+  leave(how: End, report: Body): void {
+    this.takesCalls = false;
+    this.#isFinishing = true;
+    this.#endFunction(how, report);
   }
 
   /** The attempt is over for the node, or for the worker. */
-  stop(): void {
+  stop(reason = new TaskStoppedError("the task was canceled, or has timed out")): void {
     this.end("stopped");
-    this.#interrupt();
+    this.tries.stop(reason);
   }
 
   /** The node has said that a cancel is pending. */
   noteCancel(lastNumber: number): void {
     this.ledger.noteCancel(lastNumber);
-    this.#heed([]);
+    if (this.#calledAt === 0 && this.link.assignment.is_structured) this.link.interrupt();
+    this.heed();
   }
 
   /**
-   * After the function's end, waits for the steps that it has left behind. `Promise.all` passes a cancel on as soon as
-   * one branch has ended, so after a cancel the other branches may first complete their cleanup.
+   * After the function's end, waits for the work that it has left behind. Resolves with an error that replaces its
+   * result, if there is one.
    */
-  finish(isCanceled: boolean): Promise<void> {
-    this.#isFinishing = !isCanceled;
-    this.#wake();
-    return new Promise((resolve) => {
+  async finish(how: End, unfitSignal?: Key): Promise<{ error: unknown } | undefined> {
+    if (unfitSignal) this.recorder.untake(unfitSignal);
+    this.#endFunction(how);
+    await new Promise<void>((resolve) => {
       this.#onFinished = resolve;
     });
+    return this.#finale?.raised;
+  }
+
+  /** The function is called again, by a hook that retries it. */
+  reopen(): void {
+    this.#finale = this.#onFinished = undefined;
+    this.#isFinishing = this.waits.isOnlyForShields = false;
+    this.takesCalls = true;
   }
 
   /** Adds the signals that the function has taken to the attempt's last report. */
   close(report: Body): Body {
     this.end("stopped");
-    this.#toldSignals.clear();
-    const note = this.#note();
+    // Any note tells the node that step keys may be in use.
+    const note = this.recorder.lastNote() ?? (this.tries.hasBegunAny && this.history.hasDigests ? {} : undefined);
     return note ? { ...report, journal: { ...report.journal, ...note } } : report;
+  }
+
+  /** `Promise.all` passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup. */
+  #endFunction(how: End, report?: Body): void {
+    this.#finale ??= new Finale(how, this.link, this.ledger, report);
+    this.#isFinishing ||= this.#finale.how !== "cancel";
+    this.#wake();
+  }
+
+  // For work and the recorder
+
+  /** Busy work has ended. */
+  release(work?: Work): void {
+    this.#busy--;
+    this.#activeAt = performance.now();
+    if (work) work.isBusy = false;
+    if (work instanceof Step && !work.isObsolete) this.#queue.add(work); // it is open, and gets another try
+    this.heed();
+  }
+
+  /** The ledger may have changed. */
+  heed(): void {
+    const { ledger } = this;
+    if (ledger.isCancelPending || (ledger.canceledNumber > 0 && !this.#hasNotedCancel)) {
+      this.#hasNotedCancel = ledger.canceledNumber > 0;
+      this.tries.cancel();
+    }
+    this.#catchUp();
+    this.#wake();
+  }
+
+  /** What shielded code is waiting for. */
+  get #shieldedRoots(): Wait[] {
+    return this.openShields > 0 ? [...this.#roots].filter((wait) => wait.isShielded) : [];
+  }
+
+  get #hasDuties(): boolean {
+    const finale = this.#finale;
+    return finale !== undefined && finale.how !== "park" && (finale.hasDuties || this.#shieldedRoots.length > 0);
+  }
+
+  #catchUp(): void {
+    if (!this.recorder.isBehind || this.ending || (this.#isFinishing && !this.#hasDuties)) return;
+    this.#busy++;
+    this.recorder.catchUp();
   }
 
   // The loop: hand over a result, else start work, else idle
@@ -187,212 +267,187 @@ export class Journal {
   #wake(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => this.#turn());
+    unscoped(() => setImmediate(() => this.#turn()));
   }
 
   #turn(): void {
     this.#isScheduled = false;
     clearTimeout(this.#timer);
-    if (this.#onFinished && this.#roots.size === 0) this.#isFinishing = true;
-    if (!this.ending && !this.#isFinishing && this.#handOver()) {
-      this.#wake();
-      return;
-    }
-    this.#startWork();
-    if (!this.ending && !this.#isScheduled) this.#idle();
+    if (this.#finale && this.#roots.size === 0) this.#isFinishing = true;
+    const finale = this.#isFinishing ? this.#finale : undefined;
+    if (!this.ending && !finale?.isOver) this.#advance(finale);
     if (this.#busy > 0) return;
-    if (this.ending && this.#roots.size > 0) this.link.abandon();
-    if (this.ending || this.#isFinishing) this.#onFinished?.();
+    if ((this.ending && this.#roots.size > 0) || (finale?.isOver && finale.report)) this.link.abandon();
+    if (this.ending || finale?.isOver) this.#onFinished?.();
+  }
+
+  #advance(finale: Finale | undefined): void {
+    finale?.raiseBranchError();
+    if (finale?.how !== "park") {
+      if (!finale && this.#roots.size + this.#queue.size + this.tries.size > 0) this.#judge.checkTimers();
+      if (this.history.hasUndecided && !this.ending) {
+        if (this.#waitsForOutsideWork()) return;
+        this.history.decide();
+      }
+      if (this.ending || this.#handOver()) return;
+      if (finale && !this.#prepareEnd(finale)) return;
+      if (!this.#startWork() || this.ending) return;
+    }
+    if (finale && this.#busy === 0 && !this.#hasDuties) {
+      if (this.openShields > 0 && finale.how !== "park" && this.#waitsForOutsideWork()) return;
+      finale.conclude();
+      if (finale.report && !finale.raised) this.end(finale.report);
+    } else if (!this.#isScheduled && finale?.how !== "park") {
+      this.#idle(finale);
+    }
   }
 
   /** Hands over results until one reaches the function. The members of a group do not. */
   #handOver(): boolean {
     const roots = this.#roots.size;
-    for (let number = this.#waits.nextNumber(); number; number = this.#waits.nextNumber()) {
+    this.waits.isOnlyForShields = this.#isFinishing;
+    for (let number = this.waits.nextNumber(); number; number = this.waits.nextNumber()) {
       this.#isWithholding ||= number > this.#horizon;
       if (number > this.#horizon) break;
-      this.seenNumber = Math.max(this.seenNumber, number);
-      this.#activeAt = performance.now();
-      const wait = this.#waits.handOver();
-      if (wait instanceof Single && wait.entry?.outcome === "canceled")
-        this.#cancel ??= { wait, roots: new Set(this.#roots) };
-      if (this.#roots.size < roots) return true;
+      this.#seenNumber = Math.max(this.#seenNumber, number);
+      const wait = this.waits.handOver();
+      if (wait instanceof Single) {
+        if (!wait.entry?.is_inserted) this.#position = Math.max(this.#position, number);
+        this.#mayPassCancel ||= wait.isShielded || Boolean(wait.entry?.is_inserted);
+        if (wait.entry?.outcome === "canceled") this.cancel ??= { wait, roots: new Set(this.#roots) };
+      }
+      this.#activeAt = this.#calledAt = performance.now();
+      if (this.#roots.size === roots) continue;
+      if (this.#isFinishing) this.takesCalls = false;
+      this.#judge.noteProgress();
+      this.#wake();
+      return true;
     }
     return false;
   }
 
-  #startWork(): void {
-    if (this.ending || this.#queue.size === 0) return;
-    const { due, isCancelPending } = this.ledger;
-    const isDraining = !this.#isFinishing && !isCancelPending && this.link.services.isDraining();
-    const now = performance.now();
-    const taken = [];
-    for (const [id, work] of this.#queue) {
-      if (this.#isObsolete(work)) this.#queue.delete(id);
-      else if ((due.get(id) ?? 0) > now && !isCancelPending) continue;
-      else if (isDraining && work.key.kind === "step") this.#isWithholding = true;
-      else taken.push(work);
+  /** Returns false if the end has to wait, or is a bug. */
+  #prepareEnd(finale: Finale): boolean {
+    if (!finale.hasBegun) {
+      if (finale.how === "return" && this.#judge.isStrict && this.history.unasked.size > 0) {
+        if (!this.#waitsForOutsideWork()) this.#diverge(finale.report ? "restarts" : "returns");
+        return false;
+      }
+      if (this.link.assignment.is_structured) this.takesCalls = false;
+      for (const step of finale.begin(this.#steps)) {
+        // A loser of ctx.first has no listener. Any other step may have been meant to finish.
+        const text = `hive: the step ${step.key} is canceled, because the function has ended before it`;
+        if (step.wait.listeners.size > 0 && finale.how === "return") this.link.reporter.log(text, "stderr");
+        this.withdraw(step);
+      }
     }
-    if (!this.#hasBegunWork && taken.some((work) => work.isNew)) this.#beginWork();
-    if (this.ending) return;
-    this.#busy += taken.length;
-    this.#hasTakenWork ||= taken.length > 0;
-    for (const work of taken) this.#queue.delete(work.key.id);
-    for (const work of taken) work.start();
+    finale.addDuties(this.#shielded.splice(0));
+    this.#catchUp();
+    return true;
   }
 
-  #beginWork(): void {
+  #waitsForOutsideWork(): boolean {
+    const waits = this.#judge.waitsForOutsideWork();
+    if (waits) this.#lookAgainAt(performance.now() + OUTSIDE_LOOK_MS);
+    return waits;
+  }
+
+  /** Returns false if work is held back until the next turn. */
+  #startWork(): boolean {
+    if (this.#queue.size === 0) return true;
+    const isDraining = !this.#isFinishing && !this.ledger.isCancelPending && this.link.services.isDraining();
+    const now = performance.now();
+    const due = [];
+    for (const work of this.#queue) {
+      if (work.isObsolete) this.#queue.delete(work);
+      else if (work.dueAt > now || !work.isReady) continue;
+      else if (isDraining && work instanceof Step) this.#isWithholding = true;
+      else due.push(work);
+    }
+    const taken = due.length > 0 ? this.#admit(due) : due;
+    if (!taken || this.ending) return false;
+    this.#busy += taken.length;
+    this.#hasTakenWork ||= taken.length > 0;
+    for (const work of taken) {
+      this.#queue.delete(work);
+      work.isBusy = true;
+      work.isInserted ??= this.history.liesAhead(work.origin.position, !work.isNew);
+    }
+    for (const work of taken) work.start();
+    return true;
+  }
+
+  /** The part of the due work that may start now, after the code was compared with the journal. Undefined: wait. */
+  #admit(due: Work[]): Work[] | undefined {
+    const { history } = this;
+    const markers = due.filter((work) => !work.isNew);
+    const isDiverging = history.unasked.size > 0 && !this.#hasBegunWork;
+    if (isDiverging || markers.some(({ origin }) => history.liesAhead(origin.position, true))) {
+      if (markers.length === 0) this.#judge.suspectDivergence();
+      if (this.#waitsForOutsideWork()) return undefined;
+    }
+    // The code behind a marker may still ask for the entries.
+    if (markers.length === due.length || (isDiverging && markers.length > 0)) return markers;
+    if (isDiverging && (this.#busy > 0 || this.#isWithholding)) return [];
+    const lostGuard = history.skippedLostGuard(this.#position);
+    if (isDiverging) this.#diverge("starts new work");
+    else if (lostGuard) this.#judge.lostGuard(lostGuard);
+    if (lostGuard) history.forgetLostGuards();
     this.#hasBegunWork = true;
     this.#firstNewNumber = 0;
-    if (this.unasked.size === 0) return;
-    const names = [...this.unasked.values()].slice(0, NAMES_TOLD).map(String);
-    const message = `the code has changed: it starts new work, but has not asked for ${names.join(", ")}`;
-    this.link.ask({ record: { known_number: this.ledger.knownNumber, passed_by: names } }, () => {});
-    if (this.link.task.config.onChange === "fail") this.end({ failed: finalFailure(message) });
-    else this.link.reporter.log(`hive: ${message}`, "stderr");
+    if (this.link.isRehearsal) this.#suspend({ keys: due.map(({ key }) => key), needsAll: false });
+    return due;
+  }
+
+  #diverge(doing: string): void {
+    const record = { known_number: this.ledger.knownNumber, passed_by: this.history.passedBy() };
+    this.link.ask({ record }, () => {});
+    this.#judge.divergence(this.history, this.#position, doing);
   }
 
   /** Nothing can be handed over or started. Suspends the function, or waits in place. */
-  #idle(): void {
-    if (this.#isFinishing) return;
-    const { ledger } = this;
-    const retries = [...this.#queue.values()].map((work) => work.key);
-    const dueAt = retries.reduce(
-      (first, { id }) => Math.min(first, ledger.due.get(id) ?? first),
-      Number.POSITIVE_INFINITY,
-    );
-    if (this.#busy > 0 || this.#roots.size === 0) {
+  #idle(finale: Finale | undefined): void {
+    const retries = [...this.#queue].filter((work) => work.dueAt > 0);
+    const dueAt = retries.reduce((first, work) => Math.min(first, work.dueAt), Number.POSITIVE_INFINITY);
+    if (this.#busy > 0 || (this.#roots.size === 0 && !finale)) {
       const isStep = (wait: Wait) => wait instanceof Single && wait.key.kind === "step";
-      if (this.running.size > 0 && this.#hasWaits && ![...this.#roots].every(isStep)) this.#startPolling();
+      if (this.tries.size > 0 && this.#hasWaits && !finale && ![...this.#roots].every(isStep))
+        void this.recorder.poll();
       if (!this.#isWithholding) this.#lookAgainAt(dueAt);
       return;
     }
-    if (this.#isWithholding) {
-      this.#suspend([], false);
+    const awaiting = this.#awaiting(
+      finale,
+      retries.map(({ key }) => key),
+    );
+    const suspendsAt = this.#activeAt + patienceMs(this.link, this.ledger, awaiting, this.#activeAt);
+    const isPatient = suspendsAt > performance.now();
+    if (!isPatient && (finale || !this.#waitsForOutsideWork())) {
+      this.#suspend(awaiting);
       return;
     }
-    const awaited = this.#waits.awaited([...this.#roots], retries);
-    const keys = awaited.keys.filter((key) => key.kind !== "timeout" || ledger.has(key));
-    const suspendsAt = this.#activeAt + this.#patienceMs(keys, awaited.needsAll);
-    if (suspendsAt <= performance.now()) {
-      this.#suspend(keys, awaited.needsAll);
-    } else {
-      this.#startPolling();
-      this.#lookAgainAt(Math.min(suspendsAt, dueAt));
-    }
+    if (isPatient) this.#lookAgainAt(Math.min(suspendsAt, dueAt));
+    if (!this.#isWithholding) void this.recorder.poll();
   }
 
-  #suspend(keys: Key[], needsAll: boolean): void {
+  #awaiting(finale: Finale | undefined, retries: Key[]): Awaiting {
+    if (this.#isWithholding) return { keys: [], needsAll: false };
+    const awaiting = finale
+      ? this.waits.awaited(this.#shieldedRoots, finale.awaited)
+      : this.waits.awaited([...this.#roots], retries);
+    return { ...awaiting, keys: awaiting.keys.filter((key) => key.kind !== "timeout" || this.ledger.has(key)) };
+  }
+
+  #suspend({ keys, needsAll, shieldedSignals = [] }: Awaiting): void {
     const awaited = keys.map((key) => key.toJSON());
-    this.end({ suspended: { awaited, needs_all: needsAll, seen_number: this.seenNumber } });
+    const suspended: Api.JournalSuspension = { awaited, needs_all: needsAll, seen_number: this.#seenNumber };
+    if (this.history.hasDigests) suspended.position = this.#position;
+    if (shieldedSignals.length > 0) suspended.shielded_signals = shieldedSignals.map((key) => key.toJSON());
+    this.end({ suspended });
   }
 
   #lookAgainAt(time: number): void {
     if (Number.isFinite(time))
       this.#timer = setTimeout(() => this.#wake(), Math.min(time - performance.now(), LOOK_MS_MAX));
-  }
-
-  /** How long waiting in place is worth a slot. */
-  #patienceMs(keys: Key[], needsAll: boolean): number {
-    const { services, assignment } = this.link;
-    if (this.ledger.isCancelPending || assignment.spec.limits?.length || keys.length === 0) return 0;
-    if (services.replaysAlways || services.isFull() || services.isDraining()) return 0;
-    const each = keys.map(({ kind, id }): number => {
-      if (kind === "signal") return SIGNAL_LINGER_MS;
-      const dueAt = this.ledger.due.get(id) ?? Number.POSITIVE_INFINITY;
-      return kind === "call" || dueAt < this.#activeAt + LINGER_MS ? LINGER_MS : 0;
-    });
-    return each.reduce((left, right) => (needsAll ? Math.min(left, right) : Math.max(left, right)));
-  }
-
-  // Records
-
-  /** Records the opening or the end of busy work. The answer to a quiet record lists no other entries. */
-  send(work: Work, body: RecordBody, wantsQuiet = false): void {
-    const isQuiet = wantsQuiet || this.#loudRecords > 0; // or a thousand answers would each list the others
-    const news = isQuiet ? { is_quiet: true } : { known_number: this.ledger.knownNumber };
-    this.#ask(work, { ...body, ...news, key: work.key.toJSON(), seen_number: work.seenNumber }, isQuiet);
-  }
-
-  /** Busy work has ended. */
-  release(work?: Work): void {
-    this.#busy--;
-    this.#activeAt = performance.now();
-    // A step that is still open gets another try.
-    if (work?.key.kind === "step" && this.ledger.open.has(work.key.id)) this.#queue.set(work.key.id, work);
-    this.#heed([]);
-  }
-
-  #note(): Api.JournalNote | undefined {
-    const taken = [...this.#waits.signalsTaken].filter(([name, count]) => this.#toldSignals.get(name) !== count);
-    for (const [name, count] of taken) this.#toldSignals.set(name, count);
-    return taken.length > 0
-      ? { taken_signals: taken.map(([name, count]) => ({ kind: "signal", name, count })) }
-      : undefined;
-  }
-
-  #ask(work: Work | undefined, record: Api.JournalRecord, isQuiet: boolean): void {
-    if (!isQuiet) this.#loudRecords++;
-    this.link.ask({ record, journal: this.#note() }, (answer) => {
-      if (!isQuiet) this.#loudRecords--;
-      if (answer.status) {
-        this.#refused(work, answer);
-        return;
-      }
-      this.#noteClosed(this.ledger.addAnswer(answer.journal as Api.JournalAnswer, isQuiet));
-      this.release(work);
-    });
-  }
-
-  #refused(work: Work | undefined, { status, advice }: Answer): void {
-    const instead = advice?.action === "fail_step" ? work?.afterRefusal(advice.message ?? "") : undefined;
-    if (work && instead) {
-      this.send(work, instead);
-      return;
-    }
-    const what = work ? `the ${work.key.kind} ${work.key}` : "the journal";
-    const failure = finalFailure(`the node refused ${what}: ${status?.message}`);
-    if (advice?.action === "stop_attempt") this.stop();
-    else this.end({ failed: { ...failure, is_retryable: advice?.is_retryable ?? false } });
-    this.release();
-  }
-
-  #noteClosed(ids: string[]): void {
-    for (const id of ids) this.#waits.noteClosed(id);
-  }
-
-  #heed(closed: string[]): void {
-    const { ledger } = this;
-    if (ledger.isCancelPending || (ledger.canceledNumber > 0 && !this.#hasMetCancel)) {
-      this.#hasMetCancel = ledger.canceledNumber > 0;
-      this.#interrupt();
-    }
-    this.#noteClosed(closed);
-    if (ledger.lastNumber > ledger.knownNumber && this.#loudRecords === 0 && !this.ending && !this.#isFinishing) {
-      this.#busy++;
-      this.#ask(undefined, { known_number: ledger.knownNumber }, false);
-    }
-    this.#wake();
-  }
-
-  #interrupt(): void {
-    for (const step of this.running) step.isInterrupted = true;
-    if (this.running.size > 0) this.link.interrupt();
-  }
-
-  /** Asks for the entries that others close, until there is one. */
-  async #startPolling(): Promise<void> {
-    if (this.#poll) return;
-    this.#poll = new AbortController();
-    const query = { after: this.ledger.knownNumber, only_closed: true, wait_ms: 1000 };
-    // After a failure, the suspension or the next record finds out what is wrong.
-    const page = await this.link.readJournal(query, this.#poll.signal).catch(() => undefined);
-    const closed = page ? this.ledger.addPage(page) : [];
-    if (closed.length === 0) {
-      this.#heed([]);
-      await sleep(POLL_PAUSE_MS);
-    }
-    this.#poll = undefined;
-    this.#heed(closed);
   }
 }

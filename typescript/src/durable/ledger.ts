@@ -18,9 +18,9 @@ export class Ledger {
   lastNumber = 0;
   /** The highest number of an entry that a cancel has closed. */
   canceledNumber = 0;
+  firstCanceledNumber = 0;
   readonly #early = new Map<string, Entry>();
   #pendingSince = -1;
-  #firstCanceledNumber = 0;
 
   /** Whether the task was canceled, and no entry says so yet. */
   get isCancelPending(): boolean {
@@ -29,7 +29,7 @@ export class Ledger {
 
   /** Whether a cancel closes an entry that the function asked for when it had seen this number. */
   cancels(seenNumber: number): boolean {
-    return this.isCancelPending || seenNumber < this.#firstCanceledNumber;
+    return this.isCancelPending || seenNumber < this.firstCanceledNumber;
   }
 
   /** A cancel was pending when the journal ended at this number. Answers can overtake each other. */
@@ -37,8 +37,13 @@ export class Ledger {
     this.#pendingSince = Math.max(this.#pendingSince, lastNumber);
   }
 
-  has({ id }: Key): boolean {
-    return this.closed.has(id) || this.open.has(id);
+  has(key: Key): boolean {
+    return this.hasEnded(key) || this.open.has(key.id);
+  }
+
+  /** Whether the node has closed an entry, even if it is still held back. */
+  hasEnded({ id }: Key): boolean {
+    return this.closed.has(id) || this.#early.has(id);
   }
 
   /** Takes in a page that continues from `knownNumber` or earlier. Returns the ids that it has closed. */
@@ -60,7 +65,7 @@ export class Ledger {
       (entry.number ? this.#early : this.open).set(id, entry);
       if (entry.outcome === "canceled") {
         this.canceledNumber = Math.max(this.canceledNumber, entry.number);
-        this.#firstCanceledNumber = Math.min(this.#firstCanceledNumber || entry.number, entry.number);
+        this.firstCanceledNumber = Math.min(this.firstCanceledNumber || entry.number, entry.number);
       }
       if (entry.number) continue;
       if (entry.due_at && now_at) this.due.set(id, performance.now() + Date.parse(entry.due_at) - Date.parse(now_at));

@@ -1,23 +1,35 @@
 // Node.js ends the process when a promise is rejected before anything awaits it. That happens to a durable function's
 // background branch on a cancel, and to a branch that fails before the function gets to await it. Every replay would
 // repeat the crash, and take the other tasks of that worker with it.
-import { TaskStoppedError } from "../base/errors.js";
-import { failedNumber } from "./entries.js";
+import { failedNumber, isCancel } from "./entries.js";
+import { partlyFollowed, scopeOf } from "./scope.js";
 
 let holders = 0;
 
-function onRejection(reason: unknown): void {
-  if (reason instanceof TaskStoppedError || failedNumber(reason, true) > 0) return;
-  // Any listener replaces the default handling. Unless the program has chosen its own, this restores it.
+function onRejection(reason: unknown, promise: object): void {
+  if (isCancel(reason)) return;
+  const scope = scopeOf(promise);
+  const [suspect] = partlyFollowed;
+  if (scope && !scope.step && scope.activity.owner.isFunction) scope.activity.noteRejection(promise, reason);
+  else if (!scope && suspect) suspect.owner.logBranchError(reason);
+  else if (failedNumber(reason, true) === 0) handleAsUsual(reason);
+}
+
+/** Any listener replaces the default handling. Unless the program has chosen its own, this restores it. */
+function handleAsUsual(reason: unknown): void {
   const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(" ")}`;
   const hasOtherMode = /--unhandled[-_]rejections[= ](warn|none|strict)/.test(flags);
   if (process.listenerCount("unhandledRejection") === 1 && !hasOtherMode) throw reason;
 }
 
-/** Keeps the errors of journal calls from ending the process, until the returned function is called. */
+function onHandled(promise: object): void {
+  scopeOf(promise)?.activity.unhandled.delete(promise);
+}
+
+/** Keeps the errors of durable functions from ending the process, until the returned function is called. */
 export function tolerateJournalErrors(): () => void {
-  if (holders++ === 0) process.on("unhandledRejection", onRejection);
+  if (holders++ === 0) process.on("unhandledRejection", onRejection).on("rejectionHandled", onHandled);
   return () => {
-    if (--holders === 0) process.off("unhandledRejection", onRejection);
+    if (--holders === 0) process.off("unhandledRejection", onRejection).off("rejectionHandled", onHandled);
   };
 }

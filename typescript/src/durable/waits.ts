@@ -3,10 +3,10 @@
 // A function must see the same results in the same order when it runs live and when it is replayed. So a result is
 // handed over only while the function waits for it, and the lowest journal number always goes first.
 import { TaskStoppedError } from "../base/errors.js";
-import { type Entry, FIRST_CANCEL, Key } from "./entries.js";
+import { type Entry, FIRST_CANCEL, Key, withdrawal } from "./entries.js";
 import { Heap } from "./heap.js";
 
-const AT_ONCE = -1; // the number of an empty group
+const AT_ONCE = -1; // the number of an empty group or a refused call
 
 export type Listener = (wait: Wait) => void;
 
@@ -14,6 +14,10 @@ export type Listener = (wait: Wait) => void;
 export abstract class Wait {
   /** 0 until the result has been handed over. */
   number = 0;
+  /** Whether the task's cancel passes it by. */
+  isShielded = false;
+  /** Whether anything has ever waited for it. */
+  isAwaited = false;
   readonly listeners = new Set<Listener>();
 
   /** The result that was handed over, or a promise of it. Throws if it is a failure. */
@@ -23,9 +27,12 @@ export abstract class Wait {
 /** A step, sleep, approval or call. */
 export class Single extends Wait {
   entry: Entry | undefined;
+  /** Whether the function has canceled it. */
+  isWithdrawn = false;
 
+  /** Until the call is matched with an entry, `key` is one that no entry has. */
   constructor(
-    readonly key: Key,
+    public key: Key,
     readonly outcome: (entry: Entry) => unknown,
   ) {
     super();
@@ -33,6 +40,10 @@ export class Single extends Wait {
 
   value(): unknown {
     if (this.entry?.outcome === "canceled") throw new TaskStoppedError(this.entry.message || "the task was canceled");
+    if (this.entry?.outcome === "withdrawn") {
+      const { kind } = this.key;
+      throw withdrawal(`the ${kind === "timeout" ? "wait for the signal" : kind} ${this.key}`, this.entry);
+    }
     return this.outcome(this.entry as Entry);
   }
 }
@@ -52,6 +63,17 @@ export class Signal extends Single {
   }
 }
 
+/** A call that starts nothing, because its task or branch was canceled. */
+export class Refused extends Wait {
+  constructor(readonly error: Error) {
+    super();
+  }
+
+  value(): never {
+    throw this.error;
+  }
+}
+
 /** All of several waits, or the first of them. */
 export class Group extends Wait {
   left = new Set<Wait>();
@@ -64,11 +86,24 @@ export class Group extends Wait {
     readonly outcome: (group: Group) => unknown,
   ) {
     super();
+    this.isShielded = members.every((member) => member.isShielded);
   }
 
   value(): unknown {
     return this.outcome(this);
   }
+}
+
+/** What a suspension waits for. */
+export interface Awaiting {
+  keys: Key[];
+  /** Whether all must close. Otherwise one is enough. */
+  needsAll: boolean;
+  shieldedSignals?: Key[];
+}
+
+function isSkipped(signal: Entry | undefined): boolean {
+  return signal?.outcome === "canceled" || Boolean(signal?.is_rejected);
 }
 
 interface Ready {
@@ -82,6 +117,8 @@ interface Ready {
 export class Waits {
   /** For each name, the count of the last signal that was handed over. */
   readonly signalsTaken = new Map<string, number>();
+  /** Once the function has ended, only shielded waits get their results. */
+  isOnlyForShields = false;
   readonly #ready = new Heap<Ready>((left, right) => (left.number - right.number || left.turn - right.turn) < 0);
   readonly #watching = new Map<string, Map<Wait, number>>();
   #turns = 0;
@@ -91,6 +128,7 @@ export class Waits {
   /** Calls the listener when the result has its turn, also if it was handed over before. */
   listen(wait: Wait, listener: Listener): void {
     wait.listeners.add(listener);
+    wait.isAwaited = true;
     if (!(wait instanceof Group) || wait.number || wait.members.length === 0) {
       this.#place(this.#turns++, wait);
     } else if (wait.listeners.size === 1) {
@@ -100,7 +138,13 @@ export class Waits {
     }
   }
 
-  /** Call this after an entry was added to `closed`. */
+  /** Stops listening. A signal that nobody listens for is not taken. */
+  unlisten(wait: Wait, listener: Listener): void {
+    wait.listeners.delete(listener);
+    if (wait instanceof Group && wait.listeners.size === 0) this.#release(wait);
+  }
+
+  /** Call this after an entry was added to `closed`, and after a wait with this key has got another. */
   noteClosed(id: string): void {
     const watching = this.#watching.get(id) ?? [];
     this.#watching.delete(id);
@@ -110,7 +154,7 @@ export class Waits {
   /** The number of the result whose turn it is, or 0. */
   nextNumber(): number {
     for (let first = this.#ready.first; first; first = this.#ready.first) {
-      const isWanted = first.wait.listeners.size > 0;
+      const isWanted = first.wait.listeners.size > 0 && (first.wait.isShielded || !this.isOnlyForShields);
       if (isWanted && this.#numberOf(first.wait) === first.number) return first.number;
       this.#ready.dropFirst();
       if (isWanted) this.#place(first.turn, first.wait); // another wait has taken its signal
@@ -131,31 +175,42 @@ export class Waits {
     return wait;
   }
 
-  /** The entries to name in a suspension, and whether all must close. The `retries` wake the function too. */
-  awaited(roots: Wait[], retries: Key[]): { keys: Key[]; needsAll: boolean } {
+  /** The entries to name in a suspension. The `retries` wake the function too. */
+  awaited(roots: Wait[], retries: Key[]): Awaiting {
     const [only] = roots;
     if (retries.length === 0 && roots.length === 1 && only instanceof Group && only.isAll) {
       const members = [...only.left].filter((one): one is Single => one instanceof Single && !(one instanceof Signal));
       if (members.length === only.left.size) return { keys: members.map(({ key }) => key), needsAll: true };
     }
-    const keys = [...this.#decidingKeys(roots), ...retries];
-    return { keys: [...new Map(keys.map((key) => [key.id, key])).values()], needsAll: false };
+    const keys = new Map<string, Key>();
+    const exposed = new Set<string>();
+    for (const wait of this.#deciding(roots)) {
+      for (const key of this.#keysOf(wait)) {
+        keys.set(key.id, key);
+        if (!wait.isShielded) exposed.add(key.id);
+      }
+    }
+    const shieldedSignals = [...keys.values()].filter(({ kind, id }) => kind === "signal" && !exposed.has(id));
+    for (const key of retries) keys.set(key.id, key);
+    return { keys: [...keys.values()], needsAll: false, shieldedSignals };
   }
 
-  #decidingKeys(waits: Wait[]): Key[] {
+  #deciding(waits: Wait[]): Single[] {
     return waits.flatMap((wait) => {
-      if (!(wait instanceof Group)) return this.#keysOf(wait as Single);
-      // A group that needs all its members cannot end before the last one, so the others need not wake it.
-      return this.#decidingKeys([...wait.left].slice(wait.isAll ? -1 : 0));
+      if (!(wait instanceof Group)) return wait instanceof Single ? [wait] : [];
+      // A group that needs all its members cannot end before the last one, so the others need not wake it. A cancel
+      // must find a member that it can close, though.
+      const left = [...wait.left];
+      if (!wait.isAll) return this.#deciding(left);
+      return this.#deciding([left.findLast((member) => !member.isShielded) ?? left.at(-1) ?? []].flat());
     });
   }
 
   /** The entries of which any ends the wait. */
   #keysOf(wait: Single): Key[] {
-    if (!(wait instanceof Signal)) return [wait.key];
+    if (!(wait instanceof Signal) || wait.isWithdrawn) return [wait.key];
     let signal = new Key("signal", wait.key.name, (this.signalsTaken.get(wait.key.name) ?? 0) + 1);
-    while (this.closed.get(signal.id)?.outcome === "canceled")
-      signal = new Key("signal", signal.name, signal.count + 1);
+    while (isSkipped(this.closed.get(signal.id))) signal = new Key("signal", signal.name, signal.count + 1);
     return [signal, wait.key];
   }
 
@@ -198,12 +253,9 @@ export class Waits {
     this.#settle(group, member.number);
   }
 
-  /** Stops listening to the members that have lost. A signal that nobody listens for is not taken. */
+  /** Stops listening to the members that have lost. */
   #release(group: Group): void {
-    for (const member of group.left) {
-      member.listeners.delete(group.onMember);
-      if (member instanceof Group && member.listeners.size === 0) this.#release(member);
-    }
+    for (const member of group.left) this.unlisten(member, group.onMember);
     group.left = new Set();
   }
 }

@@ -1,46 +1,34 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { failedNumber } from "../durable/entries.js";
+import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
+import { Caller } from "../durable/caller.js";
+import { failedNumber, unfitSignal } from "../durable/entries.js";
 import { hasHistory, Journal } from "../durable/journal.js";
-import type { Link } from "../durable/link.js";
+import { stallOf } from "../durable/judge.js";
+import { type End, JOURNAL_LEVEL, type Link } from "../durable/link.js";
+import { Activity, type StepTry } from "../durable/scope.js";
 import { hasCode, TaskStoppedError } from "../base/errors.js";
-import { dueIn, hasUploads, isUpload } from "../files/renewal.js";
+import { dueIn, hasUploads } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
-import type { Connection, Query } from "../http/connection.js";
+import type { Query } from "../http/connection.js";
 import { stringify } from "../base/json.js";
-import { checkStdout, inputsOf, withValues } from "../base/markers.js";
+import { inputsOf } from "../base/markers.js";
 import type { Handler } from "../authoring/task.js";
-import type { TaskRef } from "../base/target.js";
-import { decode, encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
+import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
 import { Context } from "../authoring/context.js";
 import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";
-import { describe, type FailureLog } from "./failure_log.js";
-import { Folder } from "./folder.js";
+import { describe } from "./failure_log.js";
+import { Folder, withoutData } from "./folder.js";
+import type { Around, Services } from "./services.js";
+import { completeAssignment, inputOf, isIncomplete, readJournal } from "./assignment.js";
 import type { Answer } from "../reports/advice.js";
-import type { Outbox } from "../reports/outbox.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 
 const CANCEL_CHECK_MS = 250;
 const LEASE_CHECK_MS = 20;
-
-/**
- * Wraps each attempt, for tracing or metrics, and returns what `next` returns. `next` also resolves when a durable
- * function suspends. The hook must make no journal calls. If it swallows an error, the task completes, with a warning.
- */
-export type Around = (ctx: Context, next: () => Promise<unknown>) => Promise<unknown>;
-
-/** What a worker does for all its attempts. */
-export interface Services {
-  readonly connection: Connection;
-  readonly outbox: Outbox;
-  readonly around: Around | undefined;
-  readonly failures: FailureLog;
-  readonly replaysAlways: boolean;
-  isDraining(): boolean;
-  isFull(): boolean;
-  /** False after a silence in which the node may have taken the tasks back. */
-  holdsLeases(): boolean;
-}
+/** A handler that has made no journal call for so long is no longer followed, unless its type is known to make them. */
+const PROBE_MS = 1000;
 
 const STOP_MESSAGES = {
   canceled: "the task was canceled, or has timed out",
@@ -52,6 +40,7 @@ const STOP_MESSAGES = {
 export class Attempt implements Link {
   readonly reporter: Reporter;
   readonly spec: Api.TaskSpec;
+  readonly isRehearsal: boolean = false;
   arrivedAt = performance.now();
   beganAt = 0;
   phase: "waiting" | "running" | "ended" = "waiting";
@@ -62,14 +51,23 @@ export class Attempt implements Link {
   #abort: AbortController | undefined;
   #isInterrupted = false;
   #journal: Journal | undefined;
+  #caller: Caller | undefined;
+  #activity: Activity | undefined;
+  /** When the handler was called. 0 before that, and after its end. */
+  #invokedAt = 0;
+  /** The journal's last number when the node said that a cancel is pending. */
+  #cancelNumber: number | undefined;
   #folder: Folder | undefined;
   #inputs: Record<string, unknown> | undefined;
   #context: Context | undefined;
   /** How many attempts may still fail, with this one. Older nodes do not say. */
   #attemptsLeft: number | undefined;
   /** What has failed the attempt, if something was thrown. */
-  #thrown: { error: unknown } | undefined;
+  protected thrown: { error: unknown } | undefined;
+  /** Whether the inputs and input files are at hand. */
+  protected isPrepared = false;
   #hasFailedForGood = false;
+  #hasStalled = false;
   #checksCancelAt = 0;
   #abandon: ((value: undefined) => void) | undefined;
 
@@ -91,9 +89,15 @@ export class Attempt implements Link {
 
   /** Created on first use. So its existence tells whether the function can have noticed a stop. */
   get abortSignal(): AbortSignal {
+    const { stepTry } = this;
+    if (stepTry?.isRunning) return stepTry.abortSignal;
     this.#abort ??= new AbortController();
-    if (this.#isInterrupted) this.#abort.abort(new TaskStoppedError(STOP_MESSAGES[this.stopReason ?? "canceled"]));
+    if (this.#isInterrupted) this.interrupt();
     return this.#abort.signal;
+  }
+
+  get stepTry(): StepTry | undefined {
+    return this.#activity?.scope.step;
   }
 
   get hasSeenStop(): boolean {
@@ -110,7 +114,13 @@ export class Attempt implements Link {
     const report = (message: string) => {
       if (this.phase === "running") this.reporter.progress(0, message);
     };
-    return new Files(this.services.connection, { taskId, attempt, uploaded: this.#uploaded, signal: () => this.abortSignal, report });
+    return new Files(this.services.connection, {
+      taskId,
+      attempt,
+      uploaded: this.#uploaded,
+      signal: () => this.abortSignal,
+      report,
+    });
   }
 
   get folder(): Folder {
@@ -120,10 +130,23 @@ export class Attempt implements Link {
 
   get journal(): Journal {
     if (!this.#journal) {
+      if (this.phase === "running") this.activity.follow(this.#invokedAt > 0);
       this.#journal = new Journal(this, this.assignment.journal);
       if (this.stopReason) this.#journal.stop();
+      else if (this.#cancelNumber !== undefined) this.#journal.noteCancel(this.#cancelNumber);
     }
     return this.#journal;
+  }
+
+  get caller(): Caller {
+    if (!this.#caller) this.services.functionTypes.noteJournal(this.task.type);
+    this.#caller ??= new Caller(this.journal);
+    return this.#caller;
+  }
+
+  get activity(): Activity {
+    this.#activity ??= new Activity(this);
+    return this.#activity;
   }
 
   get isReplaying(): boolean {
@@ -131,7 +154,16 @@ export class Attempt implements Link {
   }
 
   get isDurable(): boolean {
-    return this.#journal !== undefined || hasHistory(this.assignment.journal);
+    return this.#journal !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
+  }
+
+  get isFunction(): boolean {
+    return this.isDurable || isWorkflow(this.task) || this.services.functionTypes.hasUsedJournal(this.task.type);
+  }
+
+  /** Whether a bug parks the task. */
+  get #parks(): boolean {
+    return this.task.config.onBug === "park" && this.assignment.journal_level >= JOURNAL_LEVEL;
   }
 
   get context(): Context {
@@ -155,8 +187,26 @@ export class Attempt implements Link {
   stop(reason: keyof typeof STOP_MESSAGES): void {
     if (this.stopReason || this.phase === "ended") return;
     this.stopReason = reason;
-    this.#journal?.stop();
+    this.#journal?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
     this.interrupt();
+  }
+
+  /** Call this regularly. It finds a durable function that is stuck outside its journal. */
+  checkProgress(now: number): void {
+    if (this.#invokedAt === 0 || this.#hasStalled) return;
+    const { task, services } = this;
+    const isStrict = task.config.onChange === "strict";
+    if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
+      const stall = stallOf(task, now - Math.max(this.#invokedAt, this.#journal?.idleSince ?? 0));
+      if (!stall) return;
+      this.#hasStalled = true;
+      if (isStrict) this.journal.bug(stall);
+      else this.warn(stall);
+      if (isStrict || this.isRehearsal) this.abandon();
+    } else if (now - this.#invokedAt >= PROBE_MS && !this.isFunction) {
+      services.functionTypes.notePlain(task.type);
+      this.#activity?.unfollow();
+    }
   }
 
   /** Takes the node's notice of a cancel. A durable function may get time to undo its steps, so the node is asked. */
@@ -166,7 +216,9 @@ export class Attempt implements Link {
     this.#checksCancelAt = performance.now() + CANCEL_CHECK_MS;
     this.ask({ record: { known_number: 2 ** 32 - 1 } }, (answer) => {
       if (answer.status) this.stop("canceled");
-      else if (answer.journal?.is_cancel_pending) this.#journal?.noteCancel(answer.journal.last_number);
+      if (!answer.journal?.is_cancel_pending) return;
+      this.#cancelNumber = answer.journal.last_number;
+      this.#journal?.noteCancel(answer.journal.last_number);
     });
   }
 
@@ -175,12 +227,13 @@ export class Attempt implements Link {
     let report: Body;
     try {
       if (this.#needsPreparation()) await this.#prepare();
+      this.isPrepared = true;
       // The wait for inputs or resources may have outlasted the lease.
       while (!this.stopReason && !this.services.holdsLeases()) await sleep(LEASE_CHECK_MS);
       const { around } = this.services;
       const value = await (around ? this.#callWithin(around) : this.#call(this.context));
       const { output } = this.task.config;
-      const isEnded = this.#journal?.ending || (value === undefined && this.hasSeenStop);
+      const isEnded = this.#journal?.ending || this.#isCanceledForGood || (value === undefined && this.hasSeenStop);
       report = isEnded ? this.#ended() : this.#completed(value);
       if (output && report.completed) {
         report = await validate(output, roundTrip(value, "result"), "result").then(
@@ -191,19 +244,29 @@ export class Attempt implements Link {
     } catch (error) {
       report = this.#isCancel(error) || this.#journal?.ending ? this.#ended() : this.#failed(error);
     }
-    if (report.completed?.files) report.completed.files = await this.#withoutData(report.completed.files);
-    if (this.#folder) report = await this.#withOutputs(report, this.#folder);
-    else if (hasUploads()) report = await this.#withRenewedFiles(report);
-    if (this.#journal) report = this.#journal.close(report);
-    const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
-    if (isFinal) this.#logFinalFailure(report);
+    if (this.#activity && !this.isDurable) this.services.functionTypes.notePlain(this.task.type);
+    this.#activity?.end(Boolean(report.suspended));
+    if (!this.isRehearsal) report = await this.#settle(report);
     if (this.#folder) await this.#folder.remove().catch((error) => this.services.connection.logger.warn(error.message));
     return report;
   }
 
-  /** Logs a `failed` report, unless it was logged as the task's last failure. */
-  warnOfFailure({ failed }: Body): void {
-    if (!this.#hasFailedForGood) this.services.failures.warn(this.context, failed?.message ?? "");
+  /** Adds the files and the journal's note to the last report. */
+  async #settle(outcome: Body): Promise<Body> {
+    let report = outcome;
+    if (report.completed?.files) report.completed.files = await withoutData(this.files, report.completed.files);
+    if (this.#folder) report = await this.#withOutputs(report, this.#folder);
+    else if (hasUploads()) report = await this.#withRenewedFiles(report);
+    if (this.#journal) report = this.#journal.close(report);
+    const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
+    if (isFinal && !this.#isCanceledForGood) this.#logFinalFailure(report);
+    return report;
+  }
+
+  /** Logs a failure, unless it was logged as the task's last one. */
+  warnOfFailure(report: Body): void {
+    if (this.#hasFailedForGood) return;
+    this.services.failures.warn(this.context, messageOf(report), Boolean(report.parked));
   }
 
   /** The node has failed the task. The hook runs only now, so that it cannot change the outcome. Does not throw. */
@@ -218,7 +281,7 @@ export class Attempt implements Link {
   }
 
   #errorOf(report: Body): unknown {
-    return this.#thrown ? this.#thrown.error : new TaskError(messageOf(report));
+    return this.thrown ? this.thrown.error : new TaskError(messageOf(report));
   }
 
   /** The report of a function that has ended because it was asked to. */
@@ -237,6 +300,29 @@ export class Attempt implements Link {
     });
   }
 
+  warn(message: string): void {
+    this.reporter.log(`hive: ${message}`, "stderr");
+  }
+
+  logBranchError(error: unknown): void {
+    const text = "an error in an unawaited branch was not handled";
+    const { message, error: details } = failureOf(error);
+    if (this.phase === "running") this.warn(`${text}\n${details?.traceback ?? message}`);
+    this.services.connection.logger.warn(`${text} ${describe(this.context)}: ${message}`);
+  }
+
+  bugReport(message: string): Body {
+    return this.#parks ? { parked: finalFailure(message) } : { failed: finalFailure(message) };
+  }
+
+  endAfter(error: unknown): End {
+    const { retryIf } = this.task.config;
+    if (this.#isCancel(error)) return "cancel";
+    if (this.#parks && isBug(error, retryIf)) return "park";
+    if (this.#isCanceledForGood) return "cancel";
+    return this.isLast || isFinalFailure(error, retryIf) ? "failure" : "retry";
+  }
+
   renewFiles(value: unknown): Promise<void> | undefined {
     const due = value !== undefined && hasUploads() ? dueIn(stringify(value, "result")) : [];
     if (due.length === 0) return undefined;
@@ -245,15 +331,14 @@ export class Attempt implements Link {
     });
   }
 
-  async readJournal(query: Query, signal?: AbortSignal): Promise<Api.JournalPage> {
-    const path = `/tasks/${this.assignment.task_id}/journal`;
-    return (await this.services.connection.json<Api.GetJournalResponse>("GET", path, { query, signal }))
-      .journal as Api.JournalPage;
+  readJournal(query: Query, signal: AbortSignal): Promise<Api.JournalPage> {
+    return readJournal(this.services.connection, this.assignment.task_id, query, signal);
   }
 
   interrupt(): void {
     this.#isInterrupted = true;
-    if (this.#abort) void this.abortSignal;
+    if (this.#abort?.signal.aborted) return;
+    this.#abort?.abort(new TaskStoppedError(STOP_MESSAGES[this.stopReason ?? "canceled"]));
   }
 
   renewAbortSignal(): void {
@@ -266,41 +351,15 @@ export class Attempt implements Link {
   }
 
   #needsPreparation(): boolean {
-    const { journal } = this.assignment;
-    return Boolean(
-      this.#lacksInputs() || journal?.next_page_token || this.spec.input_files?.length || this.spec.outputs?.length,
-    );
-  }
-
-  #lacksInputs(): boolean {
-    return this.assignment.inputs_omitted > 0 || this.assignment.inputs.some((input) => input.is_truncated);
+    return Boolean(isIncomplete(this.assignment) || this.spec.input_files?.length || this.spec.outputs?.length);
   }
 
   /** Fetches what was too large to come with the assignment, and puts the input files in place. */
   async #prepare(): Promise<void> {
     const { assignment, spec } = this;
-    if (this.#lacksInputs()) assignment.inputs = await this.#readInputs();
-    while (assignment.journal?.next_page_token) {
-      const page = await this.readJournal({ page_token: assignment.journal.next_page_token });
-      const entries = assignment.journal.entries.concat(page.entries);
-      assignment.journal = { ...assignment.journal, ...page, next_page_token: page.next_page_token, entries };
-    }
+    await completeAssignment(this.services.connection, assignment);
     if (spec.input_files?.length || spec.outputs?.length) await this.folder.stageInputs();
     if (!this.#isInterrupted) this.renewAbortSignal(); // the downloads have used it, but the function has not
-  }
-
-  async #readInputs(): Promise<Api.StepInput[]> {
-    const inputs: Api.StepInput[] = [];
-    const path = `/tasks/${this.assignment.task_id}/inputs`;
-    let query = { attempt: this.assignment.attempt, first: 0, first_item: 0 };
-    do {
-      const page = await this.services.connection.json<Api.GetStepInputsResponse>("GET", path, { query });
-      const unfinished = query.first_item > 0 && inputs.at(-1)?.result; // an array that did not fit one response
-      if (unfinished) unfinished.payload = `${unfinished.payload}${page.inputs.shift()?.result?.payload ?? ""}`;
-      for (const input of page.inputs) inputs.push(input);
-      query = { ...query, first: page.next, first_item: page.next_item };
-    } while (query.first || query.first_item);
-    return inputs;
   }
 
   async #callWithin(around: Around): Promise<unknown> {
@@ -322,18 +381,29 @@ export class Attempt implements Link {
 
   /** Resolves with the function's result, or with undefined when its journal ends the attempt. */
   async #call(context: Context): Promise<unknown> {
-    let isCanceled = false;
+    let value: unknown;
+    let thrown: { error: unknown } | undefined;
+    this.#journal?.reopen();
     try {
-      return await new Promise((resolve, reject) => {
+      value = await new Promise((resolve, reject) => {
         this.#abandon = resolve;
         this.#invoke(context).then(resolve, reject);
       });
     } catch (error) {
-      isCanceled = this.#isCancel(error);
-      throw error;
-    } finally {
-      if (this.#journal) await this.#journal.finish(isCanceled);
+      thrown = { error };
     }
+    this.#invokedAt = 0;
+    if (this.#journal) {
+      const how = thrown ? this.endAfter(thrown.error) : this.#isCanceledForGood ? "cancel" : "return";
+      thrown = (await this.#journal.finish(how, unfitSignal(thrown?.error))) ?? thrown;
+    }
+    if (thrown) throw thrown.error;
+    return value;
+  }
+
+  /** Whether the task ends as canceled, whatever its function returns. */
+  get #isCanceledForGood(): boolean {
+    return this.assignment.is_structured && (this.#journal?.ledger.canceledNumber ?? 0) > 0;
   }
 
   /** Whether a durable function has let its cancel pass. */
@@ -342,21 +412,23 @@ export class Attempt implements Link {
   }
 
   async #invoke(context: Context): Promise<unknown> {
-    const { assignment, spec, task } = this;
-    let input = decode(spec.payload, spec.content_type);
+    const { task } = this;
+    let input: unknown;
     try {
-      const isItem = assignment.item_count > 0;
-      if ((isItem || assignment.inputs.length > 0) && !assignment.is_payload_resolved) {
-        checkStdout(input, assignment.inputs, this.inputs);
-        input = withValues(input, this.inputs, isItem ? [assignment.item] : []);
-      }
+      input = inputOf(this);
       if (task.config.input) input = await validate(task.config.input, input, "payload");
     } catch (error) {
-      throw hasCode(error, "invalid_argument") ? new TaskError(error.message, { isRetryable: false }) : error;
+      throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;
     }
     if (this.stopReason) this.abortSignal.throwIfAborted();
-    if (this.isDurable) void this.journal; // it silences the log from the first line on
-    return (task.handler as Handler<unknown, unknown>)(input, context);
+    const handler = task.handler as Handler<unknown, unknown>;
+    const { isDurable } = this;
+    const isFollowed = isDurable || this.services.functionTypes.mayUseJournal(task);
+    if (isFollowed) this.activity.follow(false);
+    if (isDurable) void this.journal; // it silences the log from the first line on
+    this.#invokedAt = performance.now();
+    // The function's scope must also cover the wait for a journal call that it returns.
+    return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
   }
 
   #ended(): Body {
@@ -374,34 +446,23 @@ export class Attempt implements Link {
   }
 
   #unfit(error: unknown): Body {
-    this.#thrown = { error };
-    return { failed: finalFailure(error instanceof Error ? error.message : "the result cannot be stored") };
+    this.thrown = { error };
+    return this.bugReport(error instanceof Error ? error.message : "the result cannot be stored");
   }
 
   #failed(error: unknown): Body {
     if (this.hasSeenStop || this.stopReason === "timed_out") return this.stoppedReport();
-    this.#thrown = { error };
-    const failed: Failure = failureOf(error, this.task.config.retryIf);
+    this.thrown = { error };
+    const { retryIf } = this.task.config;
+    const failed: Failure = failureOf(error, retryIf);
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
+    const signal = this.assignment.journal_level >= JOURNAL_LEVEL ? unfitSignal(error) : undefined;
+    const note = signal && { rejected_signal: signal.toJSON() };
+    if (this.#parks && isBug(error, retryIf)) return { parked: failed, journal: note };
     if (!this.#journal) return { failed };
-    if (failedNumber(error, false)) failed.is_retryable = false; // a replay would meet the same entry
-    return { failed, journal: { failed_number: failedNumber(error, true) || undefined } };
-  }
-
-  /** Leaves out what only looks like a file, because the node refuses a listed file that it lacks. */
-  async #withoutData(named: Api.NamedFile[]): Promise<Api.NamedFile[]> {
-    const data = new Set<Api.NamedFile>();
-    for (const one of named) {
-      const { tree = "", bytes = 0 } = one.file ?? {};
-      try {
-        if (!isUpload(tree)) await this.files.list({ $file: tree, bytes });
-      } catch (error) {
-        if (hasCode(error, "not_found")) data.add(one);
-        else if (!hasCode(error, "permission_denied")) break;
-      }
-    }
-    return named.filter((one) => !data.has(one));
+    if (isFinalFailure(error, retryIf)) failed.is_retryable = false;
+    return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
   }
 
   async #withRenewedFiles(report: Body): Promise<Body> {
@@ -426,6 +487,8 @@ export class Attempt implements Link {
 }
 
 /** Why a task has failed after this last report. */
-function messageOf({ failed, returned }: Body): string {
-  return failed?.message ?? (returned ? "the node failed the task after this attempt" : "the task timed out");
+function messageOf({ failed, parked, returned }: Body): string {
+  return (
+    (failed ?? parked)?.message ?? (returned ? "the node failed the task after this attempt" : "the task timed out")
+  );
 }

@@ -8,14 +8,16 @@ import type { Connection } from "../http/connection.js";
 import { Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
-import { type Around, Attempt, type Services } from "./attempt.js";
+import { Attempt } from "./attempt.js";
 import { Bell } from "../reports/bell.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
+import { FunctionTypes } from "./function_types.js";
 import { HeldShares } from "./held_shares.js";
 import type { Answer } from "../reports/advice.js";
 import { Outbox, type Report } from "../reports/outbox.js";
 import { Registration, type Session } from "./registration.js";
 import { type Body, nameOf } from "../reports/reporter.js";
+import type { Around, Services } from "./services.js";
 import { clockNs, RUNNING_MAX } from "./session_protocol.js";
 import { Slots } from "./slots.js";
 
@@ -51,6 +53,7 @@ export class Engine implements Services {
   readonly around: Around | undefined;
   readonly failures: FailureLog;
   readonly replaysAlways: boolean;
+  readonly functionTypes = new FunctionTypes();
   readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
   /** Resolves when the worker has ended. Rejects if it could not go on. */
   readonly done: Promise<void>;
@@ -177,6 +180,7 @@ export class Engine implements Services {
     for (const attempt of this.#held.values()) {
       if (attempt.timeLeftMs < -OVERTIME_MS) attempt.stop("timed_out");
       else if (this.#stopsAt !== undefined && now >= this.#stopsAt) attempt.stop("shut_down");
+      else attempt.checkProgress(now);
     }
   }
 
@@ -320,6 +324,7 @@ export class Engine implements Services {
         return;
       }
       if (state === "failed" && !advice) attempt.noteFinalFailure(body);
+      else if (body.parked) attempt.warnOfFailure(body); // only the node knows whether that is a final failure
       this.#release(attempt);
     });
   }

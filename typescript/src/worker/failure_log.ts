@@ -23,8 +23,8 @@ export class FailureLog {
   ) {}
 
   /** An attempt has failed, and the task may be retried. */
-  warn(ctx: Context, message: string): void {
-    this.logger.warn(`a task failed ${describe(ctx)}: ${message}`);
+  warn(ctx: Context, message: string, isBug: boolean): void {
+    this.logger.warn(`${isBug ? "a workflow has met a bug" : "a task failed"} ${describe(ctx)}: ${message}`);
   }
 
   /** The task has failed for good. Does not throw. */

@@ -2,6 +2,8 @@ import { existsSync, mkdtempSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { hasCode } from "../base/errors.js";
+import { isUpload } from "../files/renewal.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { TaskError } from "../reports/failures.js";
@@ -10,6 +12,21 @@ import { TaskError } from "../reports/failures.js";
 function fileError(what: string, cause: unknown): TaskError {
   const isRetryable = ["ENOSPC", "EDQUOT"].includes((cause as NodeJS.ErrnoException).code ?? "");
   return new TaskError(`${what}: ${(cause as Error).message}`, { cause, isRetryable });
+}
+
+/** Leaves out what only looks like a file, because the node refuses a listed file that it lacks. */
+export async function withoutData(files: Files, named: Api.NamedFile[]): Promise<Api.NamedFile[]> {
+  const data = new Set<Api.NamedFile>();
+  for (const one of named) {
+    const { tree = "", bytes = 0 } = one.file ?? {};
+    try {
+      if (!isUpload(tree)) await files.list({ $file: tree, bytes });
+    } catch (error) {
+      if (hasCode(error, "not_found")) data.add(one);
+      else if (!hasCode(error, "permission_denied")) break;
+    }
+  }
+  return named.filter((one) => !data.has(one));
 }
 
 /** The folder of one attempt, with its declared inputs and outputs. */

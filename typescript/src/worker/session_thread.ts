@@ -7,10 +7,12 @@ import type * as Api from "../generated/api.js";
 import { backoffMs, Connection, NotReachedError } from "../http/connection.js";
 import { nodeSender } from "../http/send.js";
 import { Raw } from "../base/json.js";
+import { Offer } from "./offer.js";
 import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
 const ANSWER_MS = 5000;
 const WARN_AFTER_MS = 3000;
+const UPGRADE_CHECK_MS = 5000;
 
 const { settings, spec, retiresAt, memory } = workerData as ThreadData;
 const shared = new Shared(memory);
@@ -21,6 +23,7 @@ const connection = new Connection(
   { warn: (text) => tell({ kind: "warning", text }) },
   nodeSender(settings.tls),
 );
+const offer = new Offer(spec, (text) => connection.logger.warn(text));
 const canMove = settings.urls.length > 1;
 
 /** How long a node may take to answer before the worker moves. */
@@ -47,10 +50,10 @@ async function probe(url: string, timeoutMs: number): Promise<number> {
   return performance.now() - began;
 }
 
-async function openAt(url: string, probeTimeoutMs: number): Promise<Api.Session> {
+async function openAt(url: string, probeTimeoutMs: number, offered: Api.OpenSessionRequest): Promise<Api.Session> {
   const probeMs = canMove ? await probe(url, probeTimeoutMs) : 0;
   const body = {
-    ...spec,
+    ...offered,
     lifetime_ms: retiresAt && Math.max(retiresAt - Date.now(), 1),
     running: new Raw(shared.held),
   };
@@ -68,12 +71,9 @@ async function open(): Promise<Api.Session> {
   for (let failures = 0; ; ) {
     const rounds = Math.floor(failures / settings.urls.length);
     try {
-      return await openAt(connection.url, Math.min(patienceMs * (rounds + 1), ANSWER_MS));
+      const timeoutMs = Math.min(patienceMs * (rounds + 1), ANSWER_MS);
+      return await offer.register((offered) => openAt(connection.url, timeoutMs, offered));
     } catch (error) {
-      if (hasCode(error, "invalid_argument") && error.field === "supports_files" && spec.supports_files) {
-        spec.supports_files = undefined; // an older node
-        continue;
-      }
       if (isRefusedForGood(error)) throw error;
       if (performance.now() > warnsAt) {
         warnsAt = Number.POSITIVE_INFINITY;
@@ -90,8 +90,11 @@ async function open(): Promise<Api.Session> {
  *
  * The leader last heard of the worker up to a quarter of the grace before a node froze. The pause takes an eighth and
  * the timeout a quarter, which leaves more than a third to register elsewhere.
+ *
+ * Returns the session that replaces this one, if the cluster has been upgraded and now takes the worker's workflows.
  */
-async function keep(url: string, path: string, graceMs: number): Promise<void> {
+async function keep(url: string, path: string, graceMs: number): Promise<Api.Session | undefined> {
+  let upgradesAt = performance.now() + UPGRADE_CHECK_MS;
   for (let answeredAt = performance.now(); ; ) {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, Math.min(graceMs / 8, 1000));
@@ -105,23 +108,29 @@ async function keep(url: string, path: string, graceMs: number): Promise<void> {
       if (!answer.should_move) shared.heardNs = sentNs;
       if (answer.cancel.length > 0) tell({ kind: "cancel", attempts: answer.cancel });
       if (answer.should_move && canMove) break;
+      if (!offer.isReduced || answeredAt < upgradesAt) continue;
+      upgradesAt = answeredAt + UPGRADE_CHECK_MS;
+      const upgraded = await offer.upgrade((offered) => openAt(url, patienceMs, offered));
+      if (upgraded) return upgraded;
     } catch (error) {
-      if (hasCode(error, "not_found")) return;
+      if (hasCode(error, "not_found")) return undefined;
       const isNodeGone = canMove ? hasCode(error, "unavailable") : error instanceof NotReachedError;
       if (isNodeGone || performance.now() - answeredAt > graceMs) break;
     }
   }
   connection.leave(url);
+  return undefined;
 }
 
 async function keepRegistered(): Promise<never> {
+  let next: Api.Session | undefined;
   for (let number = 1; ; number++) {
-    const session = await open();
+    const session = next ?? (await open());
     const { url } = connection;
     const path = `/sessions/${session.session_id}`;
     shared.session = number;
     tell({ kind: "opened", number, url, path, graceMs: session.grace_ms, kept: session.kept });
-    await keep(url, path, session.grace_ms);
+    next = await keep(url, path, session.grace_ms);
     shared.session = 0;
     tell({ kind: "left" });
   }

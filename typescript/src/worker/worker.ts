@@ -7,15 +7,27 @@ import { HiveError, invalid } from "../base/errors.js";
 import { Connection } from "../http/connection.js";
 import { nodeSender } from "../http/send.js";
 import { amountTexts, refuseUnknown } from "../base/options.js";
-import type { TaskRef } from "../base/target.js";
-import type { Around } from "./attempt.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
+import { JOURNAL_LEVEL } from "../durable/link.js";
+import type * as Api from "../generated/api.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import type { OnFailure } from "./failure_log.js";
+import { type Rehearsal, type RehearseOptions, rehearse } from "./rehearse.js";
+import type { Around } from "./services.js";
 import { RUNNING_MAX } from "./session_protocol.js";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 /** The inode that Linux gives the machine's own PID namespace. */
 const FIRST_PID_NAMESPACE = 0xeffffffc;
+const VERSION_BYTES_MAX = 64;
+const WORKFLOWS_MAX = 256;
+
+/**
+ * The command `rehearse` stores a function here, which gets each worker instead of letting it start. It is global,
+ * because the command and the program can have different copies of the package.
+ */
+export const INTERCEPT = Symbol.for("hive-orchestration.intercept");
+export type Intercepting = { [INTERCEPT]?: (worker: Worker) => Promise<never> };
 
 export interface WorkerOptions {
   /** The task functions to run. Each needs a handler. */
@@ -24,6 +36,11 @@ export interface WorkerOptions {
   slots?: number;
   /** Unique in the cluster. Default: `HIVE_WORKER_NAME`, or else the host, the process id and, in a container, a suffix. */
   name?: string;
+  /**
+   * The version of the code, up to 64 bytes. A durable function that this worker begins then runs only on workers of
+   * that version, until it is moved or restarts.
+   */
+  version?: string;
   /** Gives the nodes, the credentials and the logger. Default: `getClient()` at the start. */
   client?: Client;
   /** Takes tasks of these queues only. Default: of all. */
@@ -84,6 +101,20 @@ function byType(tasks: readonly TaskRef[]): Map<string, TaskRef> {
   return found;
 }
 
+function checkVersion(version: string | undefined): string | undefined {
+  if (version === undefined || version === "") return undefined;
+  if (typeof version === "string" && Buffer.byteLength(version) <= VERSION_BYTES_MAX) return version;
+  throw invalid("version", `must be a string of at most ${VERSION_BYTES_MAX} bytes`);
+}
+
+function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefined {
+  const types = tasks
+    .filter(isWorkflow)
+    .map(({ type, config }) => ({ type, is_structured: config.structured, keeps_limits: config.keepLimits }));
+  if (types.length > WORKFLOWS_MAX) throw invalid("tasks", `must list at most ${WORKFLOWS_MAX} workflows`);
+  return types.length > 0 ? types : undefined;
+}
+
 /** Runs task functions. It survives restarts and failovers of nodes, and handlers that block the event loop. */
 export class Worker implements AsyncDisposable {
   readonly name: string;
@@ -94,7 +125,7 @@ export class Worker implements AsyncDisposable {
   constructor(options: WorkerOptions) {
     const { tasks, slots = 1, name, client, queues = [], capabilities = [], labels, resources, ...more } = options;
     const { drainTimeout, idleExit, lifetime, grace, prefetchMax = 1000, ...hooks } = more;
-    const { around, onFailure, replayAlways, ...unknown } = hooks;
+    const { around, onFailure, replayAlways, version, ...unknown } = hooks;
     refuseUnknown(unknown);
     if (onFailure && typeof onFailure !== "function") throw invalid("onFailure", "must be a function");
     const functions = byType(tasks);
@@ -112,6 +143,9 @@ export class Worker implements AsyncDisposable {
         grace_ms: milliseconds(grace, "grace"),
         supports_files: true,
         incarnation: randomInt(1, 2 ** 48),
+        journal_level: JOURNAL_LEVEL,
+        version: checkVersion(version),
+        workflows: workflowTypes(tasks),
       },
       tasks: functions,
       around,
@@ -129,6 +163,8 @@ export class Worker implements AsyncDisposable {
    * Rejects if the nodes refuse the worker.
    */
   async run(): Promise<void> {
+    const intercept = (globalThis as Intercepting)[INTERCEPT];
+    if (intercept) return intercept(this);
     const engine = this.#launch();
     let signals = 0;
     const onSignal = () => engine.endWithin(signals++ === 0 ? this.#options.drainTimeoutMs : 0);
@@ -142,10 +178,21 @@ export class Worker implements AsyncDisposable {
 
   /** Works in the background, and leaves signals to the program. Resolves once the worker has registered. */
   async start(): Promise<this> {
+    const intercept = (globalThis as Intercepting)[INTERCEPT];
+    if (intercept) return intercept(this);
     const engine = this.#launch();
     await Promise.race([engine.registered, engine.done]);
     engine.done.catch((error: Error) => engine.connection.logger.warn(`the worker has failed: ${error.message}`));
     return this;
+  }
+
+  /**
+   * Replays the journals of all unfinished runs of this worker's types with its code, and returns those that would warn
+   * or meet a bug. It runs no step, records nothing, and needs only the role `reader`.
+   */
+  rehearse(options: RehearseOptions = {}): Promise<Rehearsal> {
+    const { tasks, around } = this.#options;
+    return rehearse({ client: this.#client ?? getClient(), tasks: [...tasks.values()], around }, options);
   }
 
   /** Resolves when the started worker has ended, for example after `idleExit`. Rejects if it could not go on. */

@@ -1,0 +1,160 @@
+// Passes a function's calls to its journal. It applies the shields and cancels of the scope in which each is made.
+import { HiveError, TaskStoppedError } from "../base/errors.js";
+import { fingerprintOf } from "./digest.js";
+import { checkName, type Entry, Key, type Kind, withdrawal } from "./entries.js";
+import type { Journal } from "./journal.js";
+import { JOURNAL_LEVEL } from "./link.js";
+import type { Scope } from "./scope.js";
+import { Refused, Signal, Single, type Wait } from "./waits.js";
+import type { Origin, Work } from "./work.js";
+
+const REFUSALS_MAX = 1000;
+/** Steps are closures, so their digests cover only their counts. */
+const [STEP_FINGERPRINT, MARKER_FINGERPRINT] = ["step", "marker"];
+
+export interface Request {
+  kind: Kind;
+  name: string;
+  /** What the digest of a child's call, or of a step about a child, covers. */
+  args?: unknown;
+  /** The call of that child. */
+  about?: Call;
+  outcome(entry: Entry): unknown;
+  work(wait: Single, origin: Origin): Work;
+  /** True for a wait for a signal without a timeout, which has an entry only if it is canceled. */
+  isUnrecorded?: boolean;
+}
+
+/** One call, from when the function makes it. */
+export class Call {
+  /** What to do once it has its entry. Undefined after that. */
+  #onMatch: (() => void)[] | undefined = [];
+
+  constructor(
+    readonly journal: Journal,
+    readonly work: Work,
+    readonly scope: Scope,
+  ) {}
+
+  whenMatched(run: () => void): void {
+    if (this.#onMatch) this.#onMatch.push(run);
+    else run();
+  }
+
+  match(key: Key, digest: string | undefined): void {
+    const { wait } = this.work;
+    const [before, waiting = []] = [wait.key, this.#onMatch];
+    this.work.digest = digest;
+    wait.key = key;
+    if (wait.listeners.size > 0) this.journal.waits.noteClosed(before.id);
+    this.#onMatch = undefined;
+    for (const run of waiting) run();
+  }
+
+  cancel(from: Scope): void {
+    const { journal, work } = this;
+    if (work.wait.number || work.wait.isWithdrawn || !this.scope.isReachedFrom(from)) return;
+    const { origin } = journal;
+    work.wait.isWithdrawn = true;
+    this.whenMatched(() => journal.withdraw(work, origin));
+  }
+}
+
+/** A wait that never ends. */
+export function never(): Wait {
+  return new Single(new Key("sleep", "#never", 0), () => undefined);
+}
+
+export class Caller {
+  #calls = 0;
+  /** How many calls were refused, by the journal's cancel or the branch that refused them. */
+  readonly #refusals = new Map<object, number>();
+
+  constructor(readonly journal: Journal) {}
+
+  /** The scope of the running code. A step's body must not use the journal, because a replay would skip that call. */
+  scopeFor(what: string): Scope {
+    const { activity } = this.journal.link;
+    const { scope } = activity;
+    if (!scope.step?.isRunning) return scope.step ? activity.root : scope;
+    const message = `the step ${scope.step.name} calls ${what}, but a step cannot use the journal`;
+    this.journal.bug(message);
+    throw new HiveError("failed_precondition", message);
+  }
+
+  /** The same for a call that older nodes do not know. */
+  scopeForNew(what: string): Scope {
+    if ((this.journal.link.assignment.journal_level ?? 0) >= JOURNAL_LEVEL) return this.scopeFor(what);
+    throw new HiveError("failed_precondition", `${what} needs release 1.2.0 or later on all nodes`);
+  }
+
+  /** Makes a call. If it starts nothing, only its wait is returned. */
+  issue(request: Request): Call | Wait {
+    const { journal } = this;
+    const { kind, name, about } = request;
+    checkName(name);
+    const what = `the ${kind === "timeout" ? "signal" : kind} ${name}`;
+    const scope = this.scopeFor(what);
+    const refused = this.#refusal(scope, what);
+    if (refused) return refused;
+    const { origin } = journal;
+    const wait = this.#waitFor(request, scope, origin);
+    const work = request.work(wait, origin);
+    const call = new Call(journal, work, scope);
+    for (const branch of scope.branches) branch.calls.push(call);
+    journal.noteCall(work);
+    if (!request.isUnrecorded) call.whenMatched(() => journal.addWork(work));
+    const args = journal.history.hasDigests && (kind === "call" || about) ? fingerprintOf(request.args) : undefined;
+    const ask = () => {
+      const onMatch = (key: Key, digest: string | undefined) => call.match(key, digest);
+      const fingerprint = this.#fingerprint(work, args, about);
+      const isRedone = kind === "approval" || about !== undefined;
+      journal.history.ask({ kind, name, fingerprint, isMarker: !work.isNew, isRedone, onMatch });
+    };
+    if (about) about.whenMatched(ask);
+    else ask();
+    return call;
+  }
+
+  #fingerprint(work: Work, args: string | undefined, about: Call | undefined): string | undefined {
+    if (!this.journal.history.hasDigests) return undefined;
+    if (about) return `${about.work.key.id} ${args}`;
+    if (work.key.kind !== "step") return args;
+    return work.isNew ? STEP_FINGERPRINT : MARKER_FINGERPRINT;
+  }
+
+  #waitFor({ kind, name, outcome }: Request, scope: Scope, origin: Origin): Single {
+    const key = new Key(kind, name, -++this.#calls);
+    const isShielded = scope.shield !== undefined;
+    const exposedFrom = this.journal.link.assignment.is_structured ? 0 : origin.seenNumber;
+    const wait =
+      kind === "timeout"
+        ? new Signal(key, outcome, isShielded ? Number.POSITIVE_INFINITY : exposedFrom)
+        : new Single(key, outcome);
+    wait.isShielded = isShielded;
+    return wait;
+  }
+
+  /** What a call gives if it must start nothing. */
+  #refusal(scope: Scope, what: string): Wait | undefined {
+    const { journal } = this;
+    if (!scope.shield && !journal.takesCalls) return never();
+    const cancel = !scope.shield && journal.link.assignment.is_structured ? journal.cancel : undefined;
+    const isReached = (from: Scope) => scope.isReachedFrom(from);
+    const cause = cancel ?? scope.branches.find(({ canceledFrom }) => [...canceledFrom].some(isReached));
+    if (!cause) return undefined;
+    const count = (this.#refusals.get(cause) ?? 0) + 1;
+    this.#refusals.set(cause, count);
+    if (count === 1 && !journal.isReplaying) {
+      const why = `${cancel ? "the task" : "its branch"} was canceled`;
+      journal.link.reporter.log(`hive: ${what} does not start, because ${why}; cleanup needs ctx.shield`, "stderr");
+    }
+    if (count <= REFUSALS_MAX) {
+      const message = cancel?.wait.entry?.message || "the task was canceled";
+      return new Refused(cancel ? new TaskStoppedError(message) : withdrawal(what));
+    }
+    if (cancel) journal.leave("failure", { canceled: {} });
+    else journal.bug(`a canceled branch has made ${REFUSALS_MAX} more calls; it must not catch TaskCanceledError`);
+    return never();
+  }
+}

@@ -1,0 +1,41 @@
+// Digests, by which a replay recognizes a call whose place has changed. Stored journals hold them, so their form must
+// never change.
+import { createHash } from "node:crypto";
+import { parse, Raw } from "../base/json.js";
+
+const DIGEST_BYTES = 16;
+/** A longer list counts by its length and its last items, so that a growing history stays cheap. */
+const ITEMS_MAX = 100;
+
+/** JSON with sorted keys. Bytes and the lengths of lists have forms that JSON lacks. */
+function canonical(value: unknown): string | undefined {
+  if (typeof value === "bigint") return String(value);
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  if (value instanceof Raw) return canonical(parse(value.text));
+  if (value instanceof Uint8Array) return `<${createHash("sha256").update(value).digest("hex")}>`;
+  if ("toJSON" in value && typeof value.toJSON === "function") return canonical(value.toJSON());
+  if (Array.isArray(value)) {
+    return `${value.length}[${Array.from(value.slice(-ITEMS_MAX), (item) => canonical(item) ?? "null").join(",")}]`;
+  }
+  const members = Object.keys(value)
+    .sort()
+    .flatMap((key) => {
+      const text = canonical((value as Record<string, unknown>)[key]);
+      return text === undefined ? [] : [`${JSON.stringify(key)}:${text}`];
+    });
+  return `{${members.join(",")}}`;
+}
+
+function hash(text: string): string {
+  return createHash("sha256").update(text).digest().toString("base64url", 0, DIGEST_BYTES);
+}
+
+/** A short text that is equal for equal arguments. The caller has checked that they can be stored. */
+export function fingerprintOf(args: unknown): string {
+  return hash(canonical(args) ?? "null");
+}
+
+/** The digest of a call after so many earlier ones of the same name and fingerprint. */
+export function digestOf(fingerprint: string, earlier: number): string {
+  return hash(`${fingerprint}#${earlier}`);
+}

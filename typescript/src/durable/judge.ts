@@ -1,0 +1,111 @@
+// Decides what is a warning and what is a bug: changed code, outside work, and functions that have stalled.
+import type { TaskRef } from "../base/target.js";
+import { ADVICE, type History } from "./history.js";
+import type { Link } from "./link.js";
+import type { Job } from "./outside.js";
+
+const PATIENCE_MS = 10_000;
+const STRICT_PATIENCE_MS = 60_000;
+const WARNINGS_MAX = 20; // of one attempt, because changed arguments can affect every call
+const STEP_ADVICE = "move it into a step, or use ctx.sleep";
+
+export class Judge {
+  readonly isStrict: boolean;
+  readonly #link: Link;
+  readonly #onBug: (message: string) => void;
+  readonly #patienceMs: number;
+  #warnings = 0;
+  #waitsSince: number | undefined;
+  #hasLeftWork = false;
+  #hasRunOut = false;
+  /** The timers that were pending when the divergence showed. */
+  #suspects: Set<Job> | undefined;
+
+  constructor(link: Link, onBug: (message: string) => void) {
+    this.#link = link;
+    this.#onBug = onBug;
+    this.isStrict = link.task.config.onChange === "strict";
+    this.#patienceMs = patienceOf(link.task);
+  }
+
+  /** A sign of changed code. `bugFrom` is the mildest `onChange` under which it is a bug. */
+  mismatch(message: string, bugFrom: "fail" | "strict"): void {
+    const { onChange } = this.#link.task.config;
+    if (this.isStrict || onChange === bugFrom) this.#onBug(message);
+    else if (this.#warnings++ < WARNINGS_MAX) this.#link.warn(`${message}; a workflow() would stop here`);
+  }
+
+  /** Call this for as long as new work waits because of unasked entries. */
+  suspectDivergence(): void {
+    this.#suspects ??= new Set(this.#timers());
+  }
+
+  /** Whether a timer may have lost a race that it had won before. One that is set again and again has not. */
+  get #hadTimer(): boolean {
+    const suspects = this.#suspects;
+    return suspects !== undefined && suspects.size > 0 && this.#timers().every((timer) => suspects.has(timer));
+  }
+
+  #timers(): Job[] {
+    return this.#link.activity.outside.pending().filter((job) => Number.isFinite(job.dueAt?.()));
+  }
+
+  /** The function does something although it has not asked for all entries. */
+  divergence(history: History, position: number, doing: string): void {
+    const message = `the code has changed: it ${doing}, but has not asked for ${history.passedBy().join(", ")}`;
+    const guard = history.skippedGuard(position);
+    if (guard) this.mismatch(`${message}; ${skipped(guard)}`, "fail");
+    else if (this.#hadTimer) this.#onBug(`${message}; a timer outside steps may have decided this; ${STEP_ADVICE}`);
+    else this.mismatch(this.isStrict ? `${message}; ${ADVICE}` : message, "fail");
+  }
+
+  lostGuard(guard: string): void {
+    const message = `the code has changed: it starts new work, but has not asked for ${guard}`;
+    this.mismatch(`${message}; ${skipped(guard)}`, "fail");
+  }
+
+  /** Call this while a journal call is under way. A replay gets results at once, so a timer would lose other races. */
+  checkTimers(): void {
+    if (!this.isStrict || !this.#link.activity.outside.pending().some((job) => job.dueAt)) return;
+    this.#onBug(`a timer outside steps is pending during a journal call; ${STEP_ADVICE}`);
+  }
+
+  /** Whether to put off a decision, because outside work may still lead to journal calls. */
+  waitsForOutsideWork(): boolean {
+    const jobs = this.#link.activity.outside.pending();
+    if (jobs.length > 0) {
+      const now = performance.now();
+      this.#waitsSince ??= now;
+      const endsAt = this.#waitsSince + this.#patienceMs;
+      this.#hasRunOut ||= now >= endsAt;
+      if (!this.#hasRunOut && jobs.some((job) => (job.dueAt?.() ?? 0) <= endsAt)) return true;
+      const message = `${jobs[0]?.what} outside steps is still pending, and the function goes on without it`;
+      if (this.isStrict) this.#onBug(`${jobs[0]?.what} outside steps does not end in time; move it into a step`);
+      else if (!this.#hasLeftWork) this.#link.warn(`${message}; ${STEP_ADVICE}`);
+      this.#hasLeftWork = true;
+    }
+    this.#waitsSince = undefined;
+    return false;
+  }
+
+  /** The function has received a result, so a later wait for outside work begins anew. */
+  noteProgress(): void {
+    this.#waitsSince = this.#suspects = undefined;
+  }
+}
+
+function skipped(guard: string): string {
+  return `newer code has passed ctx.changed as true at ${guard}, so this run needs the code with that guard`;
+}
+
+function patienceOf({ config }: TaskRef): number {
+  return config.onChange === "strict" ? STRICT_PATIENCE_MS : PATIENCE_MS;
+}
+
+/** What to say of a function that has neither made nor awaited a journal call for so long, if that is too long. */
+export function stallOf(task: TaskRef, idleMs: number): string | undefined {
+  const ms = patienceOf(task);
+  if (idleMs < ms) return undefined;
+  const cause = "if it waits for a shared lock or limiter, a function that was suspended may still hold that";
+  return `the function has neither made nor awaited a journal call for ${ms / 1000} s; ${cause}`;
+}

@@ -1,0 +1,59 @@
+// The parts of an assignment that a handler starts from.
+import { checkStdout, withValues } from "../base/markers.js";
+import { decode } from "../base/values.js";
+import type * as Api from "../generated/api.js";
+import type { Connection, Query } from "../http/connection.js";
+
+function lacksInputs({ inputs, inputs_omitted }: Api.TaskAssignment): boolean {
+  return inputs_omitted > 0 || inputs.some((input) => input.is_truncated);
+}
+
+/** Whether a part was too large to come with the assignment. */
+export function isIncomplete(assignment: Api.TaskAssignment): boolean {
+  return lacksInputs(assignment) || Boolean(assignment.journal?.next_page_token);
+}
+
+/** Fetches the missing inputs and pages of the journal. */
+export async function completeAssignment(connection: Connection, assignment: Api.TaskAssignment): Promise<void> {
+  const { task_id: taskId, journal } = assignment;
+  if (lacksInputs(assignment)) assignment.inputs = await readInputs(connection, taskId, assignment.attempt);
+  while (journal?.next_page_token) {
+    const page = await readJournal(connection, taskId, { page_token: journal.next_page_token });
+    for (const entry of page.entries) journal.entries.push(entry);
+    Object.assign(journal, page, { next_page_token: page.next_page_token, entries: journal.entries });
+  }
+}
+
+export async function readJournal(
+  connection: Connection,
+  taskId: string,
+  query: Query,
+  signal?: AbortSignal,
+): Promise<Api.JournalPage> {
+  const response = await connection.json<Api.GetJournalResponse>("GET", `/tasks/${taskId}/journal`, { query, signal });
+  return response.journal as Api.JournalPage;
+}
+
+/** The results of a step's dependencies. With `attempt`, the node refuses unless that is the current one. */
+export async function readInputs(connection: Connection, taskId: string, attempt?: number): Promise<Api.StepInput[]> {
+  const inputs: Api.StepInput[] = [];
+  let query = { attempt, first: 0, first_item: 0 };
+  do {
+    const page = await connection.json<Api.GetStepInputsResponse>("GET", `/tasks/${taskId}/inputs`, { query });
+    const unfinished = query.first_item > 0 && inputs.at(-1)?.result; // an array that did not fit one response
+    if (unfinished) unfinished.payload = `${unfinished.payload}${page.inputs.shift()?.result?.payload ?? ""}`;
+    for (const input of page.inputs) inputs.push(input);
+    query = { ...query, first: page.next, first_item: page.next_item };
+  } while (query.first || query.first_item);
+  return inputs;
+}
+
+/** The payload, with values in place of its markers. */
+export function inputOf(attempt: { assignment: Api.TaskAssignment; inputs: Record<string, unknown> }): unknown {
+  const { assignment } = attempt;
+  const payload = decode(assignment.spec.payload, assignment.spec.content_type);
+  const isItem = assignment.item_count > 0;
+  if ((!isItem && assignment.inputs.length === 0) || assignment.is_payload_resolved) return payload;
+  checkStdout(payload, assignment.inputs, attempt.inputs);
+  return withValues(payload, attempt.inputs, isItem ? [assignment.item] : []);
+}

@@ -1,0 +1,172 @@
+// An attempt that replays a journal, and ends where new work would start. It tells no node anything.
+import { startTimer } from "../base/duration.js";
+import { HiveError } from "../base/errors.js";
+import { parse, type Raw } from "../base/json.js";
+import type { TaskRef } from "../base/target.js";
+import { decode } from "../base/values.js";
+import { isBug } from "../durable/bugs.js";
+import { type Entry, Key, unfitSignal } from "../durable/entries.js";
+import { JOURNAL_LEVEL } from "../durable/link.js";
+import { tolerateJournalErrors } from "../durable/rejections.js";
+import type * as Api from "../generated/api.js";
+import type { Connection } from "../http/connection.js";
+import type { Answer } from "../reports/advice.js";
+import { failureOf, TaskError } from "../reports/failures.js";
+import { Outbox } from "../reports/outbox.js";
+import type { Body } from "../reports/reporter.js";
+import { Attempt } from "./attempt.js";
+import { FailureLog } from "./failure_log.js";
+import { FunctionTypes } from "./function_types.js";
+import type { Around, Services } from "./services.js";
+
+const CHECK_MS = 250;
+export const REPLAY_MS = 120_000;
+
+/** Something that would happen to a run under this code. */
+interface Finding {
+  message: string;
+  /** Whether the run would be parked or fail. Otherwise it would log a warning and go on. */
+  isBug: boolean;
+}
+
+interface Verdict {
+  findings: Finding[];
+  isFinished: boolean;
+  result: unknown;
+  next: string[];
+  thrown: { error: unknown } | undefined;
+}
+
+type Given = Partial<Api.TaskAssignment> & { journal: Api.JournalPage };
+
+/** What the function may use. */
+export interface Surroundings {
+  connection?: Connection;
+  around?: Around;
+}
+
+function servicesOf(task: TaskRef, { connection, around }: Surroundings): Services {
+  const functionTypes = new FunctionTypes();
+  functionTypes.noteJournal(task.type);
+  return {
+    get connection(): Connection {
+      if (connection) return connection;
+      throw new HiveError("failed_precondition", "a replay has no node, so it cannot read files outside steps");
+    },
+    outbox: new Outbox(async () => undefined), // it never runs
+    around,
+    failures: new FailureLog({ warn: () => {} }, undefined),
+    replaysAlways: false,
+    functionTypes,
+    isDraining: () => false,
+    isFull: () => true,
+    holdsLeases: () => true,
+  };
+}
+
+function assignmentOf(given: Given): Api.TaskAssignment {
+  const { step_key_prefix, is_structured } = given.journal;
+  const journal = { ...given.journal, now_at: undefined }; // so that every retry is due
+  const blank = { task_id: "", attempt: 1, inputs: [], inputs_omitted: 0, item_index: 0, item_count: 0 };
+  const run = { journal, journal_level: JOURNAL_LEVEL, step_key_prefix, is_structured };
+  return { ...blank, ...given, ...run } as Api.TaskAssignment;
+}
+
+export class DryRun extends Attempt {
+  override readonly isRehearsal = true;
+  readonly #findings: Finding[] = [];
+  #hasDiverged = false;
+  #lastNumber: number;
+
+  /** `given` needs the spec and the whole journal. */
+  constructor(task: TaskRef, given: Given, surroundings: Surroundings = {}) {
+    super("", assignmentOf(given), task, servicesOf(task, surroundings));
+    const { entries, last_number = 0 } = given.journal;
+    this.#lastNumber = entries.reduce((last, { number }) => Math.max(last, number || 0), last_number);
+  }
+
+  override get isDurable(): boolean {
+    return true;
+  }
+
+  /** Rejects with a TaskError if the run's input files cannot be fetched, or the time is over. */
+  async check(timeoutMs = REPLAY_MS): Promise<Verdict> {
+    const ticker = setInterval(() => this.checkProgress(performance.now()), CHECK_MS);
+    const release = tolerateJournalErrors();
+    let clearTimer = () => {};
+    const late = new Promise<never>((_, reject) => {
+      clearTimer = startTimer(timeoutMs, () => {
+        reject(new TaskError(`the replay has not ended within ${timeoutMs} ms`));
+        this.stop("timed_out");
+        this.abandon();
+      });
+    });
+    this.begin();
+    const { completed, restarted, suspended } = await Promise.race([this.execute(), late]).finally(() => {
+      this.phase = "ended";
+      clearTimer();
+      clearInterval(ticker);
+      release();
+    });
+    if (!this.isPrepared) throw this.thrown?.error;
+    const isFinished = Boolean(completed ?? restarted);
+    if (!this.#findings.some((finding) => finding.isBug)) this.#judgeEnd(isFinished);
+    const stored = completed?.result as Raw | undefined;
+    return {
+      findings: this.#findings,
+      isFinished,
+      result: stored && decode(parse(stored.text), completed?.content_type),
+      next: (suspended?.awaited ?? []).map((key) => String(Key.of({ key } as Entry))),
+      thrown: this.thrown,
+    };
+  }
+
+  /** Answers a marker as a node would. No other entry gets here. */
+  override ask({ record }: Body, onAnswer: (answer: Answer) => void): void {
+    this.#hasDiverged ||= record?.passed_by !== undefined;
+    const entry = record?.key && { ...record, ...record.step, number: ++this.#lastNumber };
+    const journal = { entry, closed: [], known_number: this.#lastNumber, last_number: this.#lastNumber };
+    queueMicrotask(() => onAnswer({ journal } as unknown as Answer));
+  }
+
+  override readJournal(): Promise<Api.JournalPage> {
+    return Promise.reject(new HiveError("unavailable", "a rehearsal reads the journal only once"));
+  }
+
+  override renewFiles(): undefined {
+    return undefined;
+  }
+
+  override warn(message: string): void {
+    this.#findings.push({ message, isBug: false });
+  }
+
+  override logBranchError(error: unknown): void {
+    if (this.phase !== "running") return;
+    this.warn(`an error in an unawaited branch is not handled: ${failureOf(error).message}`);
+  }
+
+  override bugReport(message: string): Body {
+    this.#findings.push({ message, isBug: true });
+    return super.bugReport(message);
+  }
+
+  /** Foresees what the next waking would find. */
+  #judgeEnd(isFinished: boolean): void {
+    const { thrown, journal, task } = this;
+    const { history } = journal;
+    if (thrown) {
+      const { message } = failureOf(thrown.error);
+      const hadGoneOn = history.unasked.size > 0 || history.liesAhead(journal.origin.position, false);
+      if (hadGoneOn || (isBug(thrown.error, task.config.retryIf) && !unfitSignal(thrown.error))) {
+        this.#findings.push({ message: `the function throws ${message}`, isBug: true });
+      } else if (unfitSignal(thrown.error)) {
+        this.warn(`the signal ${unfitSignal(thrown.error)} would be rejected: ${message}`);
+      }
+    } else if (history.unasked.size > 0 && !this.#hasDiverged) {
+      const { onChange = "warn" } = task.config;
+      const message = `the code has changed: it does not ask for ${history.passedBy().join(", ")}`;
+      this.#findings.push({ message, isBug: onChange !== "warn" && !isFinished });
+    }
+  }
+}

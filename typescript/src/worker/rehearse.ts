@@ -1,0 +1,122 @@
+// Checks new code against the journals of a cluster's unfinished runs.
+import { type Duration, milliseconds } from "../base/duration.js";
+import { hasCode } from "../base/errors.js";
+import { refuseUnknown } from "../base/options.js";
+import type { TaskRef } from "../base/target.js";
+import { Client } from "../client/client.js";
+import type * as Api from "../generated/api.js";
+import { TaskError } from "../reports/failures.js";
+import { completeAssignment, readInputs, readJournal } from "./assignment.js";
+import { DryRun } from "./dry_run.js";
+import type { Around } from "./services.js";
+
+const RUNS_AT_A_TIME = 8;
+const READS_MAX = 5;
+const UNFINISHED: Api.TaskState[] = ["scheduled", "blocked", "queued", "leased", "running"];
+
+export interface RehearseOptions {
+  /** Checks only the runs that are pinned to this version, or with an empty text those without a pin. */
+  version?: string;
+  /** Limits the replay of one run. Default: 2 minutes. */
+  timeout?: Duration;
+  /** Runs the worker's `around` hook, for code that needs what it sets up. */
+  withHooks?: boolean;
+  /** Called after each run, with the results so far. */
+  onProgress?: (rehearsal: Readonly<Rehearsal>) => void;
+  signal?: AbortSignal;
+}
+
+/** A run that would warn or meet a bug, or that could not be replayed. */
+export interface RehearsedRun {
+  taskId: string;
+  taskType: string;
+  /** The version that it is pinned to, or an empty text. */
+  version: string;
+  outcome: "bug" | "warning" | "unchecked";
+  messages: string[];
+}
+
+export interface Rehearsal {
+  /** How many runs were replayed. */
+  checked: number;
+  /** Sorted by id. Runs that fit the code are left out. */
+  runs: RehearsedRun[];
+}
+
+type Verdict = Pick<RehearsedRun, "outcome" | "messages"> | "fits" | "ended";
+
+/** What a worker would be given for a run, or undefined if the run has ended. */
+async function readRun(client: Client, taskId: string) {
+  const connection = Client.connectionOf(client);
+  for (let reads = 1; ; reads++) {
+    const journal = await readJournal(connection, taskId, {});
+    const given = { task_id: taskId, journal, inputs: [] as Api.StepInput[], inputs_omitted: 0 };
+    await completeAssignment(connection, given as Api.TaskAssignment);
+    const { spec, status, step_name, item, item_index, array_task_id } = await client.handle(taskId).get();
+    if (!UNFINISHED.includes(status.state)) return undefined;
+    if ((status.journal?.generation ?? 0) !== journal.generation) {
+      if (reads < READS_MAX) continue;
+      throw new TaskError("the run restarts faster than it can be read");
+    }
+    if (status.plan_id) given.inputs = await readInputs(connection, taskId);
+    const item_count = array_task_id ? ((await client.handle(array_task_id).get()).items?.total ?? 1) : 0;
+    return { ...given, spec, attempt: status.attempt + 1, step_name, item, item_index, item_count };
+  }
+}
+
+interface Stage {
+  client: Client;
+  around: Around | undefined;
+  timeoutMs: number | undefined;
+}
+
+async function verdictOf({ client, around, timeoutMs }: Stage, task: TaskRef, taskId: string): Promise<Verdict> {
+  try {
+    const given = await readRun(client, taskId);
+    if (!given) return "ended";
+    const connection = Client.connectionOf(client);
+    const { findings } = await new DryRun(task, given, { connection, around }).check(timeoutMs);
+    if (findings.length === 0) return "fits";
+    const outcome = findings.some(({ isBug }) => isBug) ? "bug" : "warning";
+    return { outcome, messages: findings.map(({ message }) => message) };
+  } catch (error) {
+    if (hasCode(error, "not_found")) return "ended"; // and purged
+    if (!(error instanceof TaskError)) throw error;
+    return { outcome: "unchecked", messages: [error.message] };
+  }
+}
+
+async function* runsOf(client: Client, tasks: readonly TaskRef[], version: string | undefined) {
+  for (const task of tasks) {
+    const filter = { type: task.type, states: UNFINISHED, has_journal: true, version: version || undefined };
+    for await (const run of client.listTasks(filter)) {
+      if (version !== "" || !run.status.run?.version) yield { task, run };
+    }
+  }
+}
+
+export async function rehearse(
+  { client, tasks, around }: { client: Client; tasks: readonly TaskRef[]; around: Around | undefined },
+  { version, timeout, withHooks, onProgress, signal, ...unknown }: RehearseOptions,
+): Promise<Rehearsal> {
+  refuseUnknown(unknown);
+  const stage = { client, around: withHooks ? around : undefined, timeoutMs: milliseconds(timeout, "timeout") };
+  const rehearsal: Rehearsal = { checked: 0, runs: [] };
+  const runs = runsOf(client, tasks, version);
+  const checkRuns = async () => {
+    for await (const { task, run } of runs) {
+      signal?.throwIfAborted();
+      let verdict = await verdictOf(stage, task, run.id);
+      // The pages of a journal that is being written may not fit together.
+      if (typeof verdict === "object" && run.status.state !== "blocked") verdict = await verdictOf(stage, task, run.id);
+      if (verdict === "ended") continue;
+      if (verdict === "fits" || verdict.outcome !== "unchecked") rehearsal.checked++;
+      const pin = run.status.run?.version ?? "";
+      if (verdict !== "fits") rehearsal.runs.push({ taskId: run.id, taskType: task.type, version: pin, ...verdict });
+      onProgress?.(rehearsal);
+    }
+  };
+  await Promise.all(Array.from({ length: RUNS_AT_A_TIME }, checkRuns));
+  rehearsal.runs.sort((left, right) => (left.taskId < right.taskId ? -1 : 1));
+  return rehearsal;
+}

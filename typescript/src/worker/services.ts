@@ -1,0 +1,25 @@
+import type { Context } from "../authoring/context.js";
+import type { Connection } from "../http/connection.js";
+import type { Outbox } from "../reports/outbox.js";
+import type { FailureLog } from "./failure_log.js";
+import type { FunctionTypes } from "./function_types.js";
+
+/**
+ * Wraps each attempt, for tracing or metrics, and returns what `next` returns. `next` also resolves when a durable
+ * function suspends. The hook must make no journal calls. If it swallows an error, the task completes, with a warning.
+ */
+export type Around = (ctx: Context, next: () => Promise<unknown>) => Promise<unknown>;
+
+/** What a worker does for all its attempts. */
+export interface Services {
+  readonly connection: Connection;
+  readonly outbox: Outbox;
+  readonly around: Around | undefined;
+  readonly failures: FailureLog;
+  readonly replaysAlways: boolean;
+  readonly functionTypes: FunctionTypes;
+  isDraining(): boolean;
+  isFull(): boolean;
+  /** False after a silence in which the node may have taken the tasks back. */
+  holdsLeases(): boolean;
+}

@@ -1,0 +1,175 @@
+import { execFile, spawn } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type Context, PlanBuilder, TaskError, task, Worker, workflow } from "hive-orchestration";
+import { replay } from "hive-orchestration/testing";
+import { expect, expectTypeOf, onTestFinished, test } from "vitest";
+import { collect, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
+
+const { server, client, warnings } = await sharedNode();
+const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
+
+test("workflow() is task() with other defaults, which can be overridden", () => {
+  const declared = workflow<string, number>("count", { keepLimits: false, onBug: undefined, maxAttempts: 2 });
+  const { config, options } = declared.implement((text) => text.length);
+  expect(config).toMatchObject({ onChange: "strict", onBug: "park", structured: true, keepLimits: false });
+  expect(options).toEqual({ maxAttempts: 2 });
+  expectTypeOf(workflow("now", async () => new Date()).run).returns.resolves.toEqualTypeOf<string>();
+  for (const field of ["onChange", "onBug", "structured", "keepLimits"]) {
+    expect(() => workflow("wrong", { [field]: "stirct" })).toThrow(`${field}: must be`);
+  }
+  expect(() => new Worker({ tasks: [task("t", () => {})], version: "v".repeat(65) })).toThrow("version: must be");
+});
+
+test("a workflow keeps its limit while it waits", async () => {
+  await client.setLimit("one", { maxRunning: 1 });
+  const flow = workflow("limited", { limits: ["one"] }, (_, ctx) => ctx.signal("go"));
+  await work([flow]);
+  const first = await flow.submit();
+  await first.waitUntilAsked();
+  const second = await flow.submit();
+  await expect(second.waitUntilAsked("go", { timeout: 200 })).rejects.toMatchObject({ code: "deadline_exceeded" });
+  await first.signal("go");
+  expect((await second.waitUntilAsked()).key).toEqual({ kind: "signal", name: "go", count: 1 });
+  await expect(first.waitUntilAsked()).rejects.toThrow("has ended as completed");
+  await expect(second.waitUntilAsked("other", { signal: AbortSignal.abort(new Error("enough")) })).rejects.toThrow(
+    "enough",
+  );
+  for (const value of [1, 2]) await second.signal("other", value, { idempotencyKey: "once" });
+  expect(warnings).toContainEqual(expect.stringMatching(new RegExp(`${second.id}: .*value`)));
+});
+
+test("a run stays with its version until it is moved", async () => {
+  const ofVersion = (version: string) => workflow("pinned", (_, ctx) => ctx.signal("go").then(() => version));
+  await work([ofVersion("v1")], { version: "v1" });
+  const runs = await Promise.all([1, 2, 3].map(() => client.submit("pinned")));
+  for (const run of runs) await run.waitUntilAsked();
+  await work([ofVersion("v2")], { version: "v2" });
+  expect(await client.drainWorkerVersion("v1")).toMatchObject({ version: "v1", is_draining: true });
+  expect((await client.listWorkerVersions()).map(({ version, runs }) => [version, runs])).toEqual([
+    ["v1", 3],
+    ["v2", 0],
+  ]);
+  const finish = async (index: number) => runs[index]?.signal("go").then(() => runs[index]?.result());
+  expect(await finish(0)).toBe("v1");
+  await runs[1]?.move({ toVersion: "v2" });
+  expect(await client.moveRuns({ version: "v1", toVersion: "v2" })).toMatchObject({ changed: 1, refused: 0 });
+  expect([await finish(1), await finish(2)]).toEqual(["v2", "v2"]);
+});
+
+test("a rehearsal finds the runs that new code would break, and changes nothing", async () => {
+  let steps = 0;
+  const old = async (_: string, ctx: Context) => {
+    await ctx.step("reserve", () => ++steps);
+    await ctx.signal("go");
+  };
+  const edited = async (edit: string, ctx: Context) => {
+    if (edit === "throws") throw new TaskError("no");
+    if (edit === "guarded" && (await ctx.changed("v2"))) await ctx.step("new", () => ++steps);
+    if (edit === "added") await ctx.step("new", () => ++steps);
+    if (edit !== "removed") await ctx.step("reserve", () => ++steps);
+    await ctx.signal("go");
+  };
+  const [flow, plain] = [workflow("rehearsed", old), task("plain", old)];
+  const worker = await work([flow, plain], { version: "old" });
+  const plan = new PlanBuilder("plan");
+  plan.call(flow, "guarded");
+  await client.submitPlan(plan);
+  await flow.submitArray(["same", "added"]);
+  const runs = await Promise.all([flow.submit("removed"), flow.submit("throws"), plain.submit("added")]);
+  const suspended = () => collect(client.listTasks({ version: "old", states: ["blocked"] }));
+  await expect.poll(suspended).toHaveLength(6);
+  await worker.stop();
+  const before = await suspended();
+
+  const newer = new Worker({ tasks: [workflow("rehearsed", edited), task("plain", edited)] });
+  const progress: number[] = [];
+  const rehearsal = await newer.rehearse({ onProgress: ({ checked }) => progress.push(checked) });
+  const added = expect.stringContaining("it starts new work, but has not asked for reserve");
+  expect(rehearsal.runs.map(({ outcome, messages }) => [outcome, ...messages])).toEqual(
+    expect.arrayContaining([
+      ["bug", added],
+      ["bug", "the code has changed: it does not ask for reserve"],
+      ["bug", "the function throws no"],
+      ["warning", added],
+    ]),
+  );
+  expect(rehearsal.runs).toContainEqual(
+    expect.objectContaining({ taskId: runs[2].id, taskType: "plain", version: "old" }),
+  );
+  expect([rehearsal.runs.length, progress]).toEqual([4, [1, 2, 3, 4, 5, 6]]);
+  for (const version of ["other", ""]) expect(await newer.rehearse({ version })).toEqual({ checked: 0, runs: [] });
+  const stuck = new Worker({ tasks: [plain], around: () => new Promise(() => {}) });
+  expect(await stuck.rehearse()).toEqual({ checked: 1, runs: [] });
+  expect(await stuck.rehearse({ withHooks: true, timeout: 1 })).toMatchObject({ runs: [{ outcome: "unchecked" }] });
+  expect([await worker.rehearse(), await suspended(), steps]).toEqual([{ checked: 6, runs: [] }, before, 6]);
+});
+
+test("the command rehearses a worker's program without starting it", async () => {
+  const order = workflow("order", (_, ctx) => ctx.step("charge", () => 1).then(() => ctx.signal("go")));
+  await work([order]);
+  const run = await order.submit();
+  await run.waitUntilAsked();
+  const command = (FIRST_STEP: string, ...words: string[]) =>
+    new Promise<unknown[]>((resolve) => {
+      const options = { env: { HIVE_URL: server.url, FIRST_STEP } };
+      execFile(process.execPath, [pathOf("../dist/command.js"), "rehearse", ...words], options, (error, out, errors) =>
+        resolve([error?.code ?? 0, words.includes("json") ? JSON.parse(out) : out || errors]),
+      );
+    });
+  const program = pathOf("programs/orders.js");
+  const exiting = join(temporaryFolder(), "exiting.mjs");
+  writeFileSync(exiting, "process.exit(0)");
+  const broken = { task_id: run.id, task_type: "order", version: "", outcome: "bug", messages: [expect.any(String)] };
+  const ends = [command("charge", program), command("pay", program, "-o", "json"), command("", exiting), command("")];
+  expect(await Promise.all(ends)).toEqual([
+    [0, "Checked 1 run: 0 would meet a bug, 0 would warn.\n"],
+    [1, { checked: 1, runs: [broken] }],
+    [2, ""],
+    [2, expect.stringContaining("expected: rehearse MODULE")],
+  ]);
+});
+
+test("replay() makes the same checks against a saved journal", async () => {
+  const double = task("double", (number: number) => 2 * number);
+  const code = async (number: number, ctx: Context) =>
+    (await ctx.call(double, number)) + (await ctx.signal<number>("n"));
+  const flow = workflow("saved", code);
+  await work([flow, double]);
+  const run = await flow.submit(2);
+  await run.waitUntilAsked();
+  expect(await replay(flow, await run.journal(), 2)).toEqual({ isFinished: false, result: undefined, next: ["n"] });
+  await run.signal("n", 1);
+  await run.result();
+  const path = join(temporaryFolder(), "journal.json");
+  writeFileSync(path, JSON.stringify(await client.request("GET", `/tasks/${run.id}/journal`)));
+  expect(await replay(flow, path, 2)).toEqual({ isFinished: true, result: 5, next: [] });
+  await expect(replay(flow, path, 3)).rejects.toThrow("the call double was recorded with other arguments");
+  await expect(replay(task("saved", code), path, 3)).rejects.toMatchObject({ code: "failed_precondition" });
+  await expect(replay(flow, {} as never, 2)).rejects.toMatchObject({ field: "journal" });
+});
+
+test("an error in an unawaited branch never ends the worker, and a stalled function gets a warning", async () => {
+  const worker = spawn(process.execPath, [pathOf("programs/branch_errors.js")], { env: { HIVE_URL: server.url } });
+  onTestFinished(() => void worker.kill("SIGKILL"));
+  const locked = await client.submit("locked");
+  await reaches(locked, "running");
+  const run = async (type: string, isHandled: boolean) => {
+    const handle = await client.submit(type, isHandled);
+    return [await handle.result().catch(({ errorType }) => errorType), /unawaited branch/.test(await handle.logs())];
+  };
+  expect([await run("wrapped", false), await run("wrapped", true)]).toEqual([
+    ["ignored", true],
+    ["handled", false],
+  ]);
+  expect(
+    await Promise.all([run("task", true), run("task", false), run("workflow", true), run("workflow", false)]),
+  ).toEqual([
+    ["handled", false],
+    ["ignored", true],
+    ["handled", false],
+    ["TaskError", false],
+  ]);
+  await expect.poll(() => locked.logs(), { interval: 200 }).toContain("shared lock");
+});

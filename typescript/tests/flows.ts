@@ -1,0 +1,60 @@
+// Runs many durable functions on one worker, because a worker takes longer to start than most of them to run.
+import { type Context, type DurableOptions, type Handle, TaskError, task, Worker, workflow } from "hive-orchestration";
+import { afterAll, beforeAll } from "vitest";
+
+type Code = (ctx: Context) => unknown;
+
+export const echo = task("echo", (value: unknown) => value);
+export const refuse = task("refuse", () => {
+  throw new TaskError("refused", { isRetryable: false });
+});
+export const listener = task("listener", (_, ctx) => ctx.signal("word"));
+
+export interface Run extends Handle {
+  /** Replaces the code, as a deployment does. */
+  deploy(code: Code): void;
+}
+
+/** A worker for the enclosing suite. Returns a function that starts a workflow with these options and this code. */
+export function flows(replayAlways = false) {
+  const codes: Code[] = [];
+  const handler = (index: number, ctx: Context) => codes[index]?.(ctx);
+  const config = { backoff: 1 };
+  const options = (onChange: DurableOptions["onChange"]) => ({ ...config, onChange });
+  const types = {
+    workflow: workflow("workflow", config, handler),
+    lenient: workflow("lenient", options("fail"), handler),
+    task: task("task", config, handler),
+    failing: task("failing", options("fail"), handler),
+  };
+  const tasks = [...Object.values(types), echo, refuse, listener];
+  const worker = new Worker({ tasks, slots: 16, grace: "1m", replayAlways });
+  beforeAll(async () => void (await worker.start()));
+  afterAll(() => worker.stop());
+  return async (code: Code, type: keyof typeof types = "workflow"): Promise<Run> => {
+    const index = codes.push(code) - 1;
+    const deploy = (newer: Code) => {
+      codes[index] = newer;
+    };
+    return Object.assign(await types[type].submit(index), { deploy });
+  };
+}
+
+/** The journal, as `name outcome`. */
+export async function outcomes(handle: Handle): Promise<string[]> {
+  return (await handle.journal()).map(({ key, outcome }) => `${key.name} ${outcome ?? "open"}`);
+}
+
+/** A step's body that ends only when it is interrupted. */
+export function hang(ctx: Context, onBegin = () => {}): () => Promise<never> {
+  return () =>
+    new Promise((_, reject) => {
+      const signal = ctx.abortSignal;
+      signal.addEventListener("abort", () => reject(signal.reason));
+      onBegin();
+    });
+}
+
+export function nameOf(error: unknown): string {
+  return (error as Error).name;
+}

@@ -1,0 +1,296 @@
+import { once } from "node:events";
+import { type Context, type StepFailed, TaskError } from "hive-orchestration";
+import { describe, expect, test } from "vitest";
+import { echo, flows, hang, listener, nameOf, outcomes } from "./flows.js";
+import { gate, reaches, sharedNode } from "./scene.js";
+
+const { client } = await sharedNode();
+
+describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const start = flows(replayAlways);
+
+  test("a timeout aborts only its own step, and each try has its own signal", async () => {
+    const timedOut = gate();
+    const reasons: string[] = [];
+    const run = await start(async (ctx) => {
+      const slow = async () => {
+        await once(ctx.abortSignal, "abort");
+        if (reasons.push(nameOf(ctx.abortSignal.reason)) === 2) timedOut.open();
+      };
+      const beside = async () => {
+        const signal = ctx.abortSignal;
+        await timedOut.opened;
+        return signal.aborted;
+      };
+      const limited = ctx.step("slow", slow, { timeout: 20, maxAttempts: 2 });
+      return await Promise.all([limited.catch((error: StepFailed) => error.errorType), ctx.step("beside", beside)]);
+    });
+    expect([await run.result(), reasons]).toEqual([
+      ["StepTimeout", false],
+      ["StepTimeout", "StepTimeout"],
+    ]);
+  });
+
+  test("a step that returns a value although it has timed out does not run again", async () => {
+    let runs = 0;
+    const run = await start((ctx) =>
+      ctx.step("late", () => once(ctx.abortSignal, "abort").then(() => ++runs), { timeout: 1 }),
+    );
+    expect(await run.result()).toBe(1);
+  });
+
+  test("a call that is canceled at once never starts, and an uncaught withdrawal fails the task", async () => {
+    let runs = 0;
+    const run = await start((ctx) => {
+      const handles = [ctx.start(ctx.step("count", () => ++runs)), ctx.start(echo, 1)];
+      for (const handle of handles) handle.cancel();
+      return ctx.all(handles);
+    });
+    const { status } = await run.ended();
+    expect([status.state, status.reason_text, runs]).toEqual(["failed", expect.stringContaining("was canceled"), 0]);
+    expect(await run.journal()).toMatchObject(Array(2).fill({ outcome: "withdrawn" }));
+  });
+
+  test("a handle gives its child's id and signals it once, under the call's name", async () => {
+    const run = await start(async (ctx) => {
+      const child = ctx.start(listener, undefined, { name: "é".repeat(60) });
+      const sent = await child.signal("word", { a: 1 });
+      const late = child.result().then(() => child.signal("word", 2).catch(nameOf));
+      return [await child.id(), sent === undefined, await child.result(), await late];
+    });
+    const result = await run.result();
+    const call = (await run.journal()).find(({ key }) => key.kind === "call");
+    expect(result).toEqual([call?.child_task_id, true, { a: 1 }, "StepFailed"]);
+  });
+
+  test("canceling a branch reaches its later calls, but not its shield", async () => {
+    const done: string[] = [];
+    const run = await start(async (ctx) => {
+      const branch = ctx.start(async () => {
+        try {
+          await ctx.sleep("long", "1d");
+        } finally {
+          await ctx.step("plain", () => done.push("plain")).catch(() => {});
+          await ctx.shield(() => ctx.step("shielded", () => done.push("shielded")));
+        }
+      });
+      await ctx.step("first", () => 1);
+      branch.cancel();
+      return await branch.result().catch(nameOf);
+    });
+    expect([await run.result(), done]).toEqual(["TaskCanceledError", ["shielded"]]);
+    expect(await run.logs()).toContain("the step plain does not start, because its branch was canceled");
+  });
+
+  test("only a cancel() inside a shield reaches its calls", async () => {
+    const run = await start(async (ctx) => {
+      const kept = ctx.shield(() => ctx.start(echo, "kept"));
+      kept.cancel();
+      const inner = await ctx.shield(() => {
+        const nap = ctx.start(ctx.sleep("nap", "1d"));
+        nap.cancel();
+        return nap.result().catch(nameOf);
+      });
+      return [await kept.result(), inner];
+    });
+    expect(await run.result()).toEqual(["kept", "TaskCanceledError"]);
+  });
+
+  test.each(["workflow", "task"] as const)("a cancel passes a shield by, and reaches a %s after it", async (type) => {
+    const [begun, canceled] = [gate(), gate()];
+    const done: unknown[] = [];
+    const run = await start(async (ctx) => {
+      await ctx.shield(async () => {
+        await ctx.step("refund", async () => {
+          begun.open();
+          await canceled.opened;
+          if (done.push(ctx.abortSignal.aborted) === 1) throw new Error("busy");
+        });
+        const word = await ctx.signal("word");
+        await ctx.step("tell", () => done.push(word));
+      });
+      await ctx.step("after", () => done.push("after"));
+    }, type);
+    await begun.opened;
+    await run.cancel();
+    canceled.open();
+    await run.waitUntilAsked("word");
+    await run.signal("word", "told");
+    expect([(await run.ended()).status.state, done]).toEqual(["canceled", [false, false, "told"]]);
+  });
+
+  test("a workflow that swallows its cancel starts nothing more, and ends as canceled", async () => {
+    let runs = 0;
+    const run = await start(async (ctx) => {
+      for (;;) await Promise.allSettled([ctx.signal("next").catch(() => ctx.step("count", () => ++runs))]);
+    });
+    await run.waitUntilAsked();
+    await run.cancel();
+    expect([(await run.ended()).status.state, runs]).toEqual(["canceled", 0]);
+    expect((await run.logs()).match(/cleanup needs ctx.shield/g)).toHaveLength(1);
+  });
+
+  test("a bug in the cleanup parks the workflow, and the fix completes the cancel", async () => {
+    const code = (refund: () => unknown) => async (ctx: Context) => {
+      await ctx.signal("never").finally(refund);
+    };
+    const run = await start(code(() => JSON.parse("{")));
+    await run.waitUntilAsked();
+    await run.cancel();
+    await reaches(run, "parked");
+    run.deploy(code(() => {}));
+    expect((await run.ended()).status.state).toBe("canceled");
+  });
+
+  test("the end waits for a shield in a background branch, but starts nothing after it", async () => {
+    const done: string[] = [];
+    const run = await start((ctx) => {
+      const steps = async () => {
+        await ctx.call(echo, 1);
+        await ctx.sleep("pause", 1);
+        await ctx.step("second", () => done.push("second"));
+      };
+      void ctx.shield(steps).then(() => ctx.step("after", () => done.push("after")));
+      return "returned";
+    });
+    expect([await run.result(), done]).toEqual(["returned", ["second"]]);
+  });
+
+  test("a return awaits the retries of an unawaited step, and cancels one that a branch awaits", async () => {
+    let tries = 0;
+    const run = await start((ctx) => {
+      ctx.step("save", () => (++tries < 3 ? Promise.reject(new Error("busy")) : tries));
+      void ctx.step("hang", hang(ctx)).catch(() => {});
+    });
+    await run.result();
+    expect((await outcomes(run)).sort()).toEqual(["hang withdrawn", "save completed"]);
+    expect(await run.logs()).toContain("the step hang is canceled, because the function has ended before it");
+  });
+
+  test("the failure of an unawaited step replaces a restart", async () => {
+    const run = await start((ctx) => {
+      ctx.step("save", () => Promise.reject(new TaskError("full", { isRetryable: false })));
+      return ctx.restart(-1);
+    });
+    await expect(run.result()).rejects.toMatchObject({ errorType: "StepFailed" });
+  });
+
+  test("a failure that is retried withdraws no step", async () => {
+    let attempts = 0;
+    const run = await start(async (ctx) => {
+      const step = ctx.step("save", () => "saved").then((value) => value);
+      await new Promise(process.nextTick);
+      if (attempts++ === 0) throw new TaskError("once");
+      return await step;
+    });
+    expect(await run.result()).toBe("saved");
+  });
+
+  test("the error of a branch that nobody has awaited fails a workflow, and is logged in a task", async () => {
+    const code = async (ctx: Context) => {
+      ctx.start(() => Promise.reject(new TaskError("declined", { isRetryable: false })));
+      await ctx.step("other", () => 1);
+    };
+    await expect((await start(code)).result()).rejects.toThrow("declined");
+    const run = await start(code, "task");
+    await run.result();
+    expect(await run.logs()).toMatch(/an error in an unawaited branch was not handled\nTaskError: declined/);
+  });
+
+  test("a signal that loses against a promise is left for the next wait", async () => {
+    const run = await start(async (ctx) => {
+      const branch = async () => await ctx.call(echo, "branch");
+      const first = await ctx.first([ctx.signal("word"), branch()]);
+      return [first, await ctx.first([new Promise(() => {}), ctx.signal("word")])];
+    });
+    await expect.poll(() => outcomes(run)).toEqual(["echo completed", "word open"]);
+    await run.signal("word", "once");
+    expect(await run.result()).toEqual([
+      { index: 1, value: "branch" },
+      { index: 1, value: "once" },
+    ]);
+  });
+});
+
+describe("with steps that run for long", () => {
+  const start = flows();
+
+  test("cancel() withdraws waits, running steps and children, and the task goes on", async () => {
+    const begun = gate();
+    const run = await start(async (ctx) => {
+      const child = ctx.start(listener);
+      const waits = [ctx.sleep("nap", "1d"), ctx.approval("ask"), ctx.signal("word")];
+      const calls = [...waits, ctx.step("hang", hang(ctx, begun.open))];
+      const handles = [child, ...calls.map((call) => ctx.start<unknown>(call))];
+      const childId = await child.id();
+      await ctx.signal("go");
+      for (const handle of handles) handle.cancel();
+      const errors = await ctx.all(handles, { returnExceptions: true });
+      return [childId, errors.map(nameOf), await ctx.signal("word")];
+    });
+    await begun.opened;
+    for (const name of ["go", "word"]) await run.signal(name, name);
+    const [childId, errors, word] = (await run.result()) as [string, string[], string];
+    expect([errors, word]).toEqual([Array(5).fill("TaskCanceledError"), "word"]);
+    expect((await client.handle(childId).get()).status.state).toBe("canceled");
+  });
+
+  test("a body that ignores its timeout or cancel is abandoned, and keeps its key", async () => {
+    const [begun, ended] = [gate(), gate()];
+    const keys: Promise<string>[] = [];
+    const run = await start(async (ctx) => {
+      const deaf = () => {
+        begun.open();
+        keys.push(ended.opened.then(() => ctx.stepKey));
+        return ended.opened;
+      };
+      const loser = ctx.start(ctx.step("loser", deaf));
+      const limited = ctx.step("limited", deaf, { timeout: 1, maxAttempts: 1 });
+      await ctx.step("begun", () => begun.opened);
+      loser.cancel();
+      return [await loser.result().catch(nameOf), await limited.catch((error: StepFailed) => error.errorType)];
+    });
+    expect(await run.result()).toEqual(["TaskCanceledError", "StepTimeout"]);
+    expect((await run.logs()).match(/is abandoned/g)).toHaveLength(2);
+    ended.open();
+    expect(await Promise.all(keys)).toEqual([expect.stringMatching(/loser#1$/), expect.stringMatching(/limited#1$/)]);
+  });
+
+  test("steps that succeed in their second tries run no third time", async () => {
+    const tries = Array<number>(50).fill(0);
+    const run = await start((ctx) => {
+      const flaky = (index: number) => () => {
+        tries[index] = (tries[index] ?? 0) + 1;
+        if (tries[index] === 1) throw new Error("busy");
+      };
+      return ctx.all(tries.map((_, index) => ctx.step(`item ${index}`, flaky(index))));
+    }, "task");
+    await run.result();
+    expect(tries).toEqual(Array(50).fill(2));
+  });
+
+  test("a cancel aborts the signal of a workflow that has made no call", async () => {
+    const begun = gate();
+    const run = await start((ctx) => hang(ctx, begun.open)());
+    await begun.opened;
+    await run.cancel();
+    expect((await run.ended()).status.state).toBe("canceled");
+  });
+
+  test("mistakes with handles and options are named", async () => {
+    const run = await start((ctx) => {
+      const mistakes = [
+        () => ctx.start(Promise.resolve()).cancel(),
+        () => ctx.start(ctx.sleep("nap", 1)).id(),
+        () => ctx.start(echo).signal("a#b"),
+        () => ctx.call(echo, 1, { name: "" }),
+        () => ctx.step("step", () => 1, { timeout: -1 }),
+        () => ctx.shield(1 as never),
+      ];
+      return Promise.all(
+        mistakes.map(async (mistake) => await mistake()).map((end) => end.catch(({ field }) => field)),
+      );
+    });
+    expect(await run.result()).toEqual(["handle", "handle", "name", "name", "timeout", "run"]);
+  });
+});

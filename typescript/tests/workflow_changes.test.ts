@@ -1,0 +1,260 @@
+import { pbkdf2, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { createServer, get } from "node:http";
+import type { AddressInfo } from "node:net";
+import { setTimeout as nap } from "node:timers/promises";
+import { promisify } from "node:util";
+import { gzip, gzipSync } from "node:zlib";
+import { type Context, type Handle, TaskError, workflow } from "hive-orchestration";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
+import { echo, flows, outcomes, type Run, refuse } from "./flows.js";
+import { collect, reaches, sharedNode, work } from "./scene.js";
+
+const { client, warnings } = await sharedNode();
+const start = flows();
+type Code = (ctx: Context) => Promise<unknown>;
+
+/** Runs `before` up to a signal, and wakes the run with `after` in its place. */
+async function change(before: Code, after: Code, type?: Parameters<typeof start>[1]): Promise<Run> {
+  const untilGo = (code: Code) => async (ctx: Context) => {
+    const result = await code(ctx);
+    await ctx.signal("go");
+    return result;
+  };
+  const run = await start(untilGo(before), type);
+  await run.waitUntilAsked("go");
+  run.deploy(untilGo(after));
+  await run.signal("go");
+  return run;
+}
+
+async function bugOf(run: Handle): Promise<string | undefined> {
+  await reaches(run, "parked");
+  return (await run.get()).status.journal?.parking?.message;
+}
+
+const calling =
+  (...values: string[]): Code =>
+  async (ctx) => {
+    const results = [];
+    for (const value of values) results.push(await ctx.call(echo, value));
+    return results;
+  };
+
+describe("changed code", () => {
+  test("reordered calls get their own results", async () => {
+    expect(await (await change(calling("a", "b", "a"), calling("b", "a", "a"))).result()).toEqual(["b", "a", "a"]);
+  });
+
+  test("a call that is added among others of its name is new work, if all start together", async () => {
+    const all =
+      (values: string[]): Code =>
+      (ctx) =>
+        ctx.all(values.map((value) => ctx.call(echo, value)));
+    const run = await change(all(["a", "b"]), all(["new", "a", "b"]));
+    expect([await run.result(), await run.logs()]).toEqual([["new", "a", "b"], ""]);
+  });
+
+  test("a changed argument parks a workflow before any new work, and the old code frees it", async () => {
+    const run = await change(calling("customer"), calling("tax", "customer"));
+    expect(await bugOf(run)).toMatch(/^the call echo was recorded with other arguments/);
+    expect((await collect(client.listParked())).map(({ id }) => id)).toContain(run.id);
+    run.deploy(calling("customer"));
+    expect([await run.result(), await outcomes(run)]).toEqual([["customer"], ["echo completed", "go completed"]]);
+  });
+
+  test('under "fail" a changed argument only warns, but swapped results are a bug', async () => {
+    const changed = await change(calling("a"), calling("b"), "lenient");
+    expect([await changed.result(), await changed.logs()]).toEqual([["a"], expect.stringContaining("other arguments")]);
+    const swapped = await change(calling("a"), calling("b", "a"), "failing");
+    await expect(swapped.result()).rejects.toThrow("a call with other arguments has taken the result of the call echo");
+  });
+
+  test("a task matches a shifted argument by count, and says so", async () => {
+    const run = await change(calling("a"), calling("b", "a"), "task");
+    expect([await run.result(), await run.logs()]).toEqual([
+      ["a", "a"],
+      expect.stringContaining("has taken the result"),
+    ]);
+  });
+
+  test("a named call can be added before a recorded one", async () => {
+    const both: Code = (ctx) => ctx.all([ctx.call(echo, "tax", { name: "tax" }), ctx.call(echo, "customer")]);
+    expect(await (await change(calling("customer"), both)).result()).toEqual(["tax", "customer"]);
+  });
+
+  test("a workflow that returns without a recorded step is parked", async () => {
+    const run = await change(calling("a", "b"), calling("a"));
+    expect(await bugOf(run)).toContain("it returns, but has not asked for echo#2");
+  });
+
+  test("a guard is decided before the work beside it is judged, and can be deleted later", async () => {
+    const guarded: Code = async (ctx) => {
+      const branch = async () => [await ctx.changed("v2"), await ctx.call(echo, "a")];
+      return (await Promise.all([branch(), ctx.step("beside", () => 1)]))[0];
+    };
+    expect(await (await change(calling("a"), guarded)).result()).toEqual([false, "a"]);
+    const deleted = await change(
+      async (ctx) => (await ctx.changed("v2")) && ctx.step("v2", () => "new"),
+      (ctx) => ctx.step("v2", () => "again"),
+    );
+    expect(await deleted.result()).toBe("new");
+  });
+
+  test("old code that meets a run of newer code is parked", async () => {
+    const run = await change(
+      async (ctx) => ctx.step((await ctx.changed("v2")) ? "new" : "old", () => 1),
+      (ctx) => ctx.step("old", () => 1),
+    );
+    expect(await bugOf(run)).toContain("newer code has passed ctx.changed as true at v2");
+  });
+
+  test("a rerun may take another way after an approval that is asked again", async () => {
+    const run = await start(async (ctx) => {
+      if (!(await ctx.approval("release")).approved) return "rejected";
+      await ctx.step("build", () => 1);
+      return await ctx.step("ship", () => "shipped");
+    });
+    await run.waitUntilAsked();
+    await run.approve("release");
+    await run.result();
+    const again = await run.rerun({ from: "ship" });
+    await again.waitUntilAsked();
+    await again.approve("release", { reject: true });
+    expect(await again.result()).toBe("rejected");
+  });
+});
+
+describe("bugs", () => {
+  test("an exception parks a workflow that has begun, and retry() runs the fix", async () => {
+    const run = await change(calling("a"), async (ctx) => JSON.parse(String(await calling("a")(ctx))));
+    expect(await bugOf(run)).toMatch(/^SyntaxError/);
+    await expect.poll(() => warnings).toContainEqual(expect.stringContaining(`has met a bug task=${run.id}`));
+    run.deploy(calling("a"));
+    await run.move({ delay: 0 }).catch(() => {}); // it may be running already
+    expect(await run.result()).toEqual(["a"]);
+  });
+
+  test.each<[string, Code]>([
+    ["an exception before the first record", async () => JSON.parse("{")],
+    ["a TaskError", (ctx) => calling("a")(ctx).then(() => Promise.reject(new TaskError("no")))],
+    ["a failed child", (ctx) => ctx.call(refuse)],
+    ["an AggregateError of failed children", (ctx) => Promise.any([ctx.call(refuse), ctx.call(refuse)])],
+  ])("%s fails a workflow", async (_, code) => {
+    expect((await (await start(code)).ended()).status.state).toBe("failed");
+  });
+
+  test("a bug that the worker detects runs no cleanup", async () => {
+    const run = await change(calling("a"), (ctx) => calling("b")(ctx).finally(() => ctx.step("undo", () => 1)));
+    await bugOf(run);
+    expect(await outcomes(run)).toEqual(["echo completed", "go completed"]);
+  });
+
+  test("a signal that does not fit its schema is rejected, even while a step is running", async () => {
+    const run = await start(async (ctx) => {
+      const [amount] = await Promise.all([
+        ctx.signal("amount", { schema: z.number() }),
+        ctx.step("slow", () => nap(300)),
+      ]);
+      return amount;
+    });
+    for (const value of ["five", 5]) await run.signal("amount", value);
+    expect(await run.result()).toBe(5);
+    expect((await run.journal()).filter(({ is_rejected }) => is_rejected)).toMatchObject([{ value: "five" }]);
+  });
+});
+
+test("a stricter schema and a mistake that retryIf does not list park a run, and a listed error fails it", async () => {
+  let [isStrict, error] = [false, new Error("declined")];
+  const input = z.string().refine(() => !isStrict);
+  const flow = workflow("picky", { input, retryIf: () => false }, async (_, ctx) => {
+    await ctx.signal("go");
+    throw error;
+  });
+  await work([flow], { slots: 1 });
+  const run = await flow.submit("order");
+  await run.waitUntilAsked();
+  isStrict = true;
+  await run.signal("go");
+  expect(await bugOf(run)).toMatch(/^payload/);
+  [isStrict, error] = [false, new TypeError("x is not a function")];
+  await expect.poll(() => bugOf(run)).toMatch(/^TypeError/);
+  error = new Error("declined");
+  await expect(run.result()).rejects.toThrow("declined");
+});
+
+describe("outside work", () => {
+  test("a function is not suspended while a branch awaits I/O or a thread", async () => {
+    const server = createServer((_, response) => void setTimeout(() => response.end("ok"), 30));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close().closeAllConnections());
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const bytes = randomBytes(1 << 20);
+    const jobs: (() => Promise<unknown>)[] = [
+      async () => [await (await fetch(url)).text(), await (await fetch(url)).text()],
+      () => new Promise((resolve) => get(url, (response) => response.resume().on("end", resolve))),
+      () => promisify(pbkdf2)("a", "b", 50_000, 8, "sha256"),
+      () => crypto.subtle.digest("SHA-256", bytes),
+      () => promisify(gzip)(bytes),
+      () => readFile(process.execPath),
+    ];
+    const flow = workflow("busy", async (index: number, ctx) => {
+      await Promise.all([jobs[index]?.().then(() => ctx.approval("ask")), ctx.signal("never")]);
+    });
+    await work([flow], { slots: 1 }); // a full worker suspends at once
+    for (const index of jobs.keys()) {
+      const run = await flow.submit(index);
+      await reaches(run, "suspended");
+      expect([index, await outcomes(run)]).toEqual([index, expect.arrayContaining(["ask open"])]);
+    }
+  });
+
+  test("finished, synchronous and unreferenced work, and work in steps, is no outside work", async () => {
+    const run = await start(async (ctx) => {
+      await nap(1);
+      clearTimeout(setTimeout(() => {}, 60_000));
+      AbortSignal.timeout(60_000);
+      gzipSync(randomBytes(8));
+      await ctx.step("leak", () => void setTimeout(() => {}, 2000));
+      await ctx.signal("go");
+    });
+    await run.waitUntilAsked("go", { timeout: "20s" });
+    await run.signal("go");
+    expect([await run.result(), await run.logs()]).toEqual([undefined, ""]);
+  });
+
+  test("a timer beside a journal call is a bug in a workflow before the call starts", async () => {
+    const run = await start(async (ctx) => {
+      await ctx.step("first", () => 1);
+      await Promise.race([ctx.step("pay", () => 1), nap(500)]);
+    });
+    expect([await bugOf(run), await outcomes(run)]).toEqual([expect.stringMatching(/^a timer/), ["first completed"]]);
+  });
+
+  test("a task with a repeating timer is suspended with a warning, and survives a change", async () => {
+    const timers: NodeJS.Timeout[] = [];
+    onTestFinished(() => timers.forEach(clearInterval));
+    const beating =
+      (name: string): Code =>
+      (ctx) => {
+        timers.push(setInterval(() => {}, 10));
+        return ctx.step(name, () => name);
+      };
+    const run = await change(beating("old"), beating("new"), "task");
+    expect([await run.result(), await run.logs()]).toEqual(["new", expect.stringContaining("a timer outside steps")]);
+  });
+
+  test("a task whose replay lets a timer lose a race fails before the other branch runs", async () => {
+    const racing =
+      (ms: number): Code =>
+      async (ctx) => {
+        const next = await Promise.race([ctx.step("pay", () => nap(ms + 200, "ship")), nap(ms, "refund")]);
+        await ctx.step(next, () => 1);
+      };
+    const run = await change(racing(1), racing(500), "task");
+    await expect(run.result()).rejects.toThrow("a timer outside steps may have decided this");
+    expect(await outcomes(run)).not.toContain("ship completed");
+  });
+});
