@@ -295,6 +295,28 @@ def test_the_error_of_a_branch_counts_only_if_nobody_has_handled_it(scene, struc
     assert "TaskError: handled" not in caplog.text
 
 
+@pytest.mark.parametrize("makes_call", [False, True])
+def test_the_error_of_a_branch_that_makes_no_call_counts_too(scene, makes_call):
+    @scene.workflow
+    async def function(ctx):
+        async def branch():
+            raise TaskError("forgotten", is_retryable=False)
+
+        forgotten = asyncio.create_task(branch())
+        for _ in range(200):  # the worker drops tasks that have ended well
+            await asyncio.create_task(asyncio.sleep(0))
+        return forgotten.done() and makes_call and await ctx.step("work", int)
+
+    @scene.task
+    async def plain():
+        return asyncio.get_running_loop().get_task_factory() is None
+
+    scene.work()
+    ended = scene.ended(function.submit())
+    assert (ended.state, ended.message) == ("failed", "forgotten")
+    assert plain.submit().result(SECONDS) is True
+
+
 @groups
 def test_an_exception_group_is_a_bug_only_if_it_holds_one(scene, in_group):
     @scene.workflow(max_attempts=1, no_retry_on=KeyError)

@@ -76,6 +76,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.no_retry_on = self._own_options.get("no_retry_on", ())
         self.has_used_journal = False
         """Whether a worker in this process has seen the function make a journal call."""
+        self.may_use_journal = self.durable.is_workflow
+        """The same, but true for a workflow from the start."""
         self.call_name = ""
         """Its name in the journal or plan that calls it; empty for the task type."""
         self.is_async = inspect.iscoroutinefunction(function)

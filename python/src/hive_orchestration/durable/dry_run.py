@@ -13,6 +13,7 @@ from typing import Any
 from ..authoring.tasks import TaskFunction
 from ..context import Context
 from ..messages.entries import Key
+from . import branches
 from .bugs import Fate, is_bug
 from .findings import EXCEPTION, Finding
 from .front import Front
@@ -120,6 +121,7 @@ def _attempt(
 
     async def call_async() -> tuple[Any, BaseException | None]:
         front.main = asyncio.current_task()
+        branches.watch(context)
         try:
             result = await call()
         except BaseException as failure:

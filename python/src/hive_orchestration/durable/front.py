@@ -21,7 +21,7 @@ from ..messages.entries import APPROVAL, CALL, SLEEP, STEP, TIMEOUT, Key, check_
 from ..messages.exchange import encode, milliseconds
 from ..messages.specs import _names, _put_payload, _retry, _time_text
 from ..values.hints import signature_of
-from . import blocking, groups, values
+from . import blocking, branches, groups, values
 from .blocking import Started
 from .bugs import Fate
 from .children import child_of
@@ -370,6 +370,8 @@ class Front:
             with self.journal.lock:
                 driver = self._drivers[loop] = LoopDriver(self.journal, loop)
             driver.main = self.main if self.main is not None and self.main.get_loop() is loop else None
+            if driver.main is not None:
+                branches.watch(self.journal.context, has_begun=True)
         return driver
 
     def _give(self, driver: LoopDriver | None, call: Call, waits: bool) -> Any:

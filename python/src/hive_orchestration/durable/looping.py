@@ -8,6 +8,7 @@ from typing import Any
 
 from ..context import current
 from ..messages.entries import STEP
+from . import branches
 from .closing import Closing
 from .findings import described
 from .journal import Journal
@@ -202,7 +203,8 @@ class LoopDriver:
                 return
 
     def _branch_errors(self) -> list[BaseException]:
-        unhandled = [task.exception() for task in self._tasks if getattr(task, "_log_traceback", False)]
+        tasks = (*branches.tasks_of(self.journal.context), *self._tasks)
+        unhandled = [task.exception() for task in tasks if branches.has_unhandled_error(task)]
         return [error for error in unhandled if error is not None and not isinstance(error, Suspended)]
 
     def _spread_cancel(self) -> None:

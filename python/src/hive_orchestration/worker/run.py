@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import functools
 import logging
 import os
 import threading
@@ -16,7 +15,6 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, 
 from ..context import Context, TaskError
 from ..durable.link import Link, NodeLink, Services
 from ..durable.rules import Rules
-from ..durable.stalls import stalls
 from ..durable.values import failed_number
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
@@ -24,7 +22,7 @@ from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
 from .empty_results import missing_bytes, with_empty_bytes
-from .endings import STOPS, fate_of, is_parking, last_report
+from .durable_runs import STOPS, finish, finish_async, is_parking, watch, watch_for_stalls
 from .hooks import Around, enter_hooks, enter_hooks_async
 
 if TYPE_CHECKING:
@@ -145,9 +143,9 @@ class Run(Context):
                     value = self._begin()
             else:
                 value = self._begin()
-            report = self._finish(value, None) if self.function.has_used_journal else self._completed(value)
+            report = finish(self, value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
-            report = self._finish(None, failure)
+            report = finish(self, None, failure)
         if self._has_files(report):
             report = self._with_files(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
@@ -167,9 +165,9 @@ class Run(Context):
                     value = await self._begin()
             else:
                 value = await self._begin()
-            report = await self._finish_async(value, None) if self.function.has_used_journal else self._completed(value)
+            report = await finish_async(self, value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:
-            report = await self._finish_async(None, failure)
+            report = await finish_async(self, None, failure)
         finally:
             self.task = None
         if self._has_files(report):
@@ -237,25 +235,6 @@ class Run(Context):
             if self._files is not None:
                 self._files.close()
 
-    def _finish(self, value: Any, failure: Optional[BaseException]) -> Report:
-        stalls.forget(self)
-        if (front := self._durable) is None:
-            return self._completed(value) if failure is None else self.failed(failure)
-        if self._tell is not None:
-            failure = front.finish(failure, functools.partial(fate_of, self, front.journal))
-        return last_report(self, front.journal, value, failure)
-
-    async def _finish_async(self, value: Any, failure: Optional[BaseException]) -> Report:
-        stalls.forget(self)
-        if (front := self._durable) is None:
-            return self._completed(value) if failure is None else self.failed(failure)
-        try:
-            failure = await front.finish_async(failure, functools.partial(fate_of, self, front.journal))
-        except asyncio.CancelledError:
-            if failure is None:
-                raise
-        return last_report(self, front.journal, value, failure)
-
     def _attempts_allowed(self) -> int:
         return int(self._assignment["spec"].get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS)
 
@@ -292,9 +271,8 @@ class Run(Context):
         journal = Journal(
             self, link, page, Rules.local(options) if link.is_local else Rules.of(self._assignment, options)
         )
-        self.function.has_used_journal = True
-        if not link.is_local:
-            stalls.watch(self)
+        self.function.has_used_journal = self.function.may_use_journal = True
+        watch_for_stalls(self)
         front = self._durable = Front(journal, self.function.signature, self.thread_id)
         front.main = self.task
         self.note_cancel = journal.note_cancel
@@ -339,8 +317,8 @@ class Run(Context):
         function = self.function
         if "journal" in self._assignment and has_history(self._assignment):
             self._front()
-        elif function.has_used_journal and self.settings is not None:
-            stalls.watch(self)
+        if function.may_use_journal:
+            watch(self)
         return function.function(**function.signature.call_arguments(self, self.payload, self.inputs))
 
     def _lacks_inputs(self) -> bool:

@@ -1,13 +1,16 @@
-"""How an attempt that has used its journal ends."""
+"""What an attempt does before and after a function that may use its journal."""
 
 from __future__ import annotations
 
 import asyncio
+import functools
 from typing import TYPE_CHECKING
 
 from ..context import TaskError, TaskStoppedError
+from ..durable import branches
 from ..durable.bugs import Fate, is_bug
 from ..durable.rules import parks
+from ..durable.stalls import stalls
 from ..durable.values import failed_number, misfit_signal
 from ..reports.encoding import Report
 from ..reports.failures import failure_report
@@ -19,13 +22,54 @@ if TYPE_CHECKING:
 STOPS = (TaskStoppedError, asyncio.CancelledError)
 
 
+def watch(run: Run) -> None:
+    """Call just before the function starts."""
+    watch_for_stalls(run)
+    if run.function.is_async:
+        branches.watch(run)
+
+
+def watch_for_stalls(run: Run) -> None:
+    """Does nothing in eager mode, or until the function's type has used a journal."""
+    if run.function.has_used_journal and run.settings is not None:
+        stalls.watch(run)
+
+
+def finish(run: Run, value: object, failure: BaseException | None) -> Report:
+    """The report of a plain function that has returned ``value`` or raised ``failure``, once its work has ended."""
+    stalls.forget(run)
+    if (front := run._durable) is None:
+        return run._completed(value) if failure is None else run.failed(failure)
+    if run._tell is not None:  # a forked process has none of the threads
+        failure = front.finish(failure, functools.partial(_fate_of, run, front.journal))
+    return _last_report(run, front.journal, value, failure)
+
+
+async def finish_async(run: Run, value: object, failure: BaseException | None) -> Report:
+    """The same for an async function."""
+    try:
+        if failure is None and run._durable is None and any(map(branches.has_unhandled_error, branches.tasks_of(run))):
+            run._front()
+        stalls.forget(run)
+        if (front := run._durable) is None:
+            return run._completed(value) if failure is None else run.failed(failure)
+        try:
+            failure = await front.finish_async(failure, functools.partial(_fate_of, run, front.journal))
+        except asyncio.CancelledError:
+            if failure is None:
+                raise
+        return _last_report(run, front.journal, value, failure)
+    finally:
+        branches.forget(run)
+
+
 def is_parking(run: Run, failure: BaseException | None) -> bool:
     """Whether this exception parks the task. None stands for a bug that the SDK has found."""
     function = run.function
     return parks(run._assignment, function.durable) and (failure is None or is_bug(failure, function.no_retry_on))
 
 
-def fate_of(run: Run, journal: Journal, failure: BaseException) -> Fate:
+def _fate_of(run: Run, journal: Journal, failure: BaseException) -> Fate:
     """What the node will do with the task after this exception."""
     if is_parking(run, failure):
         return Fate.PARKED
@@ -36,8 +80,7 @@ def fate_of(run: Run, journal: Journal, failure: BaseException) -> Fate:
     return Fate.RETRIED if is_retried else Fate.FINAL
 
 
-def last_report(run: Run, journal: Journal, value: object, failure: BaseException | None) -> Report:
-    """The report of a function that has returned ``value`` or raised ``failure``, once its work has ended."""
+def _last_report(run: Run, journal: Journal, value: object, failure: BaseException | None) -> Report:
     kind, body = journal.ending or ("", {})
     number, rejected = 0, None
     if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
