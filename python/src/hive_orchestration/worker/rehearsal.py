@@ -13,6 +13,7 @@ from ..authoring.tasks import TaskFunction
 from ..base.loop_thread import LoopThread
 from ..client.journal_calls import journal_of
 from ..durable.dry_run import DryRun, dry_run
+from ..durable.findings import UNASKED, Finding
 from ..durable.replaying import assignment_of
 from ..errors import DataLossError, FailedPreconditionError, InternalError, InvalidArgumentError, NotFoundError
 from ..messages.entries import has_history
@@ -41,8 +42,8 @@ class RehearsedRun:
     version: str
     """The worker version that the run is pinned to; empty if it has none."""
     outcome: str
-    """``bug``: the run would be parked or fail. ``warning``: it would continue with a warning. ``unchecked``: it could
-    not be replayed."""
+    """``bug``: the run would be parked or fail. ``warning``: it would log a warning, or has skipped an entry
+    before it waits. ``unchecked``: it could not be replayed."""
     messages: tuple[str, ...]
 
 
@@ -113,7 +114,7 @@ class Rehearser:
         except (DataLossError, FailedPreconditionError, InternalError) as failure:
             return UNCHECKED, (str(failure),)
         try:
-            findings = self._replay(assignment).findings
+            findings = _findings_of(self._replay(assignment))
         except futures.TimeoutError:
             return UNCHECKED, (
                 f"the replay did not end within {self._timeout:g} s; code outside steps may be blocking",
@@ -150,9 +151,8 @@ class Rehearser:
         }
         if array_id := task.get("array_task_id"):
             array = self._get(f"/tasks/{array_id}", {"with_payload": "false", "with_result": "false"})
-            whole.update(
-                item=task.get("item"), item_index=task.get("item_index", 0), item_count=array["items"]["total"]
-            )
+            whole.update(item=task.get("item"), item_index=task.get("item_index", 0))
+            whole.update(item_count=array["items"]["total"], step_name=array.get("step_name", ""))
         if status.get("plan_id"):
             whole["inputs"] = self._node.run(inputs_of(task["id"], attempt=0))
         return with_empty_bytes(whole, self._functions, self._settings)
@@ -172,6 +172,17 @@ class Rehearser:
 
     def _get(self, path: str, query: Mapping[str, QueryValue]) -> Any:
         return self._node.run(once(get(path, query)))
+
+
+def _findings_of(run: DryRun) -> tuple[Finding, ...]:
+    """A worker judges skipped entries only at new work, which a waiting run has not reached yet."""
+    if run.findings or run.is_finished or not run.unasked:
+        return run.findings
+    message = (
+        f"the code has changed: it waits, but has not asked for {', '.join(run.unasked)}; unless it does so before any"
+        " new work, the run diverges when it wakes"
+    )
+    return (Finding(message, is_bug=False, kind=UNASKED),)
 
 
 @contextmanager
