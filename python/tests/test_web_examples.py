@@ -1,10 +1,11 @@
-"""The examples for FastAPI and Django run with the commands that they give."""
+"""The examples for FastAPI, Django and workflows run with the commands that they give."""
 
 import contextlib
 import http.client
 import json
 import os
 import socket
+import sqlite3
 import subprocess
 import sys
 import time
@@ -77,3 +78,18 @@ def test_django_sends_a_mail_only_for_a_committed_sign_up(start, port, tmp_path)
     assert get_task(sent.id, wait=SECONDS).status == "completed"
     [mail] = (tmp_path / "mail").iterdir()
     assert "Hello ada" in mail.read_text()
+
+
+def test_the_order_workflow_ships_or_refunds(start, tmp_path):
+    start("-m", "hive_orchestration", "worker", "order_workflow")
+    client = get_client()
+    orders = [client.create_task("order", {"item": "tea", "cents": cents}) for cents in (1, 2, 3)]
+    for order in orders:
+        client.wait_until_asked(order, "release", SECONDS)
+    assert start("-m", "hive_orchestration", "rehearse", "order_workflow").wait(SECONDS) == 0
+    client.approve_task(orders[0])
+    client.approve_task(orders[1], reject=True)
+    client.cancel_task(orders[2])
+    assert [get_task(order, wait=SECONDS).state for order in orders] == ["completed", "failed", "canceled"]
+    with contextlib.closing(sqlite3.connect(tmp_path / "payments.db")) as database:
+        assert [cents for (cents,) in database.execute("SELECT cents FROM payment ORDER BY 1")] == [-3, -2, 1, 2, 3]
