@@ -255,6 +255,24 @@ def test_a_branch_behind_a_new_guard_asks_for_its_entries_before_divergence_is_j
     assert (run.findings, run.next) == ((), ("was running",))
 
 
+@pytest.mark.parametrize("on_change", ["strict", "fail", "warn"])
+def test_a_new_call_does_not_take_the_entry_of_a_branch_that_waits_at_a_new_guard(on_change):
+    @workflow(on_change=on_change)
+    async def function(ctx):
+        async def guarded():
+            if not await ctx.changed("guard"):
+                await ctx.step("pay", pytest.fail, 1)
+
+        async def other():
+            await ctx.step("before", pytest.fail)
+            await ctx.step("pay", pytest.fail, 2)
+
+        await asyncio.gather(guarded(), other())
+
+    run = dry(function, step_entry("pay", 1, 1), step_entry("before", 2))
+    assert (run.findings, run.next) == ((), ("pay#2",))
+
+
 @pytest.mark.parametrize("is_concurrent", [False, True])
 def test_a_long_replay_with_changed_arguments_warns_once(is_concurrent):
     count = 5000

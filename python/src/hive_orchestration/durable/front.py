@@ -236,6 +236,7 @@ class Front:
                     shield.cut()
                 journal.wake()
                 raise Restarted(given)
+            journal.decide()
             taken = journal.take_work(driver.agenda if driver else None)  # such as a detached child
         journal.start(taken)
         journal.end("restarted", body, functools.partial(Restarted, given))

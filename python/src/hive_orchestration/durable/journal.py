@@ -221,7 +221,8 @@ class Journal:
 
     def hand_over(self, agenda: Agenda) -> bool:
         """Gives the function its next result, if there is one."""
-        if self.matcher.deferred:
+        # Under "strict", no deferred call can receive a result, so all other calls may claim their entries first.
+        if self.matcher.may_decide() and not (self.rules.is_strict and self.waits.next_number(agenda)):
             self.decide()
         number = self.waits.next_number(agenda) if self.ending is None else 0
         if not number:
@@ -241,7 +242,7 @@ class Journal:
 
     def take_work(self, agenda: Agenda | None) -> list[Work]:
         """The work that may start now. The caller starts each, without the lock."""
-        if self.matcher.deferred:
+        if self.matcher.may_decide():
             self.decide()
         if not self._queue or self.is_halted or self.ending is not None:
             return []
