@@ -103,6 +103,18 @@ describe("changed code", () => {
     expect(await deleted.result()).toBe("new");
   });
 
+  test.each(["workflow", "task"] as const)("in a %s, no call takes the entry behind a new guard", async (type) => {
+    const code = (isGuarded: boolean) => async (ctx: Context) => {
+      const early = async () => (isGuarded && (await ctx.changed("v2")) ? "new" : ctx.call(echo, "early"));
+      return await Promise.all([early(), ctx.signal("go").then(() => ctx.call(echo, "late"))]);
+    };
+    const run = await start(code(false), type);
+    await run.waitUntilAsked("go");
+    run.deploy(code(true));
+    await run.signal("go");
+    expect([await run.result({ timeout: "30s" }), await run.logs()]).toEqual([["early", "late"], ""]);
+  });
+
   test("old code that meets a run of newer code is parked", async () => {
     const run = await change(
       async (ctx) => ctx.step((await ctx.changed("v2")) ? "new" : "old", () => 1),

@@ -114,7 +114,7 @@ export class History {
       const entry = describe(asking, counts[0] as number);
       this.onMismatch(`a call with other arguments has taken the result of ${entry}; ${GUARD_ADVICE}`, "fail");
     }
-    if (namesakes.undecided === 0 && namesakes.lowestUnasked === undefined) {
+    if (asking.isMarker || (namesakes.undecided === 0 && namesakes.lowestUnasked === undefined)) {
       this.#matchByCount(match);
     } else {
       namesakes.undecided++;
@@ -140,6 +140,11 @@ export class History {
     const entries = isMarker ? this.#byPosition : this.#workByPosition;
     while (entries.length > 0 && !this.#left.has(entries.at(-1) as Entry)) entries.pop();
     return entries.length > 0 && positionOf(entries.at(-1)) >= position;
+  }
+
+  /** Whether changed code has added this entry, or is about to. */
+  isNewOrInserted(key: Key): boolean {
+    return this.#namesakesOf(key).recorded.get(key.count)?.is_inserted ?? true;
   }
 
   /** The names of the first unasked entries. */

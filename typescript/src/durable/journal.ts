@@ -46,6 +46,8 @@ export class Journal {
   readonly #queue = new Set<Work>();
   /** The steps of a structured function. */
   readonly #steps: Work[] = [];
+  /** The markers that may not have been handed over yet. */
+  readonly #markers = new Set<Work>();
   /** The shielded steps and children that the finale has not taken yet. */
   readonly #shielded: Work[] = [];
   /** Results above this number are withheld, so that the function is replayed. */
@@ -115,6 +117,7 @@ export class Journal {
     const { key, wait } = work;
     this.#calledAt = performance.now();
     this.#hasWaits ||= key.kind !== "step";
+    if (!work.isNew) this.#markers.add(work);
     if (key.kind === "step" && work.isNew && this.link.assignment.is_structured) this.#steps.push(work);
     if (wait.isShielded && (key.kind === "step" || (key.kind === "call" && !work.isDetached)))
       this.#shielded.push(work);
@@ -285,10 +288,7 @@ export class Journal {
     finale?.raiseBranchError();
     if (finale?.how !== "park") {
       if (!finale && this.#roots.size + this.#queue.size + this.tries.size > 0) this.#judge.checkTimers();
-      if (this.history.hasUndecided && !this.ending) {
-        if (this.#waitsForOutsideWork()) return;
-        this.history.decide();
-      }
+      if (this.ending || (this.history.hasUndecided && !this.#decide(finale))) return;
       if (this.ending || this.#handOver()) return;
       if (finale && !this.#prepareEnd(finale)) return;
       if (!this.#startWork() || this.ending) return;
@@ -302,13 +302,35 @@ export class Journal {
     }
   }
 
+  /**
+   * Matches the calls whose digests no entry has, or returns false if that must wait. The code behind a new guard runs
+   * later than it did, and may still ask for the entries. Strict code waits for all results, because it never takes an
+   * entry by count.
+   */
+  #decide(finale: Finale | undefined): boolean {
+    const isHeldUp = ({ key, wait }: Work) => wait.listeners.size > 0 && this.history.isNewOrInserted(key);
+    for (const marker of this.#markers) if (marker.wait.number) this.#markers.delete(marker);
+    const awaitsMarker = !finale && [...this.#markers].some(isHeldUp);
+    if ((awaitsMarker || this.#judge.isStrict) && this.#handOver()) return false;
+    if (awaitsMarker) {
+      if (this.#startWork(true) && !this.#isScheduled) this.#idle(undefined);
+      return false;
+    }
+    if (this.#waitsForOutsideWork()) return false;
+    this.history.decide();
+    return true;
+  }
+
   /** Hands over results until one reaches the function. The members of a group do not. */
   #handOver(): boolean {
     const roots = this.#roots.size;
+    // A structured function may have to cancel the running step, which would otherwise put off the replay for ever.
+    const horizon =
+      this.link.assignment.is_structured && this.tries.size > 0 ? Number.POSITIVE_INFINITY : this.#horizon;
     this.waits.isOnlyForShields = this.#isFinishing;
     for (let number = this.waits.nextNumber(); number; number = this.waits.nextNumber()) {
-      this.#isWithholding ||= number > this.#horizon;
-      if (number > this.#horizon) break;
+      this.#isWithholding ||= number > horizon;
+      if (number > horizon) break;
       this.#seenNumber = Math.max(this.#seenNumber, number);
       const wait = this.waits.handOver();
       if (wait instanceof Single) {
@@ -353,14 +375,14 @@ export class Journal {
   }
 
   /** Returns false if work is held back until the next turn. */
-  #startWork(): boolean {
+  #startWork(onlyMarkers = false): boolean {
     if (this.#queue.size === 0) return true;
     const isDraining = !this.#isFinishing && !this.ledger.isCancelPending && this.link.services.isDraining();
     const now = performance.now();
     const due = [];
     for (const work of this.#queue) {
       if (work.isObsolete) this.#queue.delete(work);
-      else if (work.dueAt > now || !work.isReady) continue;
+      else if (work.dueAt > now || !work.isReady || (onlyMarkers && work.isNew)) continue;
       else if (isDraining && work instanceof Step) this.#isWithholding = true;
       else due.push(work);
     }

@@ -59,8 +59,9 @@ async function readRun(client: Client, taskId: string) {
       throw new TaskError("the run restarts faster than it can be read");
     }
     if (status.plan_id) given.inputs = await readInputs(connection, taskId);
-    const item_count = array_task_id ? ((await client.handle(array_task_id).get()).items?.total ?? 1) : 0;
-    return { ...given, spec, attempt: status.attempt + 1, step_name, item, item_index, item_count };
+    const array = array_task_id ? await client.handle(array_task_id).get() : undefined;
+    const place = { step_name: array ? array.step_name : step_name, item_count: array ? (array.items?.total ?? 1) : 0 };
+    return { ...given, ...place, spec, attempt: status.attempt + 1, item, item_index };
   }
 }
 
