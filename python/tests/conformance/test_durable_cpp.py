@@ -129,12 +129,13 @@ def structured_swallowing(ctx: Context, payload):
 @task("narrating")
 def shielded_narrating(ctx: Context, payload):
     with ctx.shield():
-        return ctx.signal("go")
+        ctx.step("undo", int)
+    return ctx.signal("go")
 
 
 @pytest.mark.parametrize(
     ("function", "cause"),
-    [(structured_swallowing, "it is structured"), (shielded_narrating, "the signal 'go' is shielded")],
+    [(structured_swallowing, "it is structured"), (shielded_narrating, "the step 'undo' is shielded")],
     ids=["structured", "shielded"],
 )
 def test_a_run_that_needs_pythons_calls_is_parked_until_a_python_worker_takes_it(function, cause):
