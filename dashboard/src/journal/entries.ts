@@ -8,15 +8,37 @@ export const nameOf = (key: JournalKey) => (key.count > 1 ? `${key.name}#${key.c
 /** Names exactly one entry, also if several kinds share its name. */
 export const fullNameOf = (key: JournalKey) => `${key.kind}:${key.name}#${key.count}`;
 
-/** The task state whose word and colour an entry is shown with. */
-export function stateOf({ outcome, key }: JournalEntry): string {
+/** The word that an entry's state is shown with. */
+export function stateOf({ outcome, key, is_rejected, is_withdrawing }: JournalEntry): string {
+  if (is_rejected) return "rejected";
   if (outcome) return outcome;
+  if (is_withdrawing) return "withdrawing";
   return key.kind === "call" ? "running" : "waiting";
+}
+
+export const kindOf = (entry: JournalEntry) => (entry.is_marker ? "marker" : entry.key.kind);
+
+/** What is special about an entry: a few words for the timeline, and a sentence for its details. */
+export function remarksOn(entry: JournalEntry): { short: string; long: string }[] {
+  const { is_marker, is_inserted, about_call } = entry;
+  const child = about_call && nameOf(about_call);
+  // A marker is inserted exactly if its answer is false.
+  const remarks: [unknown, string, string][] = [
+    [is_marker && !is_inserted, "took the new branch", "The run came to this guard after the code had changed, and took the new branch."],
+    [is_marker && is_inserted, "kept the old branch", "The run had passed this point before the guard was added, and keeps the old branch."],
+    [!is_marker && is_inserted, "inserted", "Changed code added this entry behind the point that the run had reached."],
+    [entry.is_shielded, "shielded", "This entry is shielded: the task's cancel and total timeout do not reach it."],
+    [entry.outcome === "withdrawn", "canceled by the function", "The function canceled this entry."],
+    [!entry.outcome && entry.is_withdrawing, "canceled by the function", "The function canceled this child, which has not ended yet."],
+    [entry.is_rejected, "did not fit its schema", "This signal did not fit its schema, so the function skips it."],
+    [child, `for ${child}`, `This step signals the child ${child}, or reads its id.`],
+  ];
+  return remarks.flatMap(([applies, short, long]) => (applies ? { short, long } : []));
 }
 
 export const readPage = async (id: string, fields: Record<string, string | number | boolean | undefined>, signal: AbortSignal) => (await get<GetJournalResponse>(`/tasks/${id}/journal${queryOf(fields)}`, signal)).journal;
 
-/** All entries without their values. Closed entries never change, so only those after `known` are read. */
+/** All entries without their values. Only those after the closed entries in `known` are read. */
 export async function readEntries(id: string, known: JournalEntry[], signal: AbortSignal): Promise<JournalEntry[]> {
   const entries = known.filter((one) => one.outcome);
   const after = entries.at(-1)?.number;

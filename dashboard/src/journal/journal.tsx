@@ -1,5 +1,5 @@
 // The journal of a durable function, as a timeline.
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { now } from "../api/live";
 import { useRead } from "../api/query";
 import { isFinal, type Task } from "../api/types";
@@ -11,19 +11,31 @@ import { Table, type Column } from "../parts/table";
 import { duration, plural, withoutEscapes } from "../parts/text";
 import { Ago } from "../parts/time";
 import { JournalApproval, RerunButton } from "./actions";
-import { fullNameOf, nameOf, readEntries, readPage, stateOf } from "./entries";
+import { fullNameOf, kindOf, nameOf, readEntries, readPage, remarksOn, stateOf } from "./entries";
 
 const approvalsMax = 10;
 
 const Child = ({ entry }: { entry: JournalEntry }) => (entry.is_plan ? <a href={`plans/${entry.child_task_id}`}>child plan</a> : <a href={`tasks/${entry.child_task_id}`}>child task</a>);
 
-function Note({ entry }: { entry: JournalEntry }) {
+function noteOf(entry: JournalEntry) {
   if (entry.child_task_id) return <Child entry={entry} />;
-  if (entry.outcome) return <>{entry.is_copied ? "copied" : (entry.message ?? (entry.by && `by ${entry.by}`))}</>;
+  if (entry.outcome) return entry.is_copied ? "copied" : (entry.message ?? (entry.by && `by ${entry.by}`));
   if (!entry.due_at) return null;
   return (
     <>
       {entry.key.kind === "step" ? "next try" : "ends"} <Ago at={entry.due_at} />
+    </>
+  );
+}
+
+function Note({ entry }: { entry: JournalEntry }) {
+  const remarks = remarksOn(entry).map((one) => one.short);
+  const note = noteOf(entry);
+  return (
+    <>
+      {remarks.join(" · ")}
+      {remarks.length > 0 && note && " · "}
+      {note}
     </>
   );
 }
@@ -38,9 +50,12 @@ function Details({ task, entry }: { task: Task; entry: JournalEntry }) {
         {nameOf(entry.key)} <State state={stateOf(entry)} />
         {isFinal(task.status.state) && entry.outcome && <RerunButton id={id} from={entry.key} />}
       </h2>
+      {remarksOn(entry).map((one) => (
+        <p key={one.short}>{one.long}</p>
+      ))}
       <Facts
         facts={[
-          ["Kind", entry.key.kind],
+          ["Kind", kindOf(entry)],
           ["Began", entry.opened_at && <Ago at={entry.opened_at} />],
           ["Tries", entry.tries > 1 && entry.tries],
           ["Worker", entry.worker_id && <WorkerLink id={entry.worker_id} />],
@@ -75,10 +90,10 @@ function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
   );
   const columns: Column<JournalEntry>[] = [
     { name: "Entry", width: "minmax(5rem, 1.5fr)", cell: choice },
-    { name: "Kind", width: "5rem", cell: (one) => one.key.kind, isExtra: true },
+    { name: "Kind", width: "5rem", cell: kindOf, isExtra: true },
     { name: "State", width: "6.5rem", cell: (one) => <State state={stateOf(one)} /> },
     { name: "Timeline", width: "minmax(4rem, 3fr)", cell: track },
-    { name: "Duration", width: "6rem", cell: (one) => (one.key.kind === "signal" ? "" : duration(lengthOf(one))), isNumber: true, isExtra: true },
+    { name: "Duration", width: "6rem", cell: (one) => (one.key.kind === "signal" || one.is_marker ? "" : duration(lengthOf(one))), isNumber: true, isExtra: true },
     { name: "Note", width: "minmax(6rem, 2fr)", cell: (one) => <Note entry={one} />, isExtra: true },
   ];
   const entry = useMemo(() => (chosen ? entries.find((one) => fullNameOf(one.key) === chosen) : undefined), [chosen, entries]);
@@ -100,6 +115,13 @@ export function Journal({ task, onChange }: { task: Task; onChange: () => void }
     known.current = { key, entries };
     return entries;
   });
+  // The end of an attempt can reject a signal. No other closed entry ever changes.
+  useEffect(() => {
+    const first = known.current.entries.findIndex((one) => one.key.kind === "signal" && one.outcome && !one.is_rejected);
+    if (first < 0) return;
+    known.current = { ...known.current, entries: known.current.entries.slice(0, first) };
+    query.reload();
+  }, [status.attempt, status.state]);
   const entries = query.data;
   const approvals = isFinal(status.state) ? [] : (entries ?? []).filter((one) => one.key.kind === "approval" && !one.outcome);
   const reload = () => {

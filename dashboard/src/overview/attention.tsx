@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { cluster } from "../api/live";
 import { useQuery, useRead } from "../api/query";
 import { queryOf } from "../api/request";
-import { scan, taskPages } from "../api/scan";
+import { type Found, scan, taskPages } from "../api/scan";
 import type { ErrorGroup, GetDemandResponse, ListHoldsResponse, ListPlansResponse, ListTasksResponse } from "../api/schema_types";
 import type { Hold, Plan, Status, Task } from "../api/types";
 import { FailedPlans, taskName, taskPath } from "../parts/links";
@@ -24,6 +24,8 @@ interface Item {
 const shownMax = 5;
 /** The node finds these states by index, however many tasks have ended. */
 const approvalFilter = { waits_for_approval: true, state: "blocked,leased,running" };
+/** A bad deployment can park thousands of runs. So many are read and grouped. */
+const parkedMax = 200;
 
 /** The first few items, and a link to the rest. */
 function limited(items: Item[], href: string, label: string, hasMore = false): Item[] {
@@ -70,6 +72,36 @@ const approvalItem = (task: Task, plan?: Plan): Item => ({
   ),
 });
 
+/** One item for each task type and error. */
+function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
+  const byError = new Map<string, Task[]>();
+  for (const task of tasks) {
+    const key = JSON.stringify([task.spec.type, task.status.journal?.parking?.message]);
+    byError.set(key, [...(byError.get(key) ?? []), task]);
+  }
+  return [...byError.values()].map(([first, ...others]) => ({
+    key: `parked ${first.id}`,
+    kind: "Parked",
+    tone: "failed",
+    at: [first, ...others].map((one) => one.status.journal?.parking?.since_at).sort()[0],
+    text: (
+      <>
+        {others.length === 0 ? (
+          <>
+            <a href={taskPath(first)}>{taskName(first)}</a> is parked.
+          </>
+        ) : (
+          <>
+            {hasMore && "At least "}
+            <a href={`tasks${queryOf({ is_parked: true, type: first.spec.type })}`}>{plural(others.length + 1, `${first.spec.type} run`)}</a> are parked.
+          </>
+        )}
+        <small>{first.status.journal?.parking?.message}</small>
+      </>
+    ),
+  }));
+}
+
 const unmatchedItem = (group: GetDemandResponse["unmatched"][number]): Item => ({
   key: `unmatched ${group.task_id}`,
   kind: "No worker",
@@ -78,6 +110,7 @@ const unmatchedItem = (group: GetDemandResponse["unmatched"][number]): Item => (
     <>
       <a href={`tasks/${group.task_id}`}>{plural(group.count, `${group.type} task`)}</a>
       {group.queue && ` in queue ${group.queue}`} {group.count === 1 ? "fits" : "fit"} no worker.
+      {group.version && <small>Needs version {group.version}</small>}
       {group.resources && <small>Needs {group.resources}</small>}
     </>
   ),
@@ -133,6 +166,9 @@ export function Attention({ status }: { status: Status }) {
   const asking = approvals.data?.items ?? [];
   // A step does not know its plan's name. One list has the names of all but the oldest active plans.
   const active = useQuery<ListPlansResponse>(asking.some((one) => one.status.plan_id) ? "/plans?state=running,waiting,paused&limit=200" : null).data;
+  const hasParked = status.parked_tasks > 0;
+  const parked = useRead<Found<Task>>(`parked ${hasParked}`, async (signal) => (hasParked ? taskPages({ is_parked: true, limit: parkedMax })(undefined, signal) : { items: [] }));
+  const hasMoreParked = Boolean(parked.data?.next);
   const demand = useQuery<GetDemandResponse>("/demand?with_unmatched=true");
   const holds = useQuery<ListHoldsResponse>(`/holds?limit=${shownMax + 1}`);
   const plans = useRead("failed plans", readFailedPlans);
@@ -140,6 +176,7 @@ export function Attention({ status }: { status: Status }) {
   const hasMorePlans = plans.data?.hasMore ?? false;
   const items = [
     ...nodeItems(status),
+    ...limited(parkedItems(parked.data?.items ?? [], hasMoreParked), "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
     ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),
@@ -147,7 +184,7 @@ export function Attention({ status }: { status: Status }) {
     ...limited(planItems(plans.data?.open ?? [], hasMorePlans), "plans?state=failed", "All failed plans", hasMorePlans),
     ...limited(errors.data?.error_groups?.filter((group) => !isRepaired(group, plans.data?.repaired)).map(errorItem) ?? [], "tasks?view=errors&finished_after=1h", "All errors"),
   ];
-  const unread = [approvals, demand, holds, plans, errors].filter((one) => !one.data);
+  const unread = [approvals, parked, demand, holds, plans, errors].filter((one) => !one.data);
   return (
     <section aria-label="Needs attention" aria-busy={unread.length > 0}>
       <h2>Needs attention</h2>

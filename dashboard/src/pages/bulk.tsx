@@ -7,9 +7,9 @@ import type { BulkChange } from "../api/types";
 import { Dialog, tell } from "../parts/actions";
 import { count, plural } from "../parts/text";
 
-type Kind = "cancel" | "retry" | "purge";
-const names: Record<Kind, string> = { cancel: "Cancel", retry: "Retry", purge: "Purge" };
-const past: Record<Kind, string> = { cancel: "canceled", retry: "requeued", purge: "purged" };
+type Kind = "cancel" | "retry" | "purge" | "move";
+const names: Record<Kind, string> = { cancel: "Cancel", retry: "Retry", purge: "Purge", move: "Move" };
+const past: Record<Kind, string> = { cancel: "canceled", retry: "requeued", purge: "purged", move: "moved" };
 
 /** The API's filter out of what stands in the address. */
 function filterOf(fields: Record<string, string>) {
@@ -17,14 +17,15 @@ function filterOf(fields: Record<string, string>) {
   const filter: Record<string, unknown> = { ...rest };
   if (state) filter.states = state.split(",");
   if (rest.waits_for_approval) filter.waits_for_approval = true;
+  if (rest.is_parked) filter.is_parked = true;
   if (label) filter.labels = { [label.split("=")[0]]: label.split("=").slice(1).join("=") };
   return filter;
 }
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-async function run(action: Kind, filter: Record<string, string>, isDry: boolean, onProgress: (change: BulkChange) => void): Promise<BulkChange> {
-  let { change } = await request<GetBulkChangeResponse>("POST", "/bulk-changes", { action, filter: filterOf(filter), is_dry_run: isDry });
+async function run(asked: object, isDry: boolean, onProgress: (change: BulkChange) => void): Promise<BulkChange> {
+  let { change } = await request<GetBulkChangeResponse>("POST", "/bulk-changes", { ...asked, is_dry_run: isDry });
   for (let wait = 100; !change.ended_at; wait = Math.min(1_000, wait * 1.5)) {
     onProgress(change);
     await pause(wait);
@@ -33,20 +34,22 @@ async function run(action: Kind, filter: Record<string, string>, isDry: boolean,
   return change;
 }
 
-function Work({ action, filter, what, onClose }: { action: Kind; filter: Record<string, string>; what: string; onClose: () => void }) {
+/** The content of a dialog that counts the tasks, asks, and changes them. `settings` are further fields of the change. */
+export function BulkWork({ action, settings, filter, what, onClose }: { action: Kind; settings?: object; filter: Record<string, string>; what: string; onClose: () => void }) {
+  const asked = { ...settings, action, filter: filterOf(filter) };
   const [found, setFound] = useState<BulkChange | null>(null);
   const [progress, setProgress] = useState<BulkChange | null>(null);
   const [failure, setFailure] = useState("");
   const fail = (problem: unknown) => setFailure(problem instanceof Problem ? problem.message : String(problem));
   const isOpen = useRef(true);
   useEffect(() => {
-    run(action, filter, true, setProgress).then(setFound, fail);
+    run(asked, true, setProgress).then(setFound, fail);
     return () => void (isOpen.current = false);
   }, []);
   const start = async () => {
     setFound(null);
     try {
-      const done = await run(action, filter, false, setProgress);
+      const done = await run(asked, false, setProgress);
       const refused = done.refused ? `, ${count(done.refused)} could not be changed: ${done.refusals[0]?.message ?? ""}` : "";
       tell(`${plural(done.changed, "task")} ${past[action]}${refused}`, done.refused > 0);
       if (isOpen.current) onClose();
@@ -65,7 +68,7 @@ function Work({ action, filter, what, onClose }: { action: Kind; filter: Record<
         <button type="button" onClick={onClose}>
           Back
         </button>
-        <button type="button" class={action === "retry" ? "main" : "danger"} disabled={found.changed === 0} onClick={start}>
+        <button type="button" class={action === "retry" || action === "move" ? "main" : "danger"} disabled={found.changed === 0} onClick={start}>
           {names[action]} {count(found.changed)}
         </button>
       </footer>
@@ -87,7 +90,7 @@ export function BulkActions({ filter, actions, what, isOne }: { filter: Record<s
       ))}
       {!isNarrow && <span class="quiet">Filter by type, queue or time to enable bulk actions.</span>}
       <Dialog title={open ? `${names[open]} tasks` : ""} isOpen={open !== null} onClose={() => setOpen(null)}>
-        {open && <Work action={open} filter={filter} what={what} onClose={() => setOpen(null)} />}
+        {open && <BulkWork action={open} filter={filter} what={what} onClose={() => setOpen(null)} />}
       </Dialog>
     </span>
   );

@@ -8,6 +8,7 @@ import { taskName, taskPath } from "../parts/links";
 import { Meter, State, StateBar } from "../parts/state";
 import { count, short } from "../parts/text";
 import { Ago } from "../parts/time";
+import { shownState } from "../task/parking";
 
 export function OverviewPage() {
   const told = status.value;
@@ -67,7 +68,7 @@ export function OverviewPage() {
               <ul class="feed">
                 {recent.data.tasks.map((one) => (
                   <li key={one.id}>
-                    <State state={one.status.state} />
+                    <State state={shownState(one)} />
                     <span>
                       <a href={taskPath(one)}>{taskName(one)}</a>
                     </span>

@@ -8,6 +8,7 @@ import { TaskRelatives } from "../parts/relatives";
 import { State } from "../parts/state";
 import { StepRerunButton } from "../runs/rerun";
 import { Attempts } from "../task/attempts";
+import { shownState } from "../task/parking";
 import { Details, hasLog, Payload, Situation, TaskActions, TaskFiles, Traceback, useTask } from "../task/sections";
 
 export function TaskPage({ id }: { id: string }) {
@@ -27,7 +28,7 @@ export function TaskPage({ id }: { id: string }) {
     </TaskActions>
   );
   return (
-    <Page title={<>{name} <State state={status.state} /></>} name={name} actions={actions}>
+    <Page title={<>{name} <State state={shownState(task)} /></>} name={name} actions={actions}>
       <p class="crumbs">
         <code>{id}</code>
         {status.plan_id && (

@@ -9,20 +9,21 @@ import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { count, plural, short, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
+import { shownState } from "../task/parking";
 import { BulkActions } from "./bulk";
 
 export const taskColumns: Column<Task>[] = [
   { name: "Task", width: "minmax(12rem, 2fr)", cell: (one) => <TaskLink id={one.id}>{one.spec.title || one.step_name || one.id}</TaskLink> },
-  { name: "State", width: "7.5rem", cell: (one) => <State state={one.status.state} /> },
+  { name: "State", width: "7.5rem", cell: (one) => <State state={shownState(one)} /> },
   { name: "Type", width: "minmax(6rem, 1fr)", cell: (one) => one.spec.type, isExtra: true },
   { name: "Plan", width: "3.5rem", cell: (one) => one.status.plan_id && <a href={stepPath(one.status.plan_id, one.id)} aria-label="Open in its plan">open</a>, isExtra: true },
-  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => [one.status.stage, one.status.reason_text || words(one.status.reason)].filter(Boolean).join(": "), isExtra: true },
+  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => [one.status.stage, one.status.journal?.parking?.message || one.status.reason_text || words(one.status.reason)].filter(Boolean).join(": "), isExtra: true },
   { name: "Duration", width: "6rem", cell: (one) => <Span from={one.status.started_at} to={one.status.finished_at} />, isExtra: true },
   { name: "Created", width: "8.5rem", cell: (one) => <Ago at={one.status.created_at} />, isExtra: true },
 ];
 
 /** Filters that the API knows by the same names. */
-const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group", "array_id", "stage", "parent_task_id", "waits_for_approval"];
+const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group", "array_id", "stage", "parent_task_id", "waits_for_approval", "is_parked", "version"];
 
 function Errors({ fields }: { fields: Record<string, string> }) {
   const groups = useQuery<TaskList>("/tasks" + queryOf({ ...fields, with_error_groups: true, limit: 1 }));
@@ -102,6 +103,7 @@ export function TasksPage() {
         {field("queue", "Queue", "name")}
         {field("stage", "Stage", "name")}
         {field("label", "Label", "key=value")}
+        {field("version", "Version", "name")}
         {field("created_after", "Created within", "1h")}
         {!isErrors && (
           <label>
@@ -110,6 +112,11 @@ export function TasksPage() {
               <option value="newest">newest first</option>
               <option value="oldest">oldest first</option>
             </select>
+          </label>
+        )}
+        {(!isErrors || filter.is_parked) && (
+          <label class="check">
+            <input type="checkbox" checked={Boolean(filter.is_parked)} onChange={(event) => change({ is_parked: event.currentTarget.checked ? "true" : null })} /> Only parked
           </label>
         )}
         {filter.array_id && (

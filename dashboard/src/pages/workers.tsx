@@ -11,6 +11,8 @@ import { Meter, State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { count, duration, pairs, plural } from "../parts/text";
 import { Ago } from "../parts/time";
+import { useVersions } from "../versions/move";
+import { Versions } from "../versions/table";
 import { taskColumns } from "./tasks";
 
 /** The large task for which a worker keeps resources free. */
@@ -23,6 +25,8 @@ const Reservation = ({ worker }: { worker: Worker }) =>
       </span>
     </li>
   ) : null;
+
+const versionOf = ({ spec, is_version_draining }: Worker) => spec.version && spec.version + (is_version_draining ? " (draining)" : "");
 
 function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void }) {
   const tasks = useQuery<TaskList>("/tasks" + queryOf({ worker_id: worker.id, limit: 1000 }));
@@ -42,6 +46,7 @@ function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void 
       <Facts
         facts={[
           ["ID", <code>{worker.id}</code>],
+          ["Version", versionOf(worker)],
           ["Last heartbeat", <Ago at={worker.last_heartbeat_at} />],
           ["Registered", <Ago at={worker.registered_at} />],
           ["Reserved for", worker.reserved_task_id && <TaskLink id={worker.reserved_task_id} />],
@@ -66,10 +71,12 @@ export function WorkersPage() {
   const open = fields.get("open");
   const isAll = fields.get("all") === "true";
   const list = useQuery<ListWorkersResponse>("/workers?limit=1000");
+  const versions = useVersions();
   const known = list.data?.workers ?? [];
   const workers = known.filter((one) => isAll || one.state !== "gone" || one.id === open);
   const chosen = known.find((one) => one.id === open);
   const resources: Column<Worker> = { name: "Resources", width: "minmax(26rem, 5fr)", cell: (one) => <PoolBars pools={poolsOf(one)} most={3} />, isExtra: true };
+  const version: Column<Worker> = { name: "Version", width: "minmax(7rem, 1.5fr)", cell: versionOf, isExtra: true };
   const columns: Column<Worker>[] = [
     {
       name: "Worker",
@@ -81,6 +88,7 @@ export function WorkersPage() {
       ),
     },
     { name: "State", width: "5.5rem", cell: (one) => <State state={one.state} /> },
+    ...(workers.some((one) => one.spec.version) ? [version] : []),
     { name: "Slots", width: "minmax(8rem, 1fr)", cell: (one) => <Meter used={one.slots_used} of={one.spec.slots} label={`Slots of ${one.spec.name}`} /> },
     ...(workers.some((one) => poolsOf(one).length > 0) ? [resources] : []),
     { name: "Last heartbeat", width: "7.5rem", cell: (one) => (one.ended_at ? <Ago at={one.ended_at} /> : <Ago at={one.last_heartbeat_at} />), isExtra: true },
@@ -108,6 +116,8 @@ export function WorkersPage() {
               <Reservation key={one.id} worker={one} />
             ))}
           </ul>
+          <Versions query={versions} onChange={list.reload} />
+          {Boolean(versions.data?.versions.length) && <h2>All workers</h2>}
           {chosen && <WorkerDetails key={chosen.id} worker={chosen} onDone={list.reload} />}
           <Table label="Workers" columns={columns} rows={workers} keyOf={(one) => one.id} height="calc(100vh - 12rem)" empty={<>No workers are connected, so no tasks can run. Start one with <code>hive-worker</code>.</>} />
           {list.data.next_after_id && <p class="quiet">Showing the first 1,000.</p>}

@@ -15,13 +15,14 @@ import { type Column, Table } from "../parts/table";
 import { Span } from "../parts/time";
 import { PlanRerunButton, stepNameOf } from "../runs/rerun";
 import { Attempts } from "../task/attempts";
+import { shownState } from "../task/parking";
 import { Details, hasLog, Payload, Situation, TaskActions, TaskFiles, Traceback } from "../task/sections";
 import { SubPlanFailures } from "./failures";
 import { type Selection, StepLink } from "./selection";
 
 const itemColumns: Column<Task>[] = [
   { name: "Item", width: "minmax(6rem, 1fr)", cell: (one) => <StepLink id={one.id}>{one.item}</StepLink> },
-  { name: "State", width: "6.5rem", cell: (one) => <State state={one.status.state} /> },
+  { name: "State", width: "6.5rem", cell: (one) => <State state={shownState(one)} /> },
   { name: "Duration", width: "5rem", cell: ({ status }) => <Span from={status.started_at} to={status.finished_at} />, isNumber: true },
 ];
 
@@ -158,7 +159,7 @@ export function StepPanel({ plan, query, selection, onChange }: { plan: Plan; qu
     <aside ref={panel} class="panel" aria-label="Selected step" tabIndex={-1}>
       <header>
         <h2>
-          {task?.step_name ?? selection.step} {task && <State state={task.status.state} />}
+          {task?.step_name ?? selection.step} {task && <State state={shownState(task)} />}
         </h2>
         <button type="button" aria-label="Close the panel" title="Close (Esc)" onClick={selection.close}>
           ✕

@@ -1,7 +1,7 @@
 // The parts of a task that its page and a plan's step panel both show.
 import type { ComponentChildren } from "preact";
 import { useQuery } from "../api/query";
-import { type Explanation, isFinal, type Task } from "../api/types";
+import { type Explanation, isFinal, type Task, type TaskStatus } from "../api/types";
 import { RerunButton, SignalButton } from "../journal/actions";
 import { Action } from "../parts/actions";
 import { ApprovalById } from "../parts/approval";
@@ -10,6 +10,8 @@ import { Sentence, WorkerLink } from "../parts/links";
 import { Code, Facts, Json } from "../parts/page";
 import { pairs, plural, words, withoutEscapes } from "../parts/text";
 import { Ago, Span } from "../parts/time";
+import { MoveRunButton } from "../versions/move";
+import { Parking } from "./parking";
 
 /** Reads a task with everything that these sections need. */
 export const useTask = (id?: string) => useQuery<Task>(id ? `/tasks/${encodeURIComponent(id)}?with_payload=true&with_result=true&with_item_states=true` : null);
@@ -27,6 +29,7 @@ export function TaskActions({ task, onChange, children }: { task: Task; onChange
       {(status.state === "failed" || status.state === "canceled") && (!status.plan_id || task.array_task_id) && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={onChange} />}
       {isOver && isFunction && !status.plan_id && <RerunButton id={id} />}
       {children}
+      {isFunction && status.state !== "completed" && status.state !== "skipped" && <MoveRunButton task={task} onDone={onChange} />}
       {!isOver && isFunction && <SignalButton id={id} onDone={onChange} />}
       {status.reason === "waits_for_signal" && status.plan_id && <SignalButton id={status.plan_id} onDone={onChange} />}
       {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="Cancellation requested" onDone={onChange} ask={isFunction ? "The function will be told to stop, and gets time to undo its work." : status.worker_id ? "The worker will be asked to stop the task." : "The task will not run."} />}
@@ -68,12 +71,14 @@ function scriptOf(payload: string): string | undefined {
 }
 
 /** Why the task waits or has failed, and how far it is. */
-export function Situation({ task: { id, status }, onChange }: { task: Task; onChange: () => void }) {
+export function Situation({ task, onChange }: { task: Task; onChange: () => void }) {
+  const { id, status } = task;
   const isOver = isFinal(status.state);
   return (
     <>
       {status.reason === "waits_for_approval" && status.plan_id && <ApprovalById id={id} plan={status.plan_id} onDone={onChange} />}
-      {!isOver && <Why id={id} />}
+      <Parking task={task} onChange={onChange} />
+      {!isOver && status.reason !== "parked" && <Why id={id} />}
       {status.state === "failed" && <p class="problem">{status.reason_text || words(status.reason)}</p>}
       {status.progress_ppm > 0 && !isOver && (
         <p>
@@ -96,11 +101,18 @@ export function Traceback({ task: { status } }: { task: Task }) {
   );
 }
 
+/** The tries of a parked run do not count against the maximum, so a function can exceed it. */
+function attemptsText({ attempt, journal }: TaskStatus, most = 0): string {
+  const made = attempt - (journal?.wakings ?? 0);
+  return journal && (journal.parking || made > most) ? String(made) : `${made} of ${most}`;
+}
+
 export function Details({ task: { spec, status } }: { task: Task }) {
   return (
     <Facts
       facts={[
         ["Type", spec.type],
+        ["Version", status.run?.version],
         ["Stage", status.stage],
         ["Queue", spec.queue ?? "default"],
         ["Priority", spec.priority || undefined],
@@ -112,7 +124,7 @@ export function Details({ task: { spec, status } }: { task: Task }) {
         ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={`limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
         ["Labels", pairs(spec.labels)],
         ["Annotations", pairs(status.annotations)],
-        ["Attempts", !status.is_array && spec.retry && `${status.attempt - (status.journal?.wakings ?? 0)} of ${spec.retry.max_attempts}`],
+        ["Attempts", !status.is_array && spec.retry && attemptsText(status, spec.retry.max_attempts)],
         ["Resumed", status.journal && status.journal.wakings > 0 && plural(status.journal.wakings, "time")],
         ["Changed since the cached run", status.cache?.changed?.join(", ")],
       ]}
