@@ -10,13 +10,15 @@ from subjects import ROOT
 
 # What each kind of worker lacks. A driver that stops declaring a feature must not go unnoticed.
 PYTHON_LACKS = {"commands", "cpu_slots", "failure_results"}
+WORKFLOWS = {"branches", "step_arguments", "workflows"}
+JOURNALS = {"digests", "journal", *WORKFLOWS}
 LACKS = {
-    "cpp": {"commands", "cpu_slots", "default_name", "http", "memory_limits", "tokens"},
-    "hive-worker": {"client", "file_values", "functions", "http", "journal", "progress", "retry_hints", "tokens"},
-    "python-threads": PYTHON_LACKS | {"memory_limits"},
+    "cpp": {"commands", "cpu_slots", "default_name", "http", "memory_limits", "tokens"} | WORKFLOWS,
+    "hive-worker": {"client", "file_values", "functions", "http", "progress", "retry_hints", "tokens"} | JOURNALS,
+    "python-threads": PYTHON_LACKS | {"branches", "memory_limits"},
     "python-async": PYTHON_LACKS | {"memory_limits"},
-    "python-processes": PYTHON_LACKS,
-    "typescript": PYTHON_LACKS | {"memory_limits", "nohup"},
+    "python-processes": PYTHON_LACKS | {"branches"},
+    "typescript": PYTHON_LACKS | {"memory_limits", "nohup", "step_arguments"},
 }
 HTTP_HAS = {"cluster", "default_name", "drain", "functions", "http", "tokens"}
 

@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const POLL_MS = 20;
+export const POLL_MS = 20;
 
 /** `stopSignal` returns the AbortSignal that tells the task to stop. */
 export function basicActions(folder, stopSignal) {

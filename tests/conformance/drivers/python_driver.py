@@ -1,6 +1,6 @@
 """The conformance driver of the Python worker.
 
-Usage: python_driver.py threads|async|processes describe|run [SETTINGS]
+Usage: python_driver.py threads|async|processes describe|run|rehearse [SETTINGS]
 """
 
 import asyncio
@@ -12,13 +12,26 @@ from collections.abc import Coroutine
 from pathlib import Path
 from typing import Any
 
-from hive_orchestration import Context, EventBus, File, TaskError, TaskEvent, Worker
+from hive_orchestration import (
+    Context,
+    EventBus,
+    File,
+    StepFailed,
+    TaskCanceledError,
+    TaskError,
+    TaskEvent,
+    TaskFailedError,
+    TaskStoppedError,
+    Worker,
+    task,
+)
 
 MODE = sys.argv[1]
 TASK_TYPE = f"python-{MODE}"
 FEATURES = [
     *("certificates", "client", "cluster", "default_name", "drain", "file_values", "files", "http", "journal", "logs"),
-    *("nohup", "progress", "resources", "retry_hints", "tokens"),
+    *("nohup", "progress", "resources", "retry_hints", "tokens", "digests", "step_arguments", "workflows"),
+    *(["branches"] if MODE == "async" else []),
     *(["memory_limits"] if MODE == "processes" else []),
 ]
 POLL_SECONDS = 0.02
@@ -30,6 +43,11 @@ class Task:
     def __init__(self, context: Context, folder: str) -> None:
         self.context = context
         self.folder = Path(folder)
+        self.handles: dict[str, Any] = {}
+
+    async def run(self, payload: dict[str, Any]) -> list[Any]:
+        code = self.folder / payload.get("code", "")
+        return await self.perform(json.loads(code.read_text()) if code.is_file() else payload["actions"])
 
     async def perform(self, actions: list[dict[str, Any]]) -> list[Any]:
         values: list[Any] = []
@@ -105,20 +123,97 @@ class Task:
         published = EventBus().publish(TaskEvent(str(self.context.task_id), name))
         return discard(published) if MODE == "async" else None
 
-    def do_step(self, step: dict[str, Any]) -> Any:
-        if MODE == "async":
-            return self.context.step(step["name"], self.perform, step["actions"])
-        return self.context.step(step["name"], lambda: without_loop(self.perform(step["actions"])))
+    def _issue(self, method: Any, *args: Any, is_started: bool, **options: Any) -> Any:
+        return self.context.start(method, *args, **options) if is_started else method(*args, **options)
 
-    def do_signal(self, name: str) -> Any:
-        return self.context.signal(name)
+    def do_step(self, step: dict[str, Any], *, is_started: bool = False) -> Any:
+        async def body(*_: Any) -> Any:
+            return await self.perform(step["actions"])
 
-    def do_sleep(self, pause: dict[str, Any]) -> Any:
-        task = self.context
-        return task.sleep(pause["name"], pause["ms"] / 1000)
+        run = body if MODE == "async" else lambda *_: without_loop(body())
+        arguments = [step["argument"]] if "argument" in step else []
+        options = {"step_timeout": step["timeout_ms"] / 1000} if "timeout_ms" in step else {}
+        if "max_attempts" in step:
+            options |= {"max_attempts": step["max_attempts"], "backoff": 0.01, "backoff_max": 0.01}
+        return self._issue(self.context.step, step["name"], run, *arguments, is_started=is_started, **options)
 
-    def do_call(self, actions: list[dict[str, Any]]) -> Any:
-        return self.context.call(TASK_TYPE, self._payload(actions))
+    def do_signal(self, name: str, *, is_started: bool = False) -> Any:
+        return self._issue(self.context.signal, name, is_started=is_started)
+
+    def do_number(self, name: str) -> Any:
+        return self.context.signal(name, result_type=int)
+
+    def do_sleep(self, pause: dict[str, Any], *, is_started: bool = False) -> Any:
+        return self._issue(self.context.sleep, pause["name"], pause["ms"] / 1000, is_started=is_started)
+
+    def do_call(self, actions: list[dict[str, Any]], *, is_started: bool = False) -> Any:
+        return (self.context.start if is_started else self.context.call)(TASK_TYPE, self._payload(actions))
+
+    def do_child(self, child: dict[str, Any], *, is_started: bool = False) -> Any:
+        target = CHILD.with_options(**{name: child[name] for name in ("name", "limits") if name in child})
+        return (self.context.start if is_started else self.context.call)(target, self._payload(child["actions"]))
+
+    def do_note_key(self, _: bool) -> None:
+        self.do_note(self.context.step_key)
+
+    async def do_changed(self, guard: dict[str, Any]) -> list[Any]:
+        is_new = await settled(self.context.changed(guard["name"]))
+        return await self.perform(guard.get("then" if is_new else "else", []))
+
+    def do_start(self, start: dict[str, Any]) -> None:
+        ((name, argument),) = start["action"].items()
+        self.handles[start["as"]] = getattr(self, f"do_{name}")(argument, is_started=True)
+
+    def do_branch(self, branch: dict[str, Any]) -> None:
+        self.handles[branch["as"]] = asyncio.create_task(self.perform(branch["actions"]))
+
+    def do_await(self, name: str) -> Any:
+        return self.handles[name] if MODE == "async" else self.handles[name].result()
+
+    async def do_first(self, names: list[str]) -> str:
+        winner = await settled(self.context.first([self.handles[name] for name in names]))
+        return next(name for name in names if self.handles[name] is winner)
+
+    def do_cancel(self, name: str) -> None:
+        self.handles[name].cancel()
+
+    def do_id(self, name: str) -> Any:
+        return self.handles[name].id()
+
+    async def do_send(self, message: dict[str, Any]) -> None:
+        await settled(self.handles[message["to"]].signal(message["signal"], message["value"]))
+
+    async def do_shield(self, actions: list[dict[str, Any]]) -> list[Any]:
+        with self.context.shield():
+            return await self.perform(actions)
+
+    async def do_try(self, block: dict[str, Any]) -> list[Any]:
+        try:
+            return await self.perform(block["actions"])
+        except (TaskCanceledError, TaskStoppedError, asyncio.CancelledError):
+            caught = "canceled"
+        except (StepFailed, TaskFailedError) as failure:
+            caught = "timed out" if failure.error_type == "StepTimeout" else "failed"
+        return [caught, *await self.perform(block.get("catch", []))]
+
+    async def do_linger(self, gate: str) -> None:
+        try:
+            await self.do_wait(gate)
+        except (TaskStoppedError, asyncio.CancelledError):
+            if MODE == "async":
+                await asyncio.to_thread(self.do_block, gate)
+            else:
+                self.do_block(gate)
+
+    def do_throw(self, message: str) -> None:
+        raise RuntimeError(message)
+
+    def do_timer(self, milliseconds: int) -> Any:
+        return asyncio.sleep(milliseconds / 1000)  # sleep-allowed: the action is a timer
+
+
+async def settled(call: Any) -> Any:
+    return await call if MODE == "async" else call
 
 
 async def discard(call: Any) -> None:
@@ -134,21 +229,33 @@ def without_loop(coroutine: Coroutine[Any, Any, list[Any]]) -> Any:
 
 
 def run_plain(ctx: Context, payload: Any) -> Any:
-    return without_loop(Task(ctx, payload["folder"]).perform(payload["actions"]))
+    return without_loop(Task(ctx, payload["folder"]).run(payload))
 
 
 async def run_async(ctx: Context, payload: Any) -> Any:
-    return await Task(ctx, payload["folder"]).perform(payload["actions"])
+    return await Task(ctx, payload["folder"]).run(payload)
+
+
+HANDLER = run_async if MODE == "async" else run_plain
+CHILD = task(TASK_TYPE)(HANDLER)
+
+
+def new_worker(settings: dict[str, Any]) -> Worker:
+    cgroup = settings.pop("cgroup", "none")
+    is_workflow = settings.pop("is_workflow", False)
+    if MODE == "processes":
+        settings |= {"processes": settings.pop("slots"), "cgroup": cgroup}
+    worker = Worker(**settings)
+    (worker.workflow if is_workflow else worker.task)(TASK_TYPE)(HANDLER)
+    worker.task(f"{TASK_TYPE}.fail", on_change="fail")(HANDLER)
+    worker.workflow(f"{TASK_TYPE}.workflow")(HANDLER)
+    return worker
 
 
 if __name__ == "__main__":
     if sys.argv[2] == "describe":
         print(json.dumps({"task_type": TASK_TYPE, "features": FEATURES}))
+    elif sys.argv[2] == "rehearse":
+        print(json.dumps([run.task_id for run in new_worker(json.loads(sys.argv[3])).rehearse()]))
     else:
-        settings = json.loads(sys.argv[3])
-        cgroup = settings.pop("cgroup", "none")
-        if MODE == "processes":
-            settings |= {"processes": settings.pop("slots"), "cgroup": cgroup}
-        worker = Worker(**settings)
-        worker.task(TASK_TYPE)(run_async if MODE == "async" else run_plain)
-        worker.run()
+        new_worker(json.loads(sys.argv[3])).run()

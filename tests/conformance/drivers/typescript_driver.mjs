@@ -1,14 +1,15 @@
-// The conformance driver of the TypeScript worker. Usage: typescript_driver.mjs describe|run [SETTINGS]
-import { readFileSync, writeFileSync } from "node:fs";
-import { getClient, TaskError, task, Worker } from "../../../typescript/dist/index.js";
+// The conformance driver of the TypeScript worker. Usage: typescript_driver.mjs describe|run|rehearse [SETTINGS]
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { getClient, TaskError, task, Worker, workflow } from "../../../typescript/dist/index.js";
 import { basicActions, perform } from "./basic_actions.mjs";
+import { workflowActions } from "./workflow_actions.mjs";
 
 const TASK_TYPE = "typescript";
 // Not nohup: Node.js resets ignored signals when it starts.
 const FEATURES = `certificates client cluster default_name drain file_values files http journal logs progress resources
-retry_hints tokens`.split(/\s/);
+retry_hints tokens branches digests workflows`.split(/\s/);
 
-const scenario = task(TASK_TYPE, ({ folder, actions }, ctx) => {
+function scenario({ folder, actions, code }, ctx) {
   const handlers = {
     ...basicActions(folder, () => ctx.abortSignal),
     fail({ message, is_retryable = false, retry_after_ms, hold_limits_ms }) {
@@ -25,16 +26,29 @@ const scenario = task(TASK_TYPE, ({ folder, actions }, ctx) => {
     write: ({ path, text, times = 1 }) => writeFileSync(`${ctx.folder}/${path}`, text.repeat(times)),
     upload: (text) => ctx.files.put(Buffer.from(text)),
     publish: (name) => getClient().publish(name, { subject: ctx.taskId }),
-    step: (step) => ctx.step(step.name, () => perform(handlers, step.actions)),
+    step({ name, actions: body, timeout_ms, max_attempts }) {
+      const retry = max_attempts && { maxAttempts: max_attempts, backoff: 10, backoffMax: 10 };
+      return ctx.step(name, () => perform(handlers, body), { timeout: timeout_ms, ...retry });
+    },
     signal: (name) => ctx.signal(name),
     sleep: ({ name, ms }) => ctx.sleep(name, ms),
     call: (child) => ctx.call(TASK_TYPE, { folder, actions: child }),
+    child: ({ actions: child, ...options }) => ctx.call(TASK_TYPE, { folder, actions: child }, options),
     restart: (_, rest) => ctx.restart({ folder, actions: rest }),
   };
-  return perform(handlers, actions);
-});
+  Object.assign(handlers, workflowActions(ctx, folder, handlers));
+  const isDeployed = code && existsSync(`${folder}/${code}`);
+  return perform(handlers, isDeployed ? JSON.parse(readFileSync(`${folder}/${code}`, "utf8")) : actions);
+}
 
 const [command, settings = "{}"] = process.argv.slice(2);
-const { slots, resources } = JSON.parse(settings);
+const { slots, resources, version, is_workflow } = JSON.parse(settings);
+const tasks = [
+  (is_workflow ? workflow : task)(TASK_TYPE, scenario),
+  task(`${TASK_TYPE}.fail`, { onChange: "fail" }, scenario),
+  workflow(`${TASK_TYPE}.workflow`, scenario),
+];
+const newWorker = () => new Worker({ tasks, slots, resources, version });
 if (command === "describe") console.log(JSON.stringify({ task_type: TASK_TYPE, features: FEATURES }));
-else await new Worker({ tasks: [scenario], slots, resources }).run();
+else if (command === "rehearse") console.log(JSON.stringify((await newWorker().rehearse()).runs.map((r) => r.taskId)));
+else await newWorker().run();

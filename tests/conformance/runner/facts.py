@@ -1,6 +1,7 @@
 """What a scenario can expect: facts about a task, the worker and the link, and how they are compared."""
 
 import json
+import re
 from collections.abc import Callable
 from datetime import datetime
 from typing import Any
@@ -9,8 +10,10 @@ from .subject import Subject
 
 _SHOWN_CHARACTERS_MAX = 300
 _LONG_TEXT = 200
+_STEP_KEY = re.compile(r"(?P<seed>[^/]{1,18})(?P<rest>/\d+/.+#\d+)")
 _OPERATORS: dict[str, Callable[[Any, Any], bool]] = {
     "contains": lambda actual, part: actual is not None and part in actual,
+    "lacks": lambda actual, part: actual is not None and part not in actual,
     "one_of": lambda actual, choices: actual in choices,
 }
 
@@ -89,7 +92,14 @@ class Facts:
             return (
                 {"file": self._content(value["$file"])} if is_file else {k: self._readable(v) for k, v in value.items()}
             )
+        if isinstance(value, str) and value.startswith("task-") and value in (ids := list(self._children())):
+            return f"child {ids.index(value) + 1}"
         return _shorten(value) if isinstance(value, str) else value
+
+    def _children(self) -> dict[str, str]:
+        """The state of each child by its id, oldest first."""
+        children = self._api.get(f"/tasks?parent_task_id={self._task['id']}")["tasks"]
+        return dict(sorted((child["id"], child["status"]["state"]) for child in children))
 
     def read_state(self) -> str:
         return self._status["state"]
@@ -136,11 +146,33 @@ class Facts:
     def read_progress(self) -> str:
         return self._status.get("progress_message", "")
 
-    def read_log(self) -> list[str]:
-        """Only the lines of `log` actions, because a worker may add its own."""
+    def _log_lines(self, *, of_actions: bool) -> list[str]:
         written = {line for name, line in self._subject.actions if name == "log"}
         lines = self._api.raw("GET", f"/tasks/{self._task['id']}/logs").decode(errors="replace").splitlines()
-        return [line for line in lines if line in written]
+        return [line for line in lines if (line in written) == of_actions]
+
+    def read_log(self) -> list[str]:
+        """Only the lines of `log` actions, because a worker may add its own."""
+        return self._log_lines(of_actions=True)
+
+    def read_warnings(self) -> str:
+        return "\n".join(self._log_lines(of_actions=False))
+
+    def read_parking(self) -> str | None:
+        """The bug, as long as the function has not got past it."""
+        return self._status.get("journal", {}).get("parking", {}).get("message")
+
+    def read_version(self) -> str:
+        return self._status.get("run", {}).get("version", "")
+
+    def read_explanation(self) -> str:
+        return json.dumps(self._api.get(f"/tasks/{self._task['id']}/explain"))
+
+    def read_children(self) -> list[str]:
+        return list(self._children().values())
+
+    def read_is_stopping(self) -> bool:
+        return "stop" in self._status.get("journal", {})
 
     def read_reports(self) -> list[str]:
         """The events of the reports that the node has applied, except for logs."""
@@ -152,11 +184,30 @@ class Facts:
         names = ",".join(name for action, name in self._subject.actions if action == "publish")
         return [event["task"]["name"] for event in self._api.get(f"/events?after=e0&name={names}")["events"]]
 
-    def read_journal(self) -> list[str]:
+    def _entries(self) -> list[tuple[str, dict[str, Any]]]:
         entries = self._api.get(f"/tasks/{self._task['id']}/journal")["journal"]["entries"]
-        return sorted(
-            f"{one['key']['kind']} {one['key']['name']} {one['outcome']}" for one in entries if "outcome" in one
-        )
+        return [(f"{entry['key']['kind']} {entry['key']['name']}", entry) for entry in entries]
+
+    def read_journal(self) -> list[str]:
+        return sorted(f"{name} {entry['outcome']}" for name, entry in self._entries() if "outcome" in entry)
+
+    def read_open(self) -> list[str]:
+        return sorted(name for name, entry in self._entries() if "outcome" not in entry)
+
+    def read_flags(self) -> list[str]:
+        flags = ("inserted", "marker", "rejected", "shielded")
+        return sorted(f"{name} {flag}" for name, entry in self._entries() for flag in flags if entry.get(f"is_{flag}"))
+
+    def read_step_keys(self) -> list[str]:
+        """The noted keys. Their seeds are random, so they become SEED1, SEED2 and so on."""
+        seeds: dict[str, str] = {}
+        keys = []
+        for key in filter(None, map(_STEP_KEY.fullmatch, self.read_notes())):
+            is_id = key["seed"].startswith("task-")
+            keys.append(
+                (key["seed"] if is_id else seeds.setdefault(key["seed"], f"SEED{len(seeds) + 1}")) + key["rest"]
+            )
+        return keys
 
     def read_notes(self) -> list[str]:
         path = self._subject.folder / "notes"

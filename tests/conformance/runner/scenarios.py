@@ -20,7 +20,7 @@ ACTIONS = {
     **dict.fromkeys(["read", "write"], "files"),
     **dict.fromkeys(["changed", "note_key"], "digests"),
     **dict.fromkeys(["child", "start", "await", "first", "cancel", "id", "send"], "workflows"),
-    **dict.fromkeys(["shield", "try", "throw", "number"], "workflows"),
+    **dict.fromkeys(["shield", "try", "linger", "throw", "number"], "workflows"),
     **dict.fromkeys(["branch", "timer"], "branches"),
     "log": "logs",
     "progress": "progress",
@@ -28,6 +28,9 @@ ACTIONS = {
     "upload": "file_values",
     "publish": "client",
 }
+_STEP_OPTIONS = {"argument": "step_arguments", "timeout_ms": "workflows", "max_attempts": "workflows"}
+_STEP_FEATURES = {"deploy": "digests", "old_worker": "digests", "rehearse": "workflows"}
+TYPE_SUFFIXES = {"fail": "digests", "workflow": "workflows"}
 FEATURES = {*filter(None, ACTIONS.values())} | {
     *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "functions"),
     *("http", "memory_limits", "nohup", "retry_hints", "step_arguments", "tokens"),
@@ -62,13 +65,22 @@ class Scenario:
         return f"{self.group}: {self.name}"
 
 
+def _inner_actions(name: str, argument: Any) -> list[dict[str, Any]]:
+    if name in ("call", "shield"):
+        return list(argument)
+    if name == "start":
+        return [argument["action"]]
+    if name in ("step", "child", "changed", "try", "branch"):
+        return [one for part in ("actions", "then", "else", "catch") for one in argument.get(part, [])]
+    return []
+
+
 def all_actions(actions: list[dict[str, Any]]) -> Iterator[tuple[str, Any]]:
-    """The name and argument of each action, including those in steps and calls."""
+    """The name and argument of each action, including those inside other actions."""
     for action in actions:
         ((name, argument),) = action.items()
         yield name, argument
-        if name in ("step", "call"):
-            yield from all_actions(argument["actions"] if name == "step" else argument)
+        yield from all_actions(_inner_actions(name, argument))
 
 
 def load(folder: Path = FOLDER) -> list[Scenario]:
@@ -112,10 +124,15 @@ def _read_scenario(
     tasks = [one for step, task in flat if step == "submit" for one in (task, *task.get("after", {}).values())]
     if any("inputs" in task or "outputs" in task.get("spec", {}) for task in tasks):
         features.add("files")
-    for action, _ in all_actions([one for task in tasks for one in task["actions"]]):
+    features |= {TYPE_SUFFIXES[task["as"]] for task in tasks if "as" in task}
+    features |= {_STEP_FEATURES[step] for step, _ in flat if step in _STEP_FEATURES}
+    tasks += [code for step, code in flat if step == "deploy"]
+    for action, argument in all_actions([one for task in tasks for one in task["actions"]]):
         if action not in ACTIONS:
             raise ValueError(f"{name}: there is no action '{action}'")
         features.add(ACTIONS[action])
+        if action == "step":
+            features |= {feature for option, feature in _STEP_OPTIONS.items() if option in argument}
     if unknown := features - FEATURES - {""}:
         raise ValueError(f"{name}: there is no feature '{min(unknown)}'")
     if not any(step in ("expect", "check") for step, _ in flat):

@@ -1,6 +1,7 @@
 """The steps of scenarios. Each function has the name of its step, and raises StepError if the step fails."""
 
 import dataclasses
+import json
 import signal
 import time
 from collections.abc import Callable
@@ -21,18 +22,20 @@ _HOLD_SECONDS = 0.5
 def submit(subject: Subject, task: dict[str, Any], _deadline: float) -> None:
     api, name = subject.nodes.api, task.get("task", "main")
     if "after" not in task:
-        subject.tasks[name] = api.call("POST", "/tasks", _spec(subject, task))["task_id"]
+        subject.tasks[name] = api.call("POST", "/tasks", _spec(subject, name, task))["task_id"]
         return
-    steps = [{"name": earlier, "task": _spec(subject, one)} for earlier, one in task["after"].items()]
-    steps.append({"name": name, "task": _spec(subject, task), "needs": list(task["after"])})
+    steps = [{"name": earlier, "task": _spec(subject, earlier, one)} for earlier, one in task["after"].items()]
+    steps.append({"name": name, "task": _spec(subject, name, task), "needs": list(task["after"])})
     plan_id = api.call("POST", "/plans", {"document": {"steps": steps}})["plan_id"]
     subject.tasks |= {step["name"]: step["task_id"] for step in api.get(f"/plans/{plan_id}?with_steps=true")["steps"]}
 
 
-def _spec(subject: Subject, task: dict[str, Any]) -> dict[str, Any]:
+def _spec(subject: Subject, name: str, task: dict[str, Any]) -> dict[str, Any]:
     upload = subject.nodes.api.upload
     inputs = [{"path": path, "file": upload(_content(what))} for path, what in task.get("inputs", {}).items()]
-    spec = subject.new_spec(task["actions"], task.get("process", {}))
+    spec = subject.new_spec(name, task["actions"], task.get("process", {}))
+    if "as" in task:
+        spec["type"] += f".{task['as']}"
     return {**spec, **task.get("spec", {}), **({"input_files": inputs} if inputs else {})}
 
 
@@ -46,6 +49,29 @@ def open_gate(subject: Subject, gate: str, _deadline: float) -> None:
 
 def request(subject: Subject, words: list[Any], _deadline: float) -> None:
     subject.nodes.api.call(*words)
+
+
+def response(subject: Subject, expected: dict[str, Any], _deadline: float) -> None:
+    try:
+        text = json.dumps(subject.nodes.api.call(*expected["to"]))
+    except StepError as refusal:
+        text = str(refusal)
+    if expected["contains"] not in text:
+        raise StepError(f"the response is {text[:300]}")
+
+
+def deploy(subject: Subject, code: dict[str, Any], _deadline: float) -> None:
+    subject.deploy(code.get("task", "main"), code["actions"])
+
+
+def rehearse(subject: Subject, broken: list[str], deadline: float) -> None:
+    found, expected = subject.rehearse(deadline - time.monotonic()), sorted(subject.tasks[name] for name in broken)
+    if not isinstance(found, list) or sorted(map(str, found)) != expected:
+        raise StepError(f"the rehearsal lists {found}, expected {expected}")
+
+
+def old_worker(subject: Subject, what: str, _deadline: float) -> None:
+    {"start": subject.add_old_worker, "leave": subject.remove_old_worker}[what]()
 
 
 def expect(subject: Subject, expected: dict[str, Any], deadline: float) -> None:
@@ -71,8 +97,10 @@ def check(subject: Subject, expected: dict[str, Any], _deadline: float) -> None:
     expect(subject, expected, 0.0)
 
 
-def worker(subject: Subject, what: str, _deadline: float) -> None:
-    if what == "start":
+def worker(subject: Subject, what: str | dict[str, Any], _deadline: float) -> None:
+    if isinstance(what, dict):
+        subject.start_worker(what["start"])
+    elif what == "start":
         subject.start_worker()
     elif what == "crash":
         subject.processes[-1].kill()
@@ -181,6 +209,7 @@ def allow_ms(_nodes: Nodes, milliseconds: int, _deadline: float) -> None:
 FOR_EACH: dict[str, Callable[[Subject, Any, float], None]] = {
     "open": open_gate,
     **{step.__name__: step for step in (submit, request, expect, check, worker, link, lose_response)},
+    **{step.__name__: step for step in (response, deploy, rehearse, old_worker)},
 }
 FOR_ALL: dict[str, Callable[[Nodes, Any, float], None]] = {
     step.__name__: step for step in (node, store, credentials, witness, allow_ms)

@@ -14,7 +14,7 @@ from .drivers import Driver
 from .errors import StepError, UnavailableError
 from .link import Faults, Link
 from .nodes import Nodes
-from .scenarios import Setup, all_actions
+from .scenarios import TYPE_SUFFIXES, Setup, all_actions
 
 _SLOTS = 4
 _LOG_LINES_SHOWN = 15
@@ -53,6 +53,7 @@ class Subject:
         self.folder = home
         self.tasks: dict[str, str] = {}
         self.actions: list[tuple[str, Any]] = []
+        self._old_worker = ""
         self._setup = setup
         self._home = home
         self.cgroup.mkdir(parents=True)
@@ -73,6 +74,7 @@ class Subject:
             with suppress(StepError):  # it has ended, or was purged
                 self.nodes.api.call("POST", f"/tasks/{task_id}/cancel", {"grace_ms": 1, "is_immediate": True})
         self._open_gates()
+        self.remove_old_worker()
         if self.is_disturbed:
             self._kill_workers()
             self.deregister()
@@ -83,8 +85,9 @@ class Subject:
         if self.link:
             self.link.close()
 
-    def start_worker(self) -> None:
-        settings = {"slots": _SLOTS, **self.expand(self._setup.worker)}
+    def _invocation(self, verb: str, more_settings: dict[str, Any]) -> tuple[list[str], dict[str, str]]:
+        """The driver's command line and environment."""
+        settings = {"slots": _SLOTS, **self.expand(self._setup.worker), **more_settings}
         settings = {name: value for name, value in settings.items() if value is not None}
         temporary = self._home / f"tmp-{uuid.uuid4().hex[:8]}"
         temporary.mkdir()
@@ -96,7 +99,10 @@ class Subject:
             "TMPDIR": str(temporary),
             "XDG_CACHE_HOME": str(temporary),
         }
-        command = [*_prefix_for(self._setup.under), *self.driver.command, "run", json.dumps(settings)]
+        return [*_prefix_for(self._setup.under), *self.driver.command, verb, json.dumps(settings)], environment
+
+    def start_worker(self, settings: dict[str, Any] | None = None) -> None:
+        command, environment = self._invocation("run", settings or {})
         # Not a session of its own: Linux would give each worker as much processor time as all nodes together.
         with (self._home / "log").open("ab") as log:
             self.processes.append(
@@ -105,20 +111,54 @@ class Subject:
                 )
             )
 
+    def rehearse(self, seconds: float) -> Any:
+        """What the driver's command `rehearse` prints. Raises StepError."""
+        command, environment = self._invocation("rehearse", {})
+        try:
+            ended = subprocess.run(
+                command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, timeout=seconds, check=True
+            )
+            return json.loads(ended.stdout)
+        except subprocess.SubprocessError as failure:
+            said = (getattr(failure, "stderr", None) or b"").decode(errors="replace")[-1000:]
+            raise StepError(f"{failure} {said}") from None
+        except ValueError:
+            raise StepError(f"the rehearsal must print JSON, but printed {ended.stdout[:200]!r}") from None
+
+    def add_old_worker(self) -> None:
+        """Registers a worker of the driver's types that declares no journal level. Its queue is always empty."""
+        types = [self.driver.task_type, *(f"{self.driver.task_type}.{suffix}" for suffix in TYPE_SUFFIXES)]
+        spec = {"name": f"old-{self.folder.name}", "slots": 1, "task_types": types, "queues": ["unused"]}
+        self.nodes.api.call("POST", "/sessions", spec)
+        (self._old_worker,) = (one["id"] for one in self.workers() if one["spec"]["name"] == spec["name"])
+
+    def remove_old_worker(self) -> None:
+        if self._old_worker:
+            self.nodes.api.call("DELETE", f"/workers/{self._old_worker}")
+            self._old_worker = ""
+
     def workers(self) -> list[dict[str, Any]]:
         """This driver's workers that have not left."""
         workers = self.nodes.api.get("/workers")["workers"]
         mine = [one for one in workers if self.driver.task_type in one["spec"]["task_types"]]
-        return [one for one in mine if one["state"] in ("active", "draining", "lost")]
+        return [one for one in mine if one["state"] in ("active", "draining", "lost") and one["id"] != self._old_worker]
 
     def deregister(self) -> None:
         """Has the node requeue the tasks of killed workers at once."""
         for worker in self.workers():
             self.nodes.api.call("DELETE", f"/workers/{worker['id']}")
 
-    def new_spec(self, actions: list[dict[str, Any]], process: dict[str, Any]) -> dict[str, Any]:
+    def deploy(self, task: str, actions: list[dict[str, Any]]) -> None:
+        """Replaces the actions of the task's later attempts."""
+        self.actions += all_actions(actions)
+        (self.folder / "next").write_text(json.dumps(actions))
+        (self.folder / "next").rename(self.folder / f"{task}.json")
+
+    def new_spec(self, task: str, actions: list[dict[str, Any]], process: dict[str, Any]) -> dict[str, Any]:
         """The spec of a task in which this worker performs the actions."""
         payload: dict[str, Any] = {"folder": str(self.folder), "actions": actions}
+        if "digests" in self.driver.features:
+            payload["code"] = f"{task}.json"
         if self.driver.task_command:
             payload = {"argv": self.driver.task_command, "stdin": json.dumps(payload), **process}
         self.actions += all_actions(actions)
@@ -133,7 +173,8 @@ class Subject:
         if isinstance(value, dict):
             return {self.expand(key): self.expand(one) for key, one in value.items()}
         if isinstance(value, str) and "${" in value:
-            variables = {"id": self.folder.name, "folder": self.folder, "cgroup": self.cgroup, **self.tasks}
+            variables = {"id": self.folder.name, "folder": self.folder, "cgroup": self.cgroup}
+            variables |= {"type": self.driver.task_type, **self.tasks}
             for name, replacement in variables.items():
                 value = value.replace(f"${{{name}}}", str(replacement))
         return value
@@ -145,7 +186,7 @@ class Subject:
 
     def _open_gates(self) -> None:
         for name, gate in self.actions:
-            if name in ("wait", "block"):
+            if name in ("wait", "block", "linger"):
                 (self.folder / gate).touch()
 
     def _kill_workers(self) -> None:

@@ -1,0 +1,280 @@
+# Journal level 21: how calls find their entries, step keys, and code that changes while a run waits.
+x-suspended: &suspended {expect: {reason: suspended, open: [signal go]}}
+x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
+x-actions:
+  - &pause {signal: go}
+  - &ada {call: [{note: ada}, {value: ada}]}
+  - &bob {call: [{note: bob}, {value: bob}]}
+  - &tax {call: [{note: tax}, {value: tax}]}
+  - &old {step: {name: old, actions: [{note: old}]}}
+  - &new {step: {name: new, actions: [{note: new}]}}
+  - &last {step: {name: last, actions: [{note: last}]}}
+  - &key {step: {name: pay, actions: [{note_key: true}]}}
+  - &guard {changed: {name: guard, then: [*new], else: [*old]}}
+
+scenarios:
+  - name: a journal that begins beside an older worker keeps the old step keys, and is matched by count
+    steps:
+      - old_worker: start
+      - submit: {actions: [*key, *ada, *bob, *pause]}
+      - *suspended
+      - old_worker: leave
+      - deploy: {actions: [*key, *bob, *ada, *pause, *key]}
+      - *go
+      - expect:
+          state: completed
+          result: [[], [ada], [bob], go, []]
+          step_keys: ["${main}/0/pay#1", "${main}/0/pay#2"]
+          warnings: ""
+
+  - name: a workflow gets the new step keys even beside an older worker
+    steps:
+      - old_worker: start
+      - submit: {as: workflow, actions: [*key]}
+      - expect: {state: completed, step_keys: ["SEED1/0/pay#1"]}
+
+  - name: a digest ignores the order of keys, and tells equal calls apart
+    steps:
+      - submit: {as: fail, actions: [{call: [{value: {a: 1, b: 2}}]}, *ada, *ada, *pause]}
+      - *suspended
+      - deploy: {actions: [*ada, {call: [{value: {b: 2, a: 1}}]}, *ada, *pause, *ada]}
+      - *go
+      - expect:
+          state: completed
+          result: [[ada], [{a: 1, b: 2}], [ada], go, [ada]]
+          notes: [ada, ada, ada]
+          warnings: ""
+
+  - name: steps of one name are told apart by their arguments
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - &pay_ada {step: {name: pay, argument: {to: ada}, actions: [{note: ada}, {value: ada}]}}
+            - &pay_bob {step: {name: pay, argument: {to: bob}, actions: [{note: bob}, {value: bob}]}}
+            - *pause
+      - *suspended
+      - deploy: {actions: [*pay_bob, *pay_ada, *pause]}
+      - *go
+      - expect: {state: completed, result: [[bob], [ada], go], notes: [ada, bob], warnings: ""}
+
+  - name: reordered calls get their own results
+    steps:
+      - submit: {as: fail, actions: [*ada, *bob, *pause]}
+      - *suspended
+      - deploy: {actions: [*bob, *ada, *tax, *pause]}
+      - *go
+      - expect: {state: completed, result: [[bob], [ada], [tax], go], notes: [ada, bob, tax]}
+
+  - name: a call that is added beside a recorded one is new work
+    steps:
+      - submit: {actions: [*ada, *pause]}
+      - *suspended
+      - deploy:
+          actions: [{start: {as: t, action: *tax}}, {start: {as: a, action: *ada}}, {await: t}, {await: a}, *pause]
+      - *go
+      - expect: {state: completed, result: [[tax], [ada], go], notes: [ada, tax]}
+
+  - name: an ambiguous match is a bug, or takes the unasked entry with a warning
+    steps:
+      - submit: {as: fail, actions: [*ada, *bob, *pause]}
+      - *suspended
+      - submit: {task: plain, actions: [*ada, *bob, *pause]}
+      - expect: {task: plain, reason: suspended, open: [signal go]}
+      - deploy: {actions: [*bob, *tax, *pause]}
+      - deploy: {task: plain, actions: [*bob, *tax, *pause]}
+      - *go
+      - request: [POST, "/tasks/${plain}/signals/go", {value: go}]
+      - expect: {state: failed, message: {contains: "${type}"}}
+      - expect: {task: plain, state: completed, result: [[bob], [ada], go], warnings: {contains: "${type}"}}
+      - check: {notes: [ada, bob, ada, bob]}
+
+  - name: a call with a changed argument runs nothing, and logs a warning
+    steps:
+      - submit: {as: fail, actions: [*ada, *pause]}
+      - *suspended
+      - deploy: {actions: [*bob, *pause]}
+      - *go
+      - expect: {state: completed, result: [[ada], go], notes: [ada], warnings: {contains: "${type}"}}
+
+  - name: swapped results are a bug
+    steps:
+      - submit: {as: fail, actions: [*ada, *pause]}
+      - *suspended
+      - deploy: {actions: [*tax, *ada, *pause]}
+      - *go
+      - expect: {state: failed, message: {contains: "${type}"}, notes: [ada], children: [completed]}
+
+  - name: a plain task logs swapped results, and matches by count
+    steps:
+      - submit: {actions: [*ada, *pause]}
+      - *suspended
+      - deploy: {actions: [*tax, *ada, *pause]}
+      - *go
+      - expect: {state: completed, result: [[ada], [ada], go], notes: [ada, ada], warnings: {contains: "${type}"}}
+
+  - name: a call with a name of its own can be added before a recorded one
+    steps:
+      - submit: {actions: [*ada, *pause]}
+      - *suspended
+      - deploy: {actions: [{child: {name: tax, actions: [{note: tax}, {value: tax}]}}, *ada, *pause]}
+      - *go
+      - expect:
+          state: completed
+          result: [[tax], [ada], go]
+          notes: [ada, tax]
+          journal: {contains: call tax completed}
+
+  - name: step keys differ between steps, children, generations and reruns
+    steps:
+      - submit: {actions: [*key, *key, {call: [*key]}, {restart: true}, *key]}
+      - expect:
+          state: completed
+          step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#2", "SEED2/0/pay#1", "SEED1/1/pay#1"]
+      - request: [POST, "/tasks/${main}/rerun", {}]
+      - expect: {step_keys: {contains: "SEED3/0/pay#1"}}
+
+  - name: a workflow opens steps of one name that start together
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - start: {as: a, action: {step: {name: pay, argument: ada, actions: [{note: began}, {wait: end}]}}}
+            - start: {as: b, action: {step: {name: pay, argument: bob, actions: [{note: began}, {wait: end}]}}}
+            - await: a
+            - await: b
+      - expect: {notes: [began, began]}
+      - check: {open: [step pay, step pay]}
+      - open: end
+      - expect: {state: completed, journal: [step pay completed, step pay completed]}
+
+  - name: a guard is false behind a suspension, and true beyond it
+    steps:
+      - submit: {as: fail, actions: [{signal: first}, *pause]}
+      - request: [POST, "/tasks/${main}/signals/first", {value: 1}]
+      - *suspended
+      - deploy:
+          actions:
+            - signal: first
+            - changed: {name: behind, then: [{value: new}], else: [{value: old}]}
+            - *pause
+            - changed: {name: beyond, then: [{value: new}], else: [{value: old}]}
+      - *go
+      - expect:
+          state: completed
+          result: [1, [old], go, [new]]
+          flags: [step behind inserted, step behind marker, step beyond marker]
+
+  - name: a guard is true beyond a step that was removed earlier
+    steps:
+      - submit: {actions: [*old, *last, *pause]}
+      - *suspended
+      - deploy: {actions: [*last, *pause, *guard]}
+      - *go
+      - expect: {state: completed, notes: [old, last, new]}
+
+  - name: a guard keeps its answer after a suspension
+    steps:
+      - submit: {as: fail, actions: [{changed: {name: guard, then: [*pause, *new], else: [*old]}}]}
+      - expect: {reason: suspended, journal: [step guard completed]}
+      - *go
+      - expect: {state: completed, notes: [new]}
+
+  - name: new work does not take the entry that a guard in another branch is about to ask for
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - branch: {as: a, actions: [*ada]}
+            - &later {branch: {as: b, actions: [*pause, *bob]}}
+            - await: a
+            - await: b
+      - expect: {reason: suspended, open: [signal go], children: [completed]}
+      - deploy:
+          actions:
+            - branch: {as: a, actions: [{changed: {name: guard, then: [*tax], else: [*ada]}}]}
+            - *later
+            - await: a
+            - await: b
+      - *go
+      - expect: {state: completed, result: [[[[ada]]], [go, [bob]]], notes: [ada, bob]}
+
+  - name: a guard that was true can be deleted
+    steps:
+      - submit: {as: fail, actions: [*guard, *pause]}
+      - *suspended
+      - deploy: {actions: [*new, *pause, *last]}
+      - *go
+      - expect: {state: completed, notes: [new, last], warnings: ""}
+
+  - name: old code that meets a newer run is a bug, or logs a warning
+    steps:
+      - submit: {as: fail, actions: [*guard, *pause]}
+      - *suspended
+      - deploy: {actions: [*old, *pause]}
+      - *go
+      - expect: {state: failed, message: {contains: guard}, notes: [new]}
+      - submit: {task: plain, actions: [*guard, *pause]}
+      - expect: {task: plain, reason: suspended, open: [signal go]}
+      - deploy: {task: plain, actions: [*old, *pause]}
+      - request: [POST, "/tasks/${plain}/signals/go", {value: go}]
+      - expect: {task: plain, state: completed, notes: [new, new, old], warnings: {contains: new}}
+
+  - name: a workflow is parked before it starts new work, and restoring the code frees it
+    steps:
+      - submit: {as: workflow, actions: [*guard, *pause]}
+      - *suspended
+      - deploy: {actions: [*old, *pause]}
+      - *go
+      - expect: {parking: {contains: guard}, notes: [new], failures: 0}
+      - deploy: {actions: [*guard, *pause]}
+      - expect: {state: completed, notes: [new], failures: 0, parking: null}
+
+  - name: a changed argument parks a workflow
+    steps:
+      - submit: {as: workflow, actions: [*ada, *pause, *last]}
+      - *suspended
+      - deploy: {actions: [*bob, *pause, *last]}
+      - *go
+      - expect: {parking: {contains: "${type}"}, notes: [ada]}
+
+  - name: a workflow that returns or restarts with an unasked entry is parked
+    steps:
+      - submit: {as: workflow, actions: [*last, *pause]}
+      - *suspended
+      - submit: {as: workflow, task: again, actions: [*last, *pause]}
+      - expect: {task: again, reason: suspended, open: [signal go]}
+      - deploy: {actions: [*pause]}
+      - deploy: {task: again, actions: [*pause, {restart: true}]}
+      - *go
+      - request: [POST, "/tasks/${again}/signals/go", {value: go}]
+      - expect: {parking: {contains: last}}
+      - expect: {task: again, parking: {contains: last}}
+
+  - name: after a crash, a step keeps its key, and old code does not take the other branch
+    steps:
+      - submit: {task: keyed, actions: [{step: {name: pay, actions: [{note_key: true}, {wait: end}]}}]}
+      - expect: {step_keys: ["SEED1/0/pay#1"]}
+      - submit:
+          as: fail
+          actions: [{changed: {name: guard, then: [{step: {name: new, actions: [{note: new}, {wait: end}]}}]}}]
+      - expect: {notes: {contains: new}}
+      - worker: crash
+      - deploy: {actions: [*old]}
+      - open: end
+      - worker: start
+      - expect: {state: failed, message: {contains: guard}, notes: {lacks: old}}
+      - expect: {task: keyed, state: completed, step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]}
+
+  - name: a run that began as a plain task takes only its bug handling from a workflow
+    steps:
+      - submit: {actions: [{try: {actions: [*pause]}}, *last]}
+      - submit: {task: buggy, actions: [*pause, {throw: a typo}]}
+      - *suspended
+      - expect: {task: buggy, reason: suspended}
+      - worker: crash
+      - worker: {start: {is_workflow: true}}
+      - request: [POST, "/tasks/${main}/cancel", {}]
+      - request: [POST, "/tasks/${buggy}/signals/go", {}]
+      - expect: {state: completed, result: [[canceled], []], notes: [last]}
+      - expect: {task: buggy, parking: {contains: a typo}}

@@ -1,0 +1,281 @@
+# Journal level 21: timeouts, handles, cancels, shields, races and unfinished work.
+x-cancel: &cancel {request: [POST, "/tasks/${main}/cancel", {}]}
+x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
+x-actions:
+  - &pause {signal: go}
+  - &endless {step: {name: endless, max_attempts: 5, actions: [{note: began}, {wait: never}]}}
+  - &first {step: {name: first, actions: [{note: first}]}}
+  - &last {step: {name: last, actions: [{note: last}]}}
+  - &refund {step: {name: refund, actions: [{note: refund}]}}
+
+scenarios:
+  - name: a timeout interrupts each try of one step
+    steps:
+      - submit:
+          actions:
+            - start: {as: other, action: {step: {name: other, actions: [{wait: end}, {value: 1}]}}}
+            - try: {actions: [{step: {name: slow, timeout_ms: 200, max_attempts: 2, actions: [{wait: never}]}}]}
+            - await: other
+      - expect: {journal: [step slow failed]}
+      - open: end
+      - expect: {state: completed, failures: 0, result: [[timed out], [1]], notes: [stopped, stopped]}
+
+  - name: a step that ignores its timeout is abandoned, and its result is dropped
+    steps:
+      - submit:
+          actions:
+            - try: {actions: [{step: {name: deaf, timeout_ms: 200, max_attempts: 1, actions: [{linger: end}]}}]}
+            - *pause
+      - expect: {journal: [step deaf failed], warnings: {contains: deaf}}
+      - open: end
+      - *go
+      - expect: {state: completed, result: [[timed out], go], journal: [signal go completed, step deaf failed]}
+
+  - name: a child gets a signal from its handle once
+    steps:
+      - submit:
+          actions:
+            - start: {as: kid, action: {child: {name: kid, actions: [{signal: item}, {signal: item}]}}}
+            - send: {to: kid, signal: item, value: tea}
+            - *pause
+            - send: {to: kid, signal: item, value: milk}
+            - await: kid
+      - expect: {reason: suspended, open: {contains: signal go}}
+      - *go
+      - expect: {state: completed, result: [go, [tea, milk]]}
+
+  - name: a handle gives the id of its child
+    steps:
+      - submit: {actions: [{start: {as: kid, action: {call: [{value: 1}]}}}, {id: kid}, {await: kid}]}
+      - expect: {state: completed, result: [child 1, [1]]}
+
+  - name: canceling a handle withdraws a wait, a step or a child, and not the task
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - start: {as: nap, action: {sleep: {name: nap, ms: 3600000}}}
+            - start: {as: step, action: *endless}
+            - start: {as: kid, action: {child: {name: kid, actions: [{note: began}, {wait: never}]}}}
+            - *pause
+            - {cancel: nap}
+            - {cancel: step}
+            - {cancel: kid}
+            - try: {actions: [{await: nap}]}
+            - try: {actions: [{await: step}]}
+            - try: {actions: [{await: kid}]}
+            - signal: again
+            - *last
+      - expect: {notes: [began, began]}
+      - *go
+      - expect: {reason: suspended, open: [signal again]}
+      - check:
+          journal: [call kid withdrawn, signal go completed, sleep nap withdrawn, step endless withdrawn]
+          children: [canceled]
+      - request: [POST, "/tasks/${main}/signals/again", {value: 1}]
+      - expect:
+          state: completed
+          result: [go, [canceled], [canceled], [canceled], 1, []]
+          notes: [began, began, stopped, stopped, last]
+
+  - name: a canceled step that still returns keeps its result
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - start: {as: pay, action: {step: {name: pay, actions: [{note: began}, {try: {actions: [{wait: never}]}}]}}}
+            - *pause
+            - {cancel: pay}
+            - try: {actions: [{await: pay}]}
+      - expect: {notes: [began]}
+      - *go
+      - expect: {state: completed, result: [go, [[[canceled]]]], journal: {contains: step pay completed}}
+
+  - name: a canceled branch continues only when its entry has closed
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - branch:
+                as: branch
+                actions:
+                  - try: {actions: [{call: [{try: {actions: [{signal: never}], catch: [{step: {name: undo, actions: [{wait: end}]}}]}}]}]}
+            - *pause
+            - {cancel: branch}
+            - await: branch
+            - note: continued
+      - expect: {reason: suspended, children: [blocked]}
+      - *go
+      - expect: {children: [running], journal: [signal go completed]}
+      - allow_ms: 200
+      - check: {notes: []}
+      - open: end
+      - expect: {state: completed, notes: [continued]}
+
+  - name: a cancel during a shield reaches the next call after it
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - shield: [{step: {name: debit, actions: [{note: debit}, {wait: end}]}}, {call: [{note: credit}]}]
+            - *last
+      - expect: {notes: [debit]}
+      - *cancel
+      - allow_ms: 200
+      - open: end
+      - expect: {state: canceled, notes: [debit, credit], children: [completed]}
+
+  - name: a total timeout does not reach a shield in a plain task
+    steps:
+      - submit: {actions: [{shield: [*pause, *refund]}, {signal: never}], spec: {timeouts: {total_ms: 3000}}}
+      - expect: {reason: suspended}
+      - expect: {is_stopping: true}
+      - *go
+      - expect: {state: failed, reason: total_timeout, notes: [refund]}
+
+  - name: a shield holds against a cancel from outside it, and the end waits for its child
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - shield: [{start: {as: kid, action: {call: [{note: began}, {wait: end}, {note: ended}]}}}]
+            - *first
+            - {cancel: kid}
+      - expect: {reason: suspended, notes: {contains: began}, journal: [step first completed]}
+      - open: end
+      - expect: {state: completed, children: [completed], notes: {contains: ended}}
+
+  - name: an immediate cancel stops a shield, and says so
+    steps:
+      - submit: {as: workflow, actions: [{shield: [*endless]}]}
+      - expect: {notes: [began]}
+      - request: [POST, "/tasks/${main}/cancel", {is_immediate: true}]
+      - expect: {state: canceled, notes: [began, stopped], message: {contains: endless}}
+
+  - name: a workflow cannot swallow a cancel, but can clean up in a shield
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - try: {actions: [*pause]}
+            - try: {actions: [*first]}
+            - shield: [*refund]
+            - try: {actions: [{call: [{note: child}]}]}
+            - value: swallowed
+      - expect: {reason: suspended}
+      - *cancel
+      - expect: {state: canceled, notes: [refund], children: [], warnings: {contains: first}}
+
+  - name: a plain task meets a cancel once, and can complete
+    steps:
+      - submit: {actions: [{try: {actions: [*pause]}}, *last]}
+      - expect: {reason: suspended}
+      - *cancel
+      - expect: {state: completed, result: [[canceled], []], notes: [last]}
+
+  - name: a signal that loses a race is not taken
+    steps:
+      - submit:
+          actions:
+            - start: {as: vote, action: {signal: vote}}
+            - start: {as: nap, action: {sleep: {name: nap, ms: 1}}}
+            - first: [vote, nap]
+            - *pause
+            - signal: vote
+      - expect: {reason: suspended, open: {contains: signal go}}
+      - request: [POST, "/tasks/${main}/signals/vote", {value: late}]
+      - *go
+      - expect: {state: completed, result: [nap, go, late]}
+
+  - name: a signal that loses against a branch is not taken, and a losing branch continues
+    steps:
+      - submit:
+          actions:
+            - start: {as: vote, action: {signal: vote}}
+            - branch: {as: fast, actions: [*first]}
+            - branch: {as: slow, actions: [{signal: more}, *last]}
+            - first: [vote, fast, slow]
+            - *pause
+            - signal: vote
+            - await: slow
+      - expect: {reason: suspended, open: {contains: signal go}}
+      - request: [POST, "/tasks/${main}/signals/vote", {value: late}]
+      - request: [POST, "/tasks/${main}/signals/more", {value: 1}]
+      - expect: {notes: [first, last]}
+      - *go
+      - expect: {state: completed, result: [fast, go, late, [1, []]]}
+
+  - name: a workflow's end cancels the step that lost a race, and names its unfinished child
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - start: {as: kid, action: {child: {name: straggler, actions: [{signal: never}]}}}
+            - start: {as: step, action: *endless}
+            - start: {as: go, action: *pause}
+            - first: [step, go]
+      - expect: {notes: [began]}
+      - *go
+      - expect:
+          state: completed
+          result: [go]
+          notes: [began, stopped]
+          journal: {contains: step endless withdrawn}
+          message: {contains: straggler}
+          children: [canceled]
+
+  - name: a workflow's return awaits a forgotten step, with its retries and its failure
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - start:
+                as: forgotten
+                action:
+                  step: {name: mail, max_attempts: 2, actions: [{note: try}, {fail: {message: bounced, is_retryable: true}}]}
+      - expect: {state: failed, message: {contains: bounced}, notes: [try, try]}
+
+  - name: a plain task's end waits for a running step
+    steps:
+      - submit:
+          actions:
+            - start: {as: step, action: {step: {name: slow, actions: [{note: began}, {wait: end}, {note: ended}]}}}
+            - start: {as: go, action: *pause}
+            - first: [step, go]
+            - note: returning
+      - expect: {notes: [began]}
+      - *go
+      - expect: {notes: [began, returning]}
+      - allow_ms: 200
+      - check: {state: running}
+      - open: end
+      - expect: {state: completed, notes: [began, returning, ended]}
+
+  - name: an error in an unawaited branch is logged, and parks a workflow
+    steps:
+      - submit: {actions: &stray [{branch: {as: stray, actions: [{throw: a stray error}]}}, *last]}
+      - submit: {task: flow, as: workflow, actions: *stray}
+      - expect: {state: completed, warnings: {contains: a stray error}}
+      - expect: {task: flow, parking: {contains: a stray error}}
+      - check: {exit_status: null}
+
+  - name: a function is not suspended beside a branch that waits for a timer
+    steps:
+      - submit: {actions: [{branch: {as: busy, actions: [{timer: 1500}, *last]}}, *pause, {await: busy}]}
+      - expect: {reason: suspended, journal: [step last completed]}
+      - *go
+      - expect: {state: completed, notes: [last]}
+
+  - name: a timer that is pending during a journal call parks a workflow
+    steps:
+      - submit: {as: workflow, actions: [*first, {branch: {as: busy, actions: [{timer: 3600000}]}}, *last]}
+      - expect: {parking: {contains: timer}, notes: [first]}
+
+  - name: a function that makes no journal call for 10 s gets a warning
+    long: true
+    needs: [branches]
+    steps:
+      - submit: {actions: [*first, {wait: end}]}
+      - expect: {state: running, warnings: {contains: lock}}
+      - open: end
+      - expect: {state: completed}
