@@ -3,6 +3,7 @@
 import pytest
 
 pytest_plugins = ["hive_orchestration.pytest_plugin"]
+pytest.register_assert_rewrite("release_scene")
 
 
 @pytest.hookimpl(hookwrapper=True)

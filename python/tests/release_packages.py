@@ -1,0 +1,74 @@
+"""The Python and TypeScript packages of this tree and of release 1.1.0, for tests that start workers of both."""
+
+import fcntl
+import functools
+import os
+import shutil
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+RELEASE = "1.1.0"
+
+
+@dataclass(frozen=True)
+class Packages:
+    checkout: Path
+
+    def start(self, program, language, arguments, url, log):
+        """Starts PROGRAM.py or PROGRAM.mjs. The latter imports the module that ``PACKAGE`` names."""
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
+        environment["HIVE_URL"] = url
+        if language == "typescript":
+            _build_typescript(self.checkout)
+            environment["PACKAGE"] = (self.checkout / "typescript/dist/index.js").as_uri()
+            command = ["node", f"{program}.mjs"]
+        else:
+            environment["PYTHONPATH"] = str(self.checkout / "python/src")
+            command = [sys.executable, f"{program}.py"]
+        with open(log, "ab") as output:
+            return subprocess.Popen([*command, *map(str, arguments)], env=environment, stdout=output, stderr=output)
+
+
+TODAY = Packages(ROOT)
+
+
+@functools.cache
+def _build_typescript(checkout):
+    if checkout == ROOT:
+        subprocess.run([ROOT / "scripts/dev/build-typescript"], check=True)
+        return
+    _build_typescript(ROOT)  # installs the compiler
+    package = checkout / "typescript"
+    with open(package / "package.json") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (package / "dist").exists():
+            tools = ROOT / "typescript/node_modules"
+            options = ["--noCheck", "--declaration", "false", "--typeRoots", tools / "@types", "--outDir", "part"]
+            subprocess.run([tools / ".bin/tsc", "-p", "tsconfig.build.json", *options], cwd=package, check=True)
+            (package / "part").rename(package / "dist")
+
+
+def released():
+    """Takes the release's packages from git, once. Skips the test in a clone without that commit."""
+    rows = [line.split() for line in (ROOT / "tests/releases/releases.txt").read_text().splitlines()]
+    (commit,) = (row[1] for row in rows if row[:1] == [RELEASE])
+    checkout = ROOT / "build-releases" / f"{RELEASE}-packages"
+    checkout.parent.mkdir(exist_ok=True)
+    with open(__file__) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not checkout.exists():
+            export = ["git", "archive", commit, "python/src", "typescript"]
+            archive = subprocess.run(export, cwd=ROOT, capture_output=True, check=False)
+            if archive.returncode != 0:
+                pytest.skip(f"this clone does not have release {RELEASE}; run git fetch --unshallow")
+            part = checkout.with_suffix(".part")
+            shutil.rmtree(part, ignore_errors=True)
+            part.mkdir()
+            subprocess.run(["tar", "-x", "-C", part], input=archive.stdout, check=True)
+            part.rename(checkout)
+    return Packages(checkout)
