@@ -1,0 +1,116 @@
+// Performs the programs of program_generator.py, with the package that PACKAGE names.
+// Usage: program_worker.mjs typescript old|new FOLDER
+import { appendFileSync, existsSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+
+const { StepFailed, TaskCanceledError, TaskError, TaskStoppedError, task, Worker, workflow } = await import(
+  process.env.PACKAGE
+);
+const [edition, folder] = process.argv.slice(3);
+const HOUR_MS = 3_600_000;
+
+function note(seed, what, call, value) {
+  appendFileSync(`${folder}/record`, `${JSON.stringify([seed, process.pid, what, call, value])}\n`);
+}
+
+class Run {
+  constructor(ctx, seed) {
+    this.ctx = ctx;
+    this.seed = seed;
+  }
+
+  async program({ body, cleanup }) {
+    try {
+      return { edition, values: await this.sequence(body) };
+    } catch (error) {
+      if (error instanceof TaskStoppedError && cleanup.length > 0) await this.shield({ body: cleanup });
+      throw error;
+    }
+  }
+
+  async sequence(nodes) {
+    const values = [];
+    for (const node of nodes) values.push(await (this[node.op]?.(node) ?? this.result(node, this.start(node))));
+    return values;
+  }
+
+  async effect({ id, ms, fault }) {
+    await sleep(ms, null, { signal: this.ctx.abortSignal });
+    const tried = `${folder}/${this.seed}-${id}`;
+    if (fault === "once" && !existsSync(tried)) {
+      writeFileSync(tried, "");
+      throw new Error("try again");
+    }
+    note(this.seed, "step", id, this.ctx.stepKey);
+    if (fault === "always") throw new TaskError(`<${id}>`, { isRetryable: false });
+    return id;
+  }
+
+  start(node) {
+    const { ctx } = this;
+    if (node.op === "child") return ctx.start("child", { seed: this.seed, ...node }, { queue: "both" });
+    if (node.op === "signal") return ctx.start(ctx.signal(node.id));
+    if (node.op === "sleep") return ctx.start(ctx.sleep(node.id, node.never ? HOUR_MS : node.ms));
+    return ctx.start(ctx.step(`${node.name} ${node.id}`, () => this.effect(node))); // a closure has no arguments
+  }
+
+  got(node, result) {
+    const value = node.op === "sleep" ? node.id : result;
+    note(this.seed, "got", node.id, value);
+    return value;
+  }
+
+  async result(node, handle) {
+    try {
+      return this.got(node, await handle.result());
+    } catch (error) {
+      if (!(error instanceof StepFailed)) throw error;
+      return this.got(node, error.message.match(/<(.*?)>/)[1]);
+    }
+  }
+
+  async all({ calls }) {
+    const values = await this.ctx.all(calls.map((call) => this.start(call)));
+    return calls.map((call, place) => this.got(call, values[place]));
+  }
+
+  async race({ id, calls, cancels }) {
+    const handles = calls.map((call) => this.start(call));
+    const first = await this.ctx.first(handles);
+    const winner = calls[handles.indexOf(first)].id;
+    note(this.seed, "won", id, winner);
+    for (const handle of handles) if (cancels && handle !== first) handle.cancel();
+    const values = {};
+    for (const [place, call] of calls.entries()) {
+      if (!cancels && handles[place] !== first) continue;
+      values[call.id] = await this.result(call, handles[place]).catch((error) => {
+        if (error instanceof TaskCanceledError) return "canceled";
+        throw error;
+      });
+    }
+    return { winner, values };
+  }
+
+  shield({ body }) {
+    return this.ctx.shield(() => this.sequence(body));
+  }
+
+  branches({ bodies }) {
+    return Promise.all(bodies.map((body) => this.sequence(body)));
+  }
+
+  async guard(node) {
+    const branch = (await this.ctx.changed(node.id)) ? "new" : "old";
+    note(this.seed, "won", node.id, branch);
+    return { branch, values: await this.sequence(node[branch]) };
+  }
+}
+
+const child = task("child", async ({ seed, id, ms, never }, ctx) => {
+  if (ms || never) await ctx.sleep("work", never ? HOUR_MS : ms);
+  note(seed, "child", id, ctx.taskId);
+  return id;
+});
+const run = (payload, ctx) => new Run(ctx, payload.seed).program(payload[edition]);
+const tasks = [child, task("task", run), ...(workflow ? [workflow("workflow", run)] : [])];
+await new Worker({ name: `${edition}-${process.pid}`, slots: 32, queues: [edition, "both"], tasks }).run();

@@ -1,0 +1,151 @@
+"""Performs the programs of program_generator.py, with today's package or that of release 1.1.0.
+
+Usage: program_worker.py plain|async old|new FOLDER
+"""
+
+import asyncio
+import json
+import os
+import re
+import sys
+from pathlib import Path
+
+from hive_orchestration import StepFailed, TaskCanceledError, TaskError, TaskStoppedError, Worker
+
+IS_ASYNC, EDITION, FOLDER = sys.argv[1] == "async", sys.argv[2], Path(sys.argv[3])
+RECORD = os.open(FOLDER / "record", os.O_WRONLY | os.O_APPEND)
+HOUR = 3600
+
+
+def note(seed, what, call, value):
+    os.write(RECORD, (json.dumps([seed, os.getpid(), what, call, value]) + "\n").encode())
+
+
+async def settled(call):
+    return await call if IS_ASYNC else call
+
+
+def without_loop(coroutine):
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        return end.value
+    raise RuntimeError("a plain function got a call that needs an event loop")
+
+
+class Run:
+    def __init__(self, ctx, seed):
+        self.ctx = ctx
+        self.seed = seed
+
+    async def program(self, program):
+        try:
+            return {"edition": EDITION, "values": await self.sequence(program["body"])}
+        except (TaskStoppedError, asyncio.CancelledError):
+            if program["cleanup"]:
+                await self.do_shield({"body": program["cleanup"]})
+            raise
+
+    async def sequence(self, nodes):
+        return [await getattr(self, f"do_{node['op']}", self.do_call)(node) for node in nodes]
+
+    async def effect(self, node, argument):
+        if IS_ASYNC:
+            await asyncio.sleep(node["ms"] / 1000)  # sleep-allowed: varies the order of results
+        else:
+            self.ctx.canceled.wait(node["ms"] / 1000)
+            self.ctx.raise_if_canceled()
+        tried = FOLDER / f"{self.seed}-{argument}"
+        if node.get("fault") == "once" and not tried.exists():
+            tried.touch()
+            raise ConnectionError("try again")
+        note(self.seed, "step", argument, self.ctx.step_key)
+        if node.get("fault") == "always":
+            raise TaskError(f"<{argument}>", is_retryable=False)
+        return argument
+
+    def start(self, node):
+        ctx, op, name = self.ctx, node["op"], node["id"]
+        if op == "child":
+            return ctx.start("child", {"seed": self.seed, **node}, queue="both")
+        if op == "signal":
+            return ctx.start(ctx.signal, name)
+        if op == "sleep":
+            return ctx.start(ctx.sleep, name, HOUR if node.get("never") else node["ms"] / 1000)
+
+        async def body(argument):
+            return await self.effect(node, argument)
+
+        return ctx.start(ctx.step, node["name"], body if IS_ASYNC else lambda one: without_loop(body(one)), name)
+
+    def got(self, node, value):
+        value = node["id"] if node["op"] == "sleep" else value
+        note(self.seed, "got", node["id"], value)
+        return value
+
+    async def result(self, node, handle):
+        try:
+            return self.got(node, await handle if IS_ASYNC else handle.result())
+        except StepFailed as failure:
+            return self.got(node, re.search("<(.*?)>", str(failure))[1])
+
+    async def do_call(self, node):
+        return await self.result(node, self.start(node))
+
+    async def do_all(self, node):
+        values = await settled(self.ctx.all([self.start(call) for call in node["calls"]]))
+        return list(map(self.got, node["calls"], values))
+
+    async def do_race(self, node):
+        started = [(call, self.start(call)) for call in node["calls"]]
+        first = await settled(self.ctx.first([handle for _, handle in started]))
+        (winner,) = (call["id"] for call, handle in started if handle is first)
+        note(self.seed, "won", node["id"], winner)
+        for _, handle in started:
+            if node["cancels"] and handle is not first:
+                handle.cancel()
+        values = {}
+        for call, handle in started:
+            if node["cancels"] or handle is first:
+                try:
+                    values[call["id"]] = await self.result(call, handle)
+                except (TaskCanceledError, asyncio.CancelledError):
+                    values[call["id"]] = "canceled"
+        return {"winner": winner, "values": values}
+
+    async def do_shield(self, node):
+        with self.ctx.shield():
+            return await self.sequence(node["body"])
+
+    async def do_branches(self, node):
+        if IS_ASYNC:
+            return await asyncio.gather(*map(self.sequence, node["bodies"]))
+        return [await self.sequence(body) for body in node["bodies"]]
+
+    async def do_guard(self, node):
+        branch = "new" if await settled(self.ctx.changed(node["id"])) else "old"
+        note(self.seed, "won", node["id"], branch)
+        return {"branch": branch, "values": await self.sequence(node[branch])}
+
+
+async def run_async(ctx, payload):
+    return await Run(ctx, payload["seed"]).program(payload[EDITION])
+
+
+def run_plain(ctx, payload):
+    return without_loop(run_async(ctx, payload))
+
+
+def child(ctx, payload):
+    if payload["ms"] or payload.get("never"):
+        ctx.sleep("work", HOUR if payload.get("never") else payload["ms"] / 1000)  # sleep-allowed: a journal entry
+    note(payload["seed"], "child", payload["id"], str(ctx.task_id))
+    return payload["id"]
+
+
+worker = Worker(f"{EDITION}-{os.getpid()}", slots=32, queues=[EDITION, "both"])
+worker.task("child")(child)
+worker.task("task")(run_async if IS_ASYNC else run_plain)
+if hasattr(worker, "workflow"):
+    worker.workflow("workflow")(run_async if IS_ASYNC else run_plain)
+worker.run()

@@ -1,0 +1,61 @@
+"""Generated workflows do what their code says, once, while that code is edited and their workers are killed.
+
+HIVE_PROPERTY_SEED is the first seed, and HIVE_PROPERTY_SEQUENCES the number of programs for each language. A seed fixes
+the program and its edits, but not the timing. So repeat a failing seed together with its neighbors.
+"""
+
+import os
+
+import pytest
+from program_generator import generate
+from program_oracle import describe, doubled_or_swapped, problems_of
+from program_scene import Scene
+from release_packages import TODAY, released
+
+FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
+SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENCES", "80")))
+RUNS_PER_NODE = 80
+FAILURES_SHOWN = 3
+KINDS = [*[("workflow", "free")] * 4, *[("workflow", "none")] * 2, ("workflow", "guarded"), ("task", "none")]
+
+languages = pytest.mark.parametrize("language", ["plain", "async", "typescript"])
+
+
+def assert_sound(runs):
+    failed = [(run, problems) for run in runs if (problems := problems_of(run))]
+    if failed:
+        summary = [f"seed {run.case.seed}: {problems[0][:200]}" for run, problems in failed]
+        shortest = sorted((describe(*one) for one in failed), key=len)[:FAILURES_SHOWN]
+        pytest.fail("\n\n".join(["\n".join(summary), *shortest]), pytrace=False)
+
+
+@languages
+@pytest.mark.parametrize("first", SEEDS[::RUNS_PER_NODE])
+def test_no_effect_is_doubled_lost_or_swapped(language, first, tmp_path):
+    seeds = range(first, min(first + RUNS_PER_NODE, SEEDS.stop))
+    cases = [generate(seed, *KINDS[seed % len(KINDS)]) for seed in seeds]
+    runs = Scene(language, {"old": TODAY, "new": TODAY}, tmp_path).play(cases, kills=2)
+    assert_sound(runs)
+    if len(runs) == RUNS_PER_NODE:
+        edited = [run for run in runs if run.case.edit == "free"]
+        assert any(run.parkings for run in edited), "no edit has parked a run"
+        assert any(run.task["result"]["payload"]["edition"] == "new" for run in edited if not run.was_canceled)
+        assert any(run.task["status"]["state"] == "canceled" for run in runs)
+
+
+@languages
+def test_the_same_edits_double_or_swap_calls_with_release_1_1(language, tmp_path):
+    """Shows that the test above can fail. The unedited programs show that the edits are the cause."""
+    cases = [generate(seed, "task", "free" if seed % 4 else "none", is_tame=True) for seed in range(1, 41)]
+    runs = Scene(language, {"old": released(), "new": released()}, tmp_path).play(cases, kills=0)
+    assert not any(doubled_or_swapped(run) for run in runs if run.case.edit == "none")
+    found = [f"seed {run.case.seed}: {problem}" for run in runs for problem in doubled_or_swapped(run)]
+    print("\n".join(found))
+    assert found
+
+
+@languages
+def test_plain_tasks_move_between_workers_of_release_1_1_and_of_today(language, tmp_path):
+    cases = [generate(seed, "task", "none", is_tame=True) for seed in SEEDS[: len(SEEDS) // 4 + 1]]
+    runs = Scene(language, {"old": released(), "new": TODAY}, tmp_path).play(cases, kills=0)
+    assert_sound(runs)
