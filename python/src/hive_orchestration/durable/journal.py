@@ -112,8 +112,8 @@ class Journal:
         """Counts a call, and looks for its entry. Raises as :meth:`admit`, or InvalidArgumentError for a bad name."""
         wait, progress = call.wait, self.progress
         is_own_name = self.matcher.claim_name(wait.key)
-        what = f"{kind_text(wait.key.kind)} {wait.key.name!r}"
-        call.shield = self.admit(what)
+        if self._may_refuse():
+            call.shield = self.admit(f"{kind_text(wait.key.kind)} {wait.key.name!r}")
         if not is_own_name:
             name = f"{kind_text(wait.key.kind)} name {wait.key.name!r}"
             self.misuse(f"two threads use the {name}, so a replay could swap their results")
@@ -122,12 +122,18 @@ class Journal:
         self.recorder.misfit = None
         call.position, call.seen_number = progress.position, progress.seen_by_call()
         self.matcher.match(call, must_defer=must_defer)
-        self.raise_if_over()
+        if self.ending is not None:
+            raise self.unwinding()
         if isinstance(wait, Signal):
             wait.is_shielded = call.shield is not None
             wait.seen_number = 0 if self.rules.is_structured else progress.passed_number
         elif wait.key.kind == APPROVAL:
             self.changes.note_repeatable(wait.key)
+
+    def _may_refuse(self) -> bool:
+        """False if :meth:`admit` would just return None, as it does for nearly all calls."""
+        is_ending = self.ending or self.restart or self.is_closing or self.progress.has_met_cancel
+        return bool(is_ending or self.has_shields or in_step.get())
 
     def admit(self, what: str) -> Shield | None:
         """The shield around a call that would start something. Raises as :meth:`check_call`, or CancelReached."""
@@ -222,7 +228,11 @@ class Journal:
     def hand_over(self, agenda: Agenda) -> bool:
         """Gives the function its next result, if there is one."""
         # Under "strict", no deferred call can receive a result, so all other calls may claim their entries first.
-        if self.matcher.may_decide() and not (self.rules.is_strict and self.waits.next_number(agenda)):
+        if (
+            self.matcher.deferred
+            and self.matcher.may_decide()
+            and not (self.rules.is_strict and self.waits.next_number(agenda))
+        ):
             self.decide()
         number = self.waits.next_number(agenda) if self.ending is None else 0
         if not number:
@@ -237,12 +247,12 @@ class Journal:
         return True
 
     def is_about_to_judge(self) -> bool:
-        """Whether :meth:`take_work` could draw conclusions from the entries that are still unasked."""
-        return bool(self.unasked) and any(work.call.is_marker or not self._is_judged for work in self._queue.values())
+        """Whether :meth:`take_work` would draw conclusions from unasked entries."""
+        return any(work.call.is_marker or not self._is_judged for work in self._queue.values())
 
     def take_work(self, agenda: Agenda | None) -> list[Work]:
         """The work that may start now. The caller starts each, without the lock."""
-        if self.matcher.may_decide():
+        if self.matcher.deferred and self.matcher.may_decide():
             self.decide()
         if not self._queue or self.is_halted or self.ending is not None:
             return []
@@ -276,7 +286,8 @@ class Journal:
 
     def start(self, taken: list[Work]) -> None:
         """Logs the warnings, and starts what :meth:`take_work` has returned. Needs the lock to be free."""
-        self.log_warnings()
+        if self._warnings:
+            self.log_warnings()
         for work in taken:
             work.start()
 

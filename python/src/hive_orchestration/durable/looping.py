@@ -159,9 +159,14 @@ class LoopDriver:
             return False
         if outside is None:
             return True
-        if self._listening:
+        if self._listening and survey.timers:
             outside.check_timers(survey)
-        return not (journal.ending is None and journal.is_about_to_judge() and self._is_held(outside.hold(survey)))
+        return not (
+            journal.unasked
+            and journal.ending is None
+            and journal.is_about_to_judge()
+            and self._is_held(outside.hold(survey))
+        )
 
     def _hold_decision(self, outside: OutsideWork, survey: Survey) -> float | None:
         journal = self.journal

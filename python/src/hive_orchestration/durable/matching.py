@@ -110,9 +110,7 @@ class Matcher:
         self._give(call, name, count or name.new_count(own))
 
     def may_decide(self) -> bool:
-        """Whether there are deferred calls, and no branch is held up at a guard that is younger than its entries."""
-        if not self.deferred:
-            return False
+        """Whether no branch is held up at a guard that is younger than the branch's entries."""
         while self._guards and self._guards[0].wait.number:
             self._guards.popleft()
         return not (self.unasked and any(map(self._is_late, self._guards)))

@@ -10,7 +10,6 @@ import contextvars
 import weakref
 from collections import deque
 from contextlib import suppress
-from functools import cached_property
 from typing import Any, Callable
 
 from ..base.running_loop import running_loop
@@ -34,21 +33,27 @@ class Survey:
         """The functions that have code ready to run; None if the loop does not show that."""
         self.size = 0
         """How many timers and tasks were read."""
+        self._timers: dict[int, list[Any]] | None = None
+        self._tasks: dict[int, list[Any]] | None = None
 
-    @cached_property
+    @property
     def timers(self) -> dict[int, list[Any]]:
         """The pending TimerHandles. Empty if the loop does not show them."""
-        found: dict[int, list[Any]] = {}
+        if self._timers is not None:
+            return self._timers
+        found = self._timers = {}
         for timer in getattr(self._loop, "_scheduled", ()):
             self.size += 1
             if not timer._cancelled and (owner := owner_of(timer._context)):
                 found.setdefault(owner, []).append(timer)
         return found
 
-    @cached_property
+    @property
     def waiting_tasks(self) -> dict[int, list[Any]]:
         """The tasks that wait for a future, without those of hooks."""
-        found: dict[int, list[Any]] = {}
+        if self._tasks is not None:
+            return self._tasks
+        found = self._tasks = {}
         for task in asyncio.all_tasks(self._loop):
             self.size += 1
             variables = _variables_of(task)
