@@ -1,7 +1,7 @@
 // Stored journals hold digests, so the vectors in this file must never change.
 import { expect, test } from "vitest";
 import { Raw } from "../src/base/json.js";
-import { digestOf, fingerprintOf } from "../src/durable/digest.js";
+import { digestOf, fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "../src/durable/digest.js";
 
 const range = (length: number) => Array.from({ length }, (_, index) => index);
 
@@ -18,7 +18,8 @@ test.each<[string, unknown, string]>([
 });
 
 test("the digests of steps, markers and repeated calls are frozen", () => {
-  expect([digestOf("step", 0), digestOf("step", 1), digestOf("marker", 0), digestOf(fingerprintOf(1), 2)]).toEqual([
+  const steps = [0, 1].map((earlier) => digestOf(STEP_FINGERPRINT, earlier));
+  expect([...steps, digestOf(MARKER_FINGERPRINT, 0), digestOf(fingerprintOf(1), 2)]).toEqual([
     "TKxkTjDtZTYKAdoEmPnYQw",
     "Kh_l21zKedHUU9zpV5-UBQ",
     "GfQtwoMQSFANpTxR3K__pQ",

@@ -1,6 +1,6 @@
 // Passes a function's calls to its journal. It applies the shields and cancels of the scope in which each is made.
 import { HiveError, TaskStoppedError } from "../base/errors.js";
-import { fingerprintOf } from "./digest.js";
+import { fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "./digest.js";
 import { checkName, type Entry, Key, type Kind, withdrawal } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { JOURNAL_LEVEL } from "./link.js";
@@ -9,8 +9,6 @@ import { Refused, Signal, Single, type Wait } from "./waits.js";
 import type { Origin, Work } from "./work.js";
 
 const REFUSALS_MAX = 1000;
-/** Steps are closures, so their digests cover only their counts. */
-const [STEP_FINGERPRINT, MARKER_FINGERPRINT] = ["step", "marker"];
 
 export interface Request {
   kind: Kind;

@@ -35,7 +35,14 @@ export function fingerprintOf(args: unknown): string {
   return hash(canonical(args) ?? "null");
 }
 
+/** Steps are closures, so their digests cover only their counts. */
+export const [STEP_FINGERPRINT, MARKER_FINGERPRINT] = ["step", "marker"];
+const STEP_DIGESTS_MAX = 100;
+const stepDigests: string[] = [];
+
 /** The digest of a call after so many earlier ones of the same name and fingerprint. */
 export function digestOf(fingerprint: string, earlier: number): string {
-  return hash(`${fingerprint}#${earlier}`);
+  if (fingerprint !== STEP_FINGERPRINT || earlier >= STEP_DIGESTS_MAX) return hash(`${fingerprint}#${earlier}`);
+  stepDigests[earlier] ??= hash(`${fingerprint}#${earlier}`);
+  return stepDigests[earlier];
 }
