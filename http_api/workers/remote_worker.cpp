@@ -36,7 +36,8 @@ bool needs_another_end(const v1::Status& answer) {
 /// Whether the worker must see this refusal of its registration. Others are retried here.
 bool is_for_worker(const error& refusal) {
   const errc code = refusal.code;
-  if (refusal.field == call_id_header) return true;
+  if (refusal.field == call_id_header || refusal.field == "spec.version" || refusal.field == "spec.workflows")
+    return true;
   if (code == errc::resource_exhausted) return refusal.field == "quota";  // otherwise the node is only busy or full
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
 }

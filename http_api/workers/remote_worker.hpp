@@ -69,6 +69,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   void leave();
   /// Ends the session without telling the node, so that the worker can keep its tasks by opening another.
   void end(const error& why = {errc::unavailable, "a newer session of this worker replaced this one", {}});
+  /// Whether the first registration has yet to be answered.
+  [[nodiscard]] bool is_opening() const { return on_first_ != nullptr; }
   /// True when the leader has not answered for a quarter of the grace. The worker can then still keep its tasks by
   /// opening a session at another node.
   [[nodiscard]] bool is_cut_off() const;

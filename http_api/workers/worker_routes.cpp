@@ -258,24 +258,37 @@ api::handler worker_routes::in_session(result<session_step> (*read_step)(api_cal
   };
 }
 
+void worker_routes::end_sessions(const std::string& name, bool is_opening, const std::string& kept) {
+  std::vector<std::shared_ptr<remote_worker>> ended;
+  for (auto at = by_name_.lower_bound({name, {}}); at != by_name_.end() && at->first == name; ++at) {
+    const auto& worker = workers_.at(at->second);
+    if (at->second != kept && worker->is_opening() == is_opening) ended.push_back(worker);
+  }
+  for (const auto& worker : ended) worker->end();
+}
+
 void worker_routes::open(v1::RegisterWorkerRequest request, marker_choice choice, const http::exchange_ptr& exchange) {
   const std::string name = request.spec().name();
   // The answer to an earlier try may have been lost: nobody knows that session.
-  if (const auto known = by_name_.find(name); known != by_name_.end()) known->second->end();
+  end_sessions(name, /*is_opening=*/true);
+  // During an upgrade, a worker offers these again and again. A refusal must not disturb the session that it has.
+  const bool may_be_refused = !request.spec().version().empty() || !request.spec().workflows().empty();
+  if (!may_be_refused || workers_.size() >= sessions_max) end_sessions(name, /*is_opening=*/false);
   if (workers_.size() >= sessions_max)
     return refuse(exchange, {errc::resource_exhausted,
                              "this node has reached its limit of " + std::to_string(sessions_max) + " sessions",
                              {}});
   const std::string id = new_session_id();
   const auto forget = [this, id, name] {
-    by_name_.erase(name);
+    by_name_.erase({name, id});
     workers_.erase(id);
   };
   const auto worker = std::make_shared<remote_worker>(node_, std::move(request), forget, marker_policy{choice, pool_});
   workers_.emplace(id, worker);
-  by_name_.emplace(name, worker.get());
-  worker->start([id, exchange](const result<v1::RegisterWorkerResponse>& reply) {
+  by_name_.emplace(name, id);
+  worker->start([this, id, name, exchange](const result<v1::RegisterWorkerResponse>& reply) {
     if (!reply) return refuse(exchange, reply.failure());
+    end_sessions(name, /*is_opening=*/false, id);
     json answer{{"session_id", id}};
     answer.update(schema::to_json(*reply));
     answer_json(exchange, answer, 201);

@@ -3,8 +3,10 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "http_api/requests/api.hpp"
 #include "http_api/workers/remote_worker.hpp"
@@ -25,13 +27,15 @@ class worker_routes {
 
  private:
   void open(v1::RegisterWorkerRequest request, marker_choice choice, const http::exchange_ptr& exchange);
+  /// Ends the sessions of this worker: those that are still opening, or the others. Not the session `kept`.
+  void end_sessions(const std::string& name, bool is_opening, const std::string& kept = {});
   /// `read_step` turns a request into the step that its session takes.
   api::handler in_session(result<session_step> (*read_step)(api_call&));
 
   const std::shared_ptr<channel> node_;
   const json_pool_ptr pool_;
   std::map<std::string, std::shared_ptr<remote_worker>> workers_;  // by the session's id
-  std::map<std::string, remote_worker*> by_name_;
+  std::set<std::pair<std::string, std::string>> by_name_;          // the worker's name, and the session's id
 };
 
 }  // namespace hive::gateway
