@@ -8,10 +8,11 @@ def entry_key(kind, name, count=1):
 class Session:
     """Holds one task of its type at a time."""
 
-    def __init__(self, api, task_type):
+    def __init__(self, api, task_type, **spec):
         self.api = api
         self.type = task_type
-        self.id = api.ask("OpenSession", {"name": task_type, "slots": 1, "task_types": [task_type]})["session_id"]
+        spec = {"name": task_type, "slots": 1, "task_types": [task_type], **spec}
+        self.id = api.ask("OpenSession", spec)["session_id"]
         self.held = {}
 
     def begin(self, **spec):

@@ -324,6 +324,12 @@ def _(scene):
     scene.ask("DrainWorker", {"undrain": True}, worker_id=worker)
 
 
+@scenario("DrainVersion")
+def _(scene):
+    yield scene.call("DrainVersion", {}, version="v1")
+    scene.ask("DrainVersion", {"undrain": True}, version="v1")
+
+
 @scenario("DeregisterWorker")
 def _(scene):
     worker = scene.ask("RegisterWorker", WORKER)["worker"]["id"]

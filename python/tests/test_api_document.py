@@ -128,6 +128,8 @@ def do_workers(api: Connection) -> str:
     api.ask("GetWorker", worker_id="by hand")
     api.ask("DrainWorker", {}, worker_id=worker)
     api.ask("ListWorkers")
+    api.ask("DrainVersion", {}, version="v1")
+    api.ask("ListWorkerVersions")
     api.ask("GetDemand", with_unmatched="true")
     api.ask("DeregisterWorker", worker_id=worker)
     session = api.ask("OpenSession", {"name": "w", "slots": 2, "incarnation": 7, "running": []})["session_id"]

@@ -32,7 +32,7 @@ WITHOUT_CALL_ID = {
     "CloseSession": "belongs to one session",
 }
 
-LISTS = ["Tasks", "Plans", "Definitions", "Schedules", "Limits", "Queues", "Holds", "Tokens", "Cache"]
+LISTS = ["Tasks", "Plans", "Definitions", "Schedules", "Limits", "Queues", "Holds", "Tokens", "Cache", "WorkerVersions"]
 
 
 @pytest.fixture(scope="module")

@@ -100,6 +100,7 @@ class counted_node {
     commands[0].mutable_raise_rules()->set_level(level);
     commands[1].mutable_register_worker()->mutable_spec()->set_name("worker");
     commands[1].mutable_register_worker()->mutable_spec()->set_slots(tasks_per_entry);
+    commands[1].mutable_register_worker()->mutable_spec()->set_journal_level(21);
     worker_ = apply_counted_entry(commands).worker();
   }
 
@@ -139,6 +140,10 @@ class counted_node {
     outcomes.reserve(commands.size());
     for (v1::Command& command : commands) {
       command.set_time_unix_ms(now_unix_ms_);
+      if (!command.has_report() && !command.has_offer_slots()) {  // as the leader does
+        command.set_seed_high(~static_cast<std::uint64_t>(now_unix_ms_));
+        command.set_seed_low(~0U);
+      }
       outcomes.push_back(rules_.apply(command, *tables, out));
       if (!is_ok(outcomes.back().status())) throw std::runtime_error(outcomes.back().status().message());
     }

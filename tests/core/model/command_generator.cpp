@@ -246,6 +246,7 @@ void command_generator::fill_register(v1::RegisterWorker& command) {
   if (!random_.is_one_in(4)) spec.add_capabilities("x");
   if (!random_.is_one_in(3)) spec.add_capabilities("y");
   if (random_.is_one_in(3)) spec.add_task_types("a");
+  describe_code(spec);
   if (uses_resources()) offer_resources(spec);
   if (has_limits_ && random_.is_one_in(4)) spec.add_queues(random_.is_one_in(2) ? "night" : "default");
   if (random_.is_one_in(2)) {

@@ -56,6 +56,8 @@ class command_generator {
   void fill_call(v1::Command& command);
   void fill_journal_report(v1::Command& command, std::uint64_t id);
   void fill_journal_request(v1::Command& command);
+  void describe_code(v1::WorkerSpec& spec);
+  void fill_version_command(v1::Command& command);
 
   random_source& random_;
   const task_model& model_;
@@ -63,6 +65,7 @@ class command_generator {
   bool has_limits_;
   bool is_about_one_plan_;
   std::optional<bool> has_resources_;  // decided at level 20, so that the commands of earlier levels stay the same
+  bool has_versions_ = false;          // workers differ in their journal level and version
   int queues_set_ = 0;
   std::int64_t time_ = 1'000'000;
 };

@@ -152,7 +152,10 @@ void command_generator::fill_journal_request(v1::Command& command) {
 }
 
 v1::Command command_generator::next_with_journals() {
-  if (!has_resources_.has_value()) has_resources_ = false;
+  if (!has_resources_.has_value()) {
+    has_resources_ = false;
+    has_versions_ = random_.is_one_in(2);
+  }
   if (random_.is_one_in(4)) return next();
   time_ += below_32(random_, random_.is_one_in(8) ? 1500 : 10);
   v1::Command command;
@@ -166,6 +169,9 @@ v1::Command command_generator::next_with_journals() {
     spec.set_slots(4);
     spec.add_capabilities("x");
     spec.add_capabilities("y");
+    describe_code(spec);
+  } else if (has_versions_ && random_.is_one_in(8)) {
+    fill_version_command(command);
   } else if (choice == 0) {
     fill_limit_command(command);
   } else if (choice < 3) {

@@ -225,6 +225,7 @@ void task_model::renew_journal(std::uint64_t id) {
   const model_journal old = std::exchange(journal, {});
   journal.exists = true;
   journal.generation = old.generation + 1;
+  tasks_.at(id).run = {};
   journal.signal_keys = old.signal_keys;
   for (const auto& [key, entry] : closed_in_order(old)) {
     if (entry.is_untaken) deliver(id, std::get<1>(key), entry.value);
@@ -283,6 +284,9 @@ expectation task_model::rerun_task(const v1::RerunTaskRequest& command) {
     journal.last_number = entry.number;
     journal.worked_after = entry.number;
   }
+  const model_run& source = earlier->run;
+  if (!journal.entries.empty())
+    tasks_.at(created.id).run = {source.has_new_keys, false, source.has_new_keys, source.level, {}, false};
   return created;
 }
 

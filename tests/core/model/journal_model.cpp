@@ -65,6 +65,7 @@ expectation task_model::journal_report(const v1::Command& command) {
   }
   journal.exists = true;
   journal.is_active = true;
+  if (!report.has_restarted()) fix_run(*task);
   take_note(id, report);
   if (report.has_record()) {
     if (report.record().has_key()) record(id, command);

@@ -8,6 +8,7 @@
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
@@ -303,6 +304,8 @@ class sequence {
              std::to_string(task.worker) + " due " + std::to_string(task.due) + ", but is " +
              status.ShortDebugString());
       }
+      if (has_new_keys(status) != task.run.has_new_keys || status.run().version() != task.run.version)
+        fail("task " + std::to_string(id) + " has the wrong keys or version: " + status.ShortDebugString());
       if (const std::string wrong = compare_journal(tables_, id, status, task.journal); !wrong.empty())
         fail("task " + std::to_string(id) + " differs in " + wrong + "; its status is " + status.ShortDebugString());
       return true;

@@ -268,6 +268,7 @@ expectation task_model::retry_task(std::uint64_t id) {
 }
 
 expectation task_model::move_task(const v1::MoveTask& command) {
+  if (command.has_to_version()) return move_to_version(command);
   if (command.queue().empty() && !command.has_priority() && !command.has_delay_ms())
     return refuse(errc::invalid_argument);
   const auto id = command.task_id();
@@ -362,6 +363,9 @@ expectation task_model::apply(const v1::Command& command) {
     case body::kDrainWorker:
       answer = drain_worker(command.drain_worker());
       break;
+    case body::kDrainVersion:
+      answer = drain_version(command.drain_version());
+      break;
     case body::kEndWorker:
       answer = end_worker(command.end_worker());
       break;
@@ -423,13 +427,13 @@ expectation task_model::apply(const v1::Command& command) {
     case body::kDeleteDefinition:
     case body::kChangeFiles:   // python/tests/test_files.py
     case body::kRememberCall:  // remembered_calls_test
-    case body::kDrainVersion:  // worker_versions_test
     case body::kRaiseRules:    // rules_level_test
     case body::kSetLimits:     // the model's are fixed: core_limit_rules_test
     case body::BODY_NOT_SET:
       answer = refuse(errc::invalid_argument);
       break;
   }
+  end_runs(command);
   if (answer.code == errc::none && !answer.is_replay) applied_ = now_;
   return answer;
 }

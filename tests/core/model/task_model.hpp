@@ -19,6 +19,16 @@
 /// no cache, everything found by looking at everything. Follows the documents, not the code of core/.
 namespace hive::test {
 
+/// What decides which workers may continue a durable function.
+struct model_run {
+  bool has_new_keys = false;
+  bool is_fixed = false;    // it has recorded or suspended
+  bool keeps_kind = false;  // although it has not
+  std::uint32_t level = 0;
+  std::string version;
+  bool is_held = false;  // by a worker, after the last command
+};
+
 struct model_task {
   v1::TaskSpec spec;
   v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
@@ -45,6 +55,7 @@ struct model_task {
   model_grant grant;                 // of its last lease
   model_journal journal;
   model_parent parent;
+  model_run run;
 };
 
 struct model_worker {
@@ -219,6 +230,15 @@ class task_model {
   void fire_journal_timer(std::uint64_t id);
   void fire_child_timer(std::uint64_t id);
 
+  // Runs.
+  expectation drain_version(const v1::DrainVersion& command);
+  expectation move_to_version(const v1::MoveTask& command);
+  [[nodiscard]] bool may_continue(const model_task& task, const v1::WorkerSpec& worker) const;
+  void choose_run(model_task& task, const v1::WorkerSpec& worker) const;
+  void fix_run(model_task& task) const;
+  /// After each command: what the attempts that it has ended mean for their runs.
+  void end_runs(const v1::Command& command);
+
   // Plans.
   expectation refuse_begin(const v1::BeginPlan& command);
   void go_visible(std::uint64_t id);
@@ -243,6 +263,7 @@ class task_model {
   std::map<std::uint64_t, model_task> tasks_;
   std::map<std::uint64_t, model_worker> workers_;
   std::map<std::uint64_t, model_plan> plans_;
+  std::set<std::string> draining_versions_;
   std::vector<model_lingering> lingering_;
   std::vector<model_abandoned> abandoned_;
   std::map<std::uint64_t, std::vector<std::uint64_t>> unwanted_children_;  // by parent; the next tick cancels them

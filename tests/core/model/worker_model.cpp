@@ -268,6 +268,7 @@ expectation task_model::offer_slots(const v1::OfferSlots& command) {
     const auto held = used();
     for (const auto& [id, task] : tasks_) {
       if (task.state != v1::TASK_STATE_QUEUED || !fits(task.spec, found->second.spec)) continue;
+      if (!may_continue(task, found->second.spec)) continue;
       if (!limits_and_queues_.has_room(task.spec, held, task.journal.is_waking) ||
           !find_room(command.worker_id(), task))
         continue;
@@ -281,6 +282,7 @@ expectation task_model::offer_slots(const v1::OfferSlots& command) {
     }
     limits_and_queues_.spend(task.spec, now_, task.journal.is_waking);
     task.grant = find_room(command.worker_id(), task).value();
+    choose_run(task, found->second.spec);
     task.state = v1::TASK_STATE_LEASED;
     task.reason = v1::REASON_ASSIGNED;
     task.worker = command.worker_id();
