@@ -6481,7 +6481,7 @@ export interface components {
             call?: components["schemas"]["JournalKey"];
             /** @description The name of a signal to send to the child. If empty, the step only gives the id. */
             signal?: string;
-            /** @description The signal's value: JSON, at most as large as a payload. Default: null. Bytes that are not UTF-8 are written as {"base64": "..."}. */
+            /** @description The signal's value: JSON, at most as large as a payload. Default: null. */
             value?: string;
         };
         /** @description A worker's request to add to the journal of a task that it holds. Without a key, it only asks what is new. */

@@ -3070,22 +3070,10 @@ export interface components {
             usage?: components["schemas"]["ResourceUsage"];
             /** @description Internal. Set for a task inside a sub-plan or a durable call, from rules level 21. */
             family?: components["schemas"]["FamilyPlace"];
-            /**
-             * Format: uint64
-             * @description Internal. The first 8 bytes of the seed of its step keys. Never in a response.
-             */
-            seed_high?: number;
             /** @description How a durable function runs, and which workers can continue it. */
             run?: components["schemas"]["RunOptions"];
             /** @description Set while a workflow keeps its units of concurrency limits. */
             kept_units?: components["schemas"]["KeptUnits"];
-            /**
-             * Format: uint32
-             * @description Internal. The other 4 bytes of the seed. Never in a response.
-             */
-            seed_low?: number;
-            /** @description Internal. The current attempt has a step key prefix. This stands for `run` until the task needs one. */
-            has_key_prefix?: boolean;
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -8058,7 +8046,7 @@ export interface components {
             call?: components["schemas"]["JournalKey"];
             /** @description The name of a signal to send to the child. If empty, the step only gives the id. */
             signal?: string;
-            /** @description The signal's value: JSON, at most as large as a payload. Default: null. Bytes that are not UTF-8 are written as {"base64": "..."}. */
+            /** @description The signal's value: JSON, at most as large as a payload. Default: null. */
             value?: unknown;
         };
         /** @description A worker's request to add to the journal of a task that it holds. Without a key, it only asks what is new. */
