@@ -1,11 +1,15 @@
 import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { type Context, PlanBuilder, TaskError, task, Worker, workflow } from "hive-orchestration";
+import { Client, type Context, PlanBuilder, TaskError, task, Worker, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, expectTypeOf, onTestFinished, test } from "vitest";
-import { collect, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
+import { collect, gate, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { server, client, warnings } = await sharedNode();
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
@@ -56,6 +60,38 @@ test("a run stays with its version until it is moved", async () => {
   await runs[1]?.move({ toVersion: "v2" });
   expect(await client.moveRuns({ version: "v1", toVersion: "v2" })).toMatchObject({ changed: 1, refused: 0 });
   expect([await finish(1), await finish(2)]).toEqual(["v2", "v2"]);
+});
+
+test("a worker takes its workflows once the cluster is upgraded, and keeps its running task", async () => {
+  let isUpgraded = false;
+  const proxy = createServer(async (incoming, response) => {
+    const body = await buffer(incoming);
+    if (!isUpgraded && body.includes('"workflows"')) {
+      response.writeHead(409).end(JSON.stringify({ code: "failed_precondition", field: "workflows" }));
+      return;
+    }
+    const { method, headers } = incoming;
+    request(server.url + incoming.url, { method, headers }, (answer) => {
+      answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers));
+    })
+      .on("error", () => response.destroy())
+      .end(body);
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void proxy.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const logged: string[] = [];
+  const taken = gate();
+  const [plain, flow] = [
+    task("holding", (_, ctx) => taken.opened.then(() => ctx.attempt)),
+    workflow("later", taken.open),
+  ];
+  await work([plain, flow], { client: new Client({ url, token: "", logger: { warn: (text) => logged.push(text) } }) });
+  const [running, waiting] = [await plain.submit(), await flow.submit()];
+  await reaches(running, "running");
+  expect((await waiting.get()).status.state).toBe("queued");
+  isUpgraded = true;
+  expect([await running.result(), logged]).toEqual([1, [expect.stringContaining("takes no workflows")]]);
 });
 
 test("a rehearsal finds the runs that new code would break, and changes nothing", async () => {

@@ -1,3 +1,4 @@
+import { spawn } from "node:child_process";
 import { pbkdf2, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
@@ -210,7 +211,8 @@ describe("outside work", () => {
       () => promisify(pbkdf2)("a", "b", 50_000, 8, "sha256"),
       () => crypto.subtle.digest("SHA-256", bytes),
       () => promisify(gzip)(bytes),
-      () => readFile(process.execPath),
+      () => readFile(new URL(import.meta.url)),
+      () => once(spawn(process.execPath, ["--version"], { stdio: "ignore" }), "exit"),
     ];
     const flow = workflow("busy", async (index: number, ctx) => {
       await Promise.all([jobs[index]?.().then(() => ctx.approval("ask")), ctx.signal("never")]);
