@@ -389,6 +389,16 @@ def try_demand(trial):
     trial.changes("GetDemand", lambda answer: answer, task_types="sized", resource="fpgas=2")(grants_max=2)
 
 
+def try_versions(trial, api):
+    worker = Session(api, "pinned", journal_level=21, version="v1")
+    task = worker.begin()
+    worker.report(suspended={"awaited": [entry_key("signal", "never")]})
+    assert trial.changes("ListTasks", column("tasks", "id"))(version="v1") == [task]
+    trial.ask("MoveTasks", {"to_version": "v2"}, task_id=task)
+    trial.ask("SignalTask", {}, task_id=task, name="never")
+    assert trial.changes("GetDemand", lambda answer: answer["startable"], task_types="pinned")(version="v2") == 1
+
+
 def try_timeouts(trial, api):
     """A timeout only shows when the node does not answer, so this proves that every route reads it."""
     for operation in api.description.operations():
@@ -420,6 +430,7 @@ def test_every_documented_parameter_has_an_effect():
         try_journals(trial, api)
         trial.proven |= do_files(api)
         try_demand(trial)
+        try_versions(trial, api)
         try_timeouts(trial, api)
         operations = api.description.operations()
         parameters = [(one.name, each) for one in operations for each in one.parameters if each["in"] != "path"]

@@ -6,7 +6,7 @@ from urllib.parse import urlencode
 
 import pytest
 from api_document import API, Connection
-from journal_session import Session
+from journal_session import Session, entry_key
 from jsonschema import Draft202012Validator
 from webhook_receiver import Receiver
 
@@ -26,6 +26,7 @@ ITEMS = {
     "resources": lambda _: "1",
     "parameters": lambda n: {"name": f"p{n}"},
     "keys": lambda n: {"key": f"{n:04}"},
+    "workflows": lambda n: {"type": f"n{n}"},
     "cron": lambda n: f"{n} 0 1 1 *",
 }
 
@@ -98,6 +99,9 @@ def places(api):
     timed = {"name": "s", "cron": ["0 0 1 1 *"]}
     scheduling = ({"spec": {**timed, "task": {"type": "t"}}}, post("/schedules"))
     limit = ({"name": "l"}, post("/limits"))
+    by_hand = ({"name": "w", "journal_level": 21}, post("/workers"))
+    types = [f"n{n}" for n in range(256)]
+    worker.record(entry_key("sleep", "first"), wait={"duration_ms": 0})  # only a run that has begun has a version
     file = {"name": "d.yaml", "text": "steps: [{name: a}]"}
     api.ask("DefinePlan", {"file": file})
     files = ({"file": file}, post("/plan_files"))
@@ -119,7 +123,7 @@ def places(api):
             "TaskStatusUpdate": ({"has_progress": True, "state": "running"}, fresh_task),
             "GetTasksRequest": ({"task_ids": [held["task_id"]]}, post("/tasks/wait?wait=1ms")),
             "ListTasksRequest": ({}, lambda query: is_accepted(api, "GET", "/tasks?" + urlencode(query))),
-            "BulkChange": ({"action": "cancel", "filter": {"type": "none"}}, post("/bulk-changes")),
+            "BulkChange": ({"action": "move", "priority": 1, "filter": {"type": "none"}}, post("/bulk-changes")),
             "CreatePlanRequest": submission,
             "PlanDocument": plan,
             "PlanStepSpec": step,
@@ -137,11 +141,24 @@ def places(api):
             "KeyLimit": ({}, inside(limit, "keys", is_list=True)),
             "Queue": ({"name": "q"}, post("/queues")),
             "CreateHoldRequest": ({"name": "type:none"}, post("/holds")),
-            "WorkerSpec": ({"name": "w"}, post("/workers")),
-            "OpenSessionRequest": ({"name": "s", "task_types": ["none"], "queues": ["none"]}, post("/sessions")),
+            "WorkerSpec": by_hand,
+            "WorkflowType": ({"type": "t"}, inside(by_hand, "workflows", is_list=True)),
+            "DrainVersionRequest": (
+                {"version": "v1"},
+                lambda body: "version" in body and post(f"/worker-versions/{body['version']}/drain")({}),
+            ),
+            "MoveTasksRequest": ({}, post(f"/tasks/{held['task_id']}/move")),
+            "OpenSessionRequest": (
+                {"name": "s", "task_types": types, "queues": ["none"], "journal_level": 21},
+                post("/sessions"),
+            ),
             "ClaimRequest": ({}, post(session + "/claim?wait=1ms")),
             "SessionReports": reports,
             "TaskReport": report,
+            "JournalRecord": (
+                {"key": entry_key("step", "work"), "step": {"outcome": "completed"}},
+                inside((held, report[1]), "record"),
+            ),
             "JournalKey": (
                 {"kind": "sleep", "name": "nap", "count": 1},
                 inside(({"wait": {"duration_ms": 1}}, inside((held, report[1]), "record")), "key"),
