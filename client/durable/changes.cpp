@@ -123,7 +123,6 @@ bool replayer::changed(std::string_view name) {
   claim_name(lock, v1::JournalKey::KIND_STEP, name);
   const call_matcher::match found = matcher_.marker(std::string{name});
   v1::JournalRecord record = begin_record(found);
-  decide_deferred(lock);
   if (copy_.closed(found.key) == nullptr) {
     const bool is_old_run = lies_ahead(record.position(), /*is_for_marker=*/true);
     record.set_is_marker(has_digests_);
@@ -135,6 +134,8 @@ bool replayer::changed(std::string_view name) {
   }
   while (copy_.closed(found.key) == nullptr) send(lock, {v1::JournalRecord{}});
   const v1::JournalEntry& entry = *copy_.closed(found.key);
+  // The earlier code had no pause here, so the old branch may still claim the entries of deferred calls.
+  if (!entry.is_inserted()) decide_deferred(lock);
   receive(lock, entry);
   return checked(lock, entry).value() == "true";
 }

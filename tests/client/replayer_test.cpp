@@ -102,6 +102,21 @@ TEST_CASE("children that start in another order get their own results, and an ad
   }
 }
 
+TEST_CASE("a new guard between two children does not give the first one the entry of the second") {
+  fake_journal journal;
+  journal.run([](replayer& task) { call_pay(task, "1"); });
+  for (int replay = 0; replay < 2; ++replay) {
+    texts results;
+    journal.run([&](replayer& task) {
+      const handle added = start_pay(task, "9");
+      CHECK_FALSE(task.changed("v2"));
+      results = {call_pay(task, "1"), task.outcome(added).value()};
+    });
+    CHECK(results == texts{"1", "9"});
+    CHECK(journal.log.empty());
+  }
+}
+
 TEST_CASE("a child whose payload has changed gets the recorded result and one warning, also after fail_on_change") {
   fake_journal journal;
   journal.run([](replayer& task) { pay_together(task, {"1", "2"}); });
