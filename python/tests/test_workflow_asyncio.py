@@ -291,7 +291,7 @@ def test_the_error_of_a_branch_counts_only_if_nobody_has_handled_it(scene, struc
         assert (ended.state, ended.message) == ("failed", "forgotten")
     else:
         assert ended.state == "completed"
-        assert "nobody has handled the error of a branch: TaskError: forgotten" in scene.log(handle)
+        assert "nobody has handled the error of a branch: forgotten" in scene.log(handle)
     assert "TaskError: handled" not in caplog.text
 
 

@@ -162,6 +162,21 @@ def test_a_signal_that_does_not_fit_is_rejected_also_beside_a_running_step(scene
     assert scene.ended(handle).result == 5
 
 
+def test_a_bug_is_logged_at_once_and_parks_the_run_when_its_running_step_has_ended(scene):
+    @scene.workflow
+    def function(ctx):
+        ctx.start(ctx.step, "slow", scene.wait_note, "go")
+        yield ctx.step("first", int)
+        raise ValueError("typo")
+
+    scene.work()
+    handle = function.submit()
+    eventually(lambda: "because of ValueError: typo" in scene.log(handle), "the bug is logged")
+    scene.note("go")
+    scene.wait_parked(handle)
+    assert outcomes(handle) == [("first", "completed"), ("slow", "completed")]
+
+
 def test_a_result_that_cannot_be_stored_parks_the_run(scene):
     @scene.workflow
     def function(ctx):

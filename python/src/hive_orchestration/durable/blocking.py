@@ -65,6 +65,7 @@ def finish(journal: Journal, closing: Closing) -> None:
         if journal.ending is None:
             closing.begin()
     try:
+        journal.log_warnings()
         while taken := _last_work(journal, closing, agenda, changed):
             journal.start(taken)
     finally:

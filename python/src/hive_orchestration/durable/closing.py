@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import Callable
 
 from ..messages.entries import CALL, FAILED, STEP
+from ..reports.failures import failure_report
 from .bugs import Fate
 from .journal import Journal
 from .waits import Agenda, Group, Wait
@@ -34,13 +35,17 @@ class Closing:
             if self.failure is None and self._journal.rules.is_structured:
                 self.failure = error
             else:
-                self._journal.warn(f"nobody has handled the error of a branch: {type(error).__name__}: {error!s:.1000}")
+                self._journal.warn(f"nobody has handled the error of a branch: {_text_of(error)}")
 
     def begin(self) -> bool:
         """Returns False if the task is parked. Everything then stays as it is for the fixed code."""
         journal = self._journal
         if self.failure is not None and self._fate_of(self.failure) is Fate.PARKED:
             journal.is_halted = journal.is_finishing = True
+            if journal.running:
+                journal.warn(
+                    f"the run is parked when its running steps have ended, because of {_text_of(self.failure)}"
+                )
         journal.is_closing = journal.rules.is_structured or journal.has_shields
         self.has_begun = True
         return not journal.is_halted
@@ -93,3 +98,8 @@ class Closing:
     def _note_closed(self, group: Wait) -> None:
         self._waits -= 1
         self._journal.remove_root(group, self._note_closed)
+
+
+def _text_of(failure: BaseException) -> str:
+    message: str = failure_report(failure, "", None)["message"]
+    return message
