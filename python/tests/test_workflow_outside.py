@@ -52,9 +52,13 @@ async def read_socket():
         await asyncio.get_running_loop().sock_recv(ours, 1)
 
 
+def hang_up(server):
+    server.accept()[0].close()
+
+
 async def read_anyio_socket():
     with socket.create_server(("127.0.0.1", 0)) as server:
-        threading.Timer(PAUSE, lambda: server.accept()[0].close()).start()
+        threading.Timer(PAUSE, hang_up, [server]).start()
         async with await anyio.abc.SocketStream.from_socket(socket.create_connection(server.getsockname())) as stream:
             with pytest.raises(anyio.EndOfStream):
                 await stream.receive()

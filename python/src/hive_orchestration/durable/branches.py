@@ -71,5 +71,7 @@ def forget(context: Context) -> None:
     """Ends :func:`watch`."""
     loop = asyncio.get_running_loop()
     factory = loop.get_task_factory()
-    if isinstance(factory, _Factory) and factory.by_owner.pop(id(context), None) and not factory.by_owner:
-        loop.set_task_factory(None)
+    if isinstance(factory, _Factory):
+        factory.by_owner.pop(id(context), None)
+        if not factory.by_owner:
+            loop.set_task_factory(None)

@@ -21,8 +21,8 @@ from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
-from .empty_results import missing_bytes, with_empty_bytes
 from .durable_runs import STOPS, finish, finish_async, is_parking, watch, watch_for_stalls
+from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
 
 if TYPE_CHECKING:
