@@ -132,13 +132,13 @@ class Front:
     ) -> Any:
         """See :meth:`Context.signal`."""
         body = None if timeout is None else {"duration_ms": _milliseconds(timeout, "timeout")}
-        is_checked = self.journal.rules.checks_signals
-        codec = values.codec_for(result_type, is_strict=is_checked)
-        outcome: Outcome = functools.partial(values.signal_outcome, codec, default)
-        if is_checked and codec is not None:
-            outcome = functools.partial(
-                values.checked_signal_outcome, codec, default, self.journal.recorder.note_misfit
-            )
+        journal = self.journal
+        codec = values.codec_for(result_type, is_strict=True) if journal.rules.checks_signals else None
+        outcome: Outcome
+        if codec is not None and not codec._unsupported:  # it would refuse every value
+            outcome = functools.partial(values.checked_signal_outcome, codec, default, journal.recorder.note_misfit)
+        else:
+            outcome = functools.partial(values.signal_outcome, values.codec_for(result_type), default)
         return self._wait(Signal(Key(TIMEOUT, name, 0), outcome), body, waits)
 
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
