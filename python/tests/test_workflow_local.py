@@ -121,6 +121,25 @@ def test_only_a_workflow_refuses_a_signal_that_does_not_fit():
             workflow(function)()
 
 
+def test_a_type_that_cannot_be_checked_refuses_no_signal():
+    @workflow
+    def function(ctx):
+        return ctx.signal("value", result_type="Undefined")
+
+    with Context(signals={"value": [[1, "any"]]}):
+        assert function() == [1, "any"]
+
+
+def test_several_tasks_can_wrap_one_call():
+    @task
+    async def function(ctx):
+        call = ctx.step("once", int, 1)
+        both = await asyncio.gather(asyncio.create_task(call), asyncio.create_task(call))
+        return *both, await asyncio.create_task(call)
+
+    assert directly(function) == (1, 1, 1)
+
+
 def test_step_timeout_goes_to_a_function_that_declares_it_and_is_checked_otherwise():
     ctx = Context()
     assert ctx.step("declared", lambda step_timeout: step_timeout, step_timeout=-1) == -1

@@ -15,6 +15,7 @@ from hive_orchestration.durable import stalls
 
 # ruff: noqa: F811 - the fixture is imported
 
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 HOUR = 3600
 PAUSE = 0.05
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import sys
-from collections.abc import Generator
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Callable
 
@@ -108,19 +107,20 @@ def _raise_cancel(_: Group) -> None:
 class PendingCall(Pending):
     """A future that is also a coroutine, so that ``create_task`` accepts it."""
 
-    _steps: Generator[Any, None, Any] | None = None
+    _has_task = False
 
     def send(self, _: None) -> Any:
-        if self._steps is None:
-            self._steps = self.__await__()
+        """Keeps no generator, because several tasks can wrap one call: before Python 3.10, ``gather`` makes one."""
+        if not self.done():
+            self._has_task = True
             self._driver.note_caller()
             is_left_alone = not getattr(asyncio.current_task(), "_callbacks", True)
             for call in self._calls() if is_left_alone else ():
                 call.is_forgotten = not call.wait.was_awaited
-        return next(self._steps)
+        return next(self.__await__())
 
     def throw(self, failure: Any, *_: Any) -> Any:
-        if self._steps is None and self.journal.rules.is_structured:  # its task was canceled before it began
+        if not self._has_task and self.journal.rules.is_structured:  # its task was canceled before it began
             self.cancel()
         raise failure
 
@@ -134,7 +134,7 @@ class PendingCall(Pending):
             """``asyncio.wait`` refuses coroutines, even those that are futures. ``ensure_future`` returns a future as
             it is, and only reads this attribute. So that is where this object stops being a coroutine."""
             is_blocking = _BLOCKING.__get__(self)
-            if not is_blocking and self._steps is None and _is_ensuring(sys._getframe(1)):
+            if not is_blocking and not self._has_task and _is_ensuring(sys._getframe(1)):
                 self.__class__ = Pending
             return is_blocking
 
