@@ -8,6 +8,7 @@
 #include <spdlog/logger.h>
 
 #include "base/trace_context.hpp"
+#include "client/calls/newer_fields.hpp"
 #include "client/network/runtime.hpp"
 #include "config/logging.hpp"
 #include "http_api/workers/report_parts.hpp"
@@ -149,6 +150,13 @@ void remote_worker::list_held(held_list& list) const {
 }
 
 void remote_worker::send_registration() {
+  // A leader of release 1.1.0 would store these fields, and then run the workflows as plain tasks.
+  if (const v1::WorkerSpec& spec = registration_.spec();
+      is_release_1_1_or_older(link_->hello) && (!spec.workflows().empty() || !spec.version().empty())) {
+    error refusal = node_is_too_old();
+    refusal.field = spec.workflows().empty() ? "spec.version" : "spec.workflows";
+    return end(refusal);
+  }
   stage_ = stage::registering;
   v1::RegisterWorkerRequest request = registration_;
   // The worker may have moved to another node while this one was frozen or cut off. Registering then would displace
