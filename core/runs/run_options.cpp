@@ -85,6 +85,9 @@ void end_run_attempt(context& on, task_id id, v1::TaskStatus& status, v1::TaskSt
     return;
   }
   const v1::TaskReport* const report = find_last_report(on, id);
+  // Its first step may have had an effect, so a cancel must let the function undo that.
+  if (status.run().is_structured() && !is_final(to) && was_interrupted(status, report))
+    status.mutable_journal()->set_is_active(true);
   if (!status.run().is_fixed()) return end_unrecorded_attempt(on, status, report);
   if (status.run().has_digests() && was_interrupted(status, report))
     status.mutable_journal()->set_lost_after_number(status.journal().last_number());
