@@ -12,11 +12,13 @@ namespace {
 
 std::optional<error> signal_child(const open_journal& journal, task_id child, const v1::JournalRecord::Send& send) {
   context& on = journal.on;
-  if (auto failure = check_signal_content(on, send.signal(), send.value())) return failure;
+  const auto unsent = [child](const error& why) {
+    return error{why.code, "the signal was not sent to " + to_string(child) + ": " + why.message, why.field};
+  };
+  if (const auto failure = check_signal_content(on, send.signal(), send.value())) return unsent(*failure);
   auto status = load_status(on, child);
-  if (!status) return error{errc::not_found, "the child has ended and was purged", "signal"};
-  if (auto failure = check_signal_receiver(*status, send.signal(), send.value()))
-    return error{failure->code, "cannot be sent to " + to_string(child) + ": " + failure->message, "signal"};
+  if (!status) return unsent({errc::not_found, "the task has ended and was purged", {}});
+  if (const auto failure = check_signal_receiver(*status, send.signal(), send.value())) return unsent(*failure);
   const working_on receiver{on, child};
   v1::SignalTaskRequest request;
   request.set_name(send.signal());
@@ -43,13 +45,13 @@ void perform_send(const open_journal& journal, const v1::JournalRecord::Send& se
   const task_id child{journal.require(send.call()).child_task_id()};
   std::optional<error> failure;
   if (!child.is_set()) {
-    failure = error{errc::failed_precondition, "the child was never started", "call"};
+    failure = error{errc::failed_precondition, "the child was never started", {}};
   } else if (!send.signal().empty()) {
     failure = signal_child(journal, child, send);
   }
   entry.set_tries(entry.tries() + 1);
   if (failure) {
-    set_message(journal.on, entry, hive_text(journal.on, *failure));
+    set_message(journal.on, entry, hive_text(journal.on, failure->message, hive::to_string(failure->code)));
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_FAILED, before);
   }
   entry.set_value('"' + to_string(child) + '"');
