@@ -190,7 +190,8 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
       set_age(on, status);
     });
   }
-  if (status.has_run()) sign_queued_run(on, id, status);
+  // A retry that has just emptied the journal has also dropped the run that the signature names.
+  if (status.has_run() || status.has_journal()) sign_queued_run(on, id, status);
   if (status.attempt() != 0 || status.has_rerun()) widen_class(on, id, status);
   if (!status.has_timeouts()) return;
   const std::int64_t queue_ms =
