@@ -2,6 +2,7 @@
 
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import outgoing_peers
@@ -100,6 +101,57 @@ def test_hivectl_shows_signals_approves_cancels_and_reruns(node, api):
     rerun = ["task", "rerun", task, "--from", "steer", "--idempotency-key", "again"]
     assert hivectl(node, *rerun) == hivectl(node, *rerun)
     assert [one["key"]["name"] for one in worker.claim()["journal"]["entries"]] == ["build"]
+
+
+def test_a_function_shields_withdraws_and_signals_over_http(node, api):
+    worker = Session(api, "refunds", journal_level=21)
+    task = worker.begin()
+    call = entry_key("call", "courier")
+    child = worker.record(call, call={"task": {"type": "courier"}}, digest="abc")["entry"]["child_task_id"]
+    send = {"call": call, "signal": "route", "value": {"to": ["Oslo"]}}
+    assert worker.record(entry_key("step", "courier.signal:route"), send=send)["entry"]["value"] == child
+    (signal,) = api.ask("GetJournal", task_id=child)["journal"]["entries"]
+    assert (signal["value"], signal["by"]) == ({"to": ["Oslo"]}, task)
+    entry = worker.record(call, withdraw={})["entry"]
+    assert (entry["outcome"], entry["digest"]) == ("withdrawn", "abc")
+    worker.record(entry_key("sleep", "settle"), wait={"duration_ms": 3_600_000}, is_shielded=True)
+    worker.report(suspended={"awaited": [entry_key("sleep", "settle")], "position": 2})
+    hivectl(node, "task", "cancel", task)
+    assert "the shielded sleep settle" in hivectl(node, "task", "explain", task)
+    assert "withdrawn the call" in hivectl(node, "task", "explain", child)
+    table = hivectl(node, "task", "journal", task).splitlines()
+    assert "withdrawn" in table[2]
+    assert "shielded" in table[3]
+    assert api.ask("GetJournal", task_id=task)["journal"]["suspended_position"] == 2
+    hivectl(node, "task", "cancel", "--now", task)
+    assert "shielded work that was stopped: sleep settle" in hivectl(node, "task", "get", task)
+    assert api.ask("Check")["violations"] == []
+
+
+def test_hivectl_waits_until_a_function_asks(node, api):
+    worker = Session(api, "asking")
+    task = worker.begin()
+    wait = ["task", "wait", task, "--asks"]
+    assert "has not asked for 'ship' yet" in hivectl(node, *wait, "ship", "--for", "50ms", status=18)
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(hivectl, node, *wait, "ship", "--for", "60s")
+        worker.record(entry_key("approval", "ship"), wait={"prompt": "Ship v1?"})
+        assert waiting.result() == f"{task}  asks for approval ship: Ship v1?\n"
+    worker.report(suspended={"awaited": [entry_key("signal", "packed")]})
+    assert json.loads(hivectl(node, "-o", "json", *wait, "packed"))["key"] == entry_key("signal", "packed")
+    assert "without '#'" in hivectl(node, *wait, "ship#2", status=11)
+    hivectl(node, "task", "cancel", "--now", task)
+    assert "is canceled, and will not ask for 'ship'" in hivectl(node, *wait, "ship", status=3)
+
+
+def test_hivectl_warns_of_a_repeated_signal_with_another_value(node, api):
+    task = api.ask("CreateTasks", {"type": "nobody"})["task_id"]
+    signal = ["task", "signal", "--idempotency-key", "k", task]
+    hivectl(node, *signal, "paid", "1")
+    assert "warning" not in hivectl(node, *signal, "paid", "1")
+    assert "warning: the idempotency key was first sent with another value" in hivectl(node, *signal, "paid", "2")
+    refusal = api.ask("SignalTask", {"idempotency_key": "k"}, task_id=task, name="shipped", status=409)
+    assert (refusal["code"], refusal["field"]) == ("already_exists", "idempotency_key")
 
 
 def test_a_node_for_tests_skips_a_sleep_and_keeps_what_has_finished():

@@ -64,6 +64,11 @@ REFUSED = {
     "step value": ({"record": {"key": STEP, "step": {"outcome": "completed", "value": LARGE}}}, FAIL_STEP),
     "final step failure": ({"record": {"key": STEP, "step": {"outcome": "failed", "retry_after_ms": -1}}}, FAIL),
     "record without its step": ({"record": {"key": STEP}}, FAIL),
+    "digest": ({"record": {"key": STEP, "digest": "x" * 33, "step": {"outcome": "completed"}}}, FAIL),
+    "marker": ({"record": {"key": STEP, "is_marker": True, "step": {"outcome": "failed", "is_retryable": True}}}, FAIL),
+    "withdrawn signal": ({"record": {"key": {**STEP, "kind": "signal"}, "withdraw": {}}}, FAIL),
+    "unknown child": ({"record": {"key": STEP, "send": {"call": {**STEP, "kind": "call"}}}}, FAIL_STEP),
+    "shielded signal": ({"suspended": {"shielded_signals": [STEP]}}, FAIL),
     "suspension": ({"suspended": {"awaited": [STEP]}}, FAIL),
     "restart": ({"restarted": {"payload": LARGE}}, FAIL),
 }
@@ -73,6 +78,7 @@ MALFORMED = {
     "retry delay": ({"failed": {"retry_after_ms": "soon"}}, "failed.retry_after_ms", without("retry_after_ms")),
     "retryable failure": ({"failed": {"message": 7, "is_retryable": True}}, "failed.message", RETRY),
     "huge result": ({"completed": {"result": HUGE}}, None, FAIL),
+    "huge signal": ({"record": {"key": STEP, "send": {"signal": "go", "value": HUGE}}}, None, FAIL_STEP),
     "huge partial result": ({"failed": {"result": HUGE}}, None, without("result")),
 }
 

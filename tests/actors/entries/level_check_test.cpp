@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <google/protobuf/text_format.h>
+
 #include "core/state/rules_level.hpp"
 
 using namespace hive;
@@ -47,6 +49,28 @@ TEST_CASE("below rules level 21 no task enters the log with its module") {
     CHECK_FALSE(fit_to_level(commands[i], core::level_20).has_value());
     CHECK(commands[i].SerializeAsString() == without);
   }
+}
+
+TEST_CASE("below rules level 21 the journal fields of workflows are refused by name") {
+  const auto [text, field] = GENERATE(table<const char*, const char*>({
+      {"record { open {} }", "record.open"},
+      {"record { withdraw {} }", "record.withdraw"},
+      {"record { send {} }", "record.send"},
+      {"record { digest: 'd' }", "record.digest"},
+      {"record { position: 1 }", "record.position"},
+      {"record { is_marker: true }", "record.is_marker"},
+      {"record { is_inserted: true }", "record.is_inserted"},
+      {"record { is_shielded: true }", "record.is_shielded"},
+      {"suspended { position: 1 }", "suspended.position"},
+      {"suspended { shielded_signals {} }", "suspended.shielded_signals"},
+      {"failed {} journal { rejected_signal {} }", "journal.rejected_signal"},
+  }));
+  v1::Command command;
+  REQUIRE(google::protobuf::TextFormat::ParseFromString(text, command.mutable_report()));
+  const error refusal = fit_to_level(command, core::level_20).value_or(error{});
+  CHECK(refusal.code == errc::invalid_argument);
+  CHECK(refusal.field == field);
+  CHECK_FALSE(fit_to_level(command, core::level_21).has_value());
 }
 
 TEST_CASE("a listing that is too large for members of release 1.1.0 stays out of their log") {

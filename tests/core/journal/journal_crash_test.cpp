@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/core/journal/journal_fixture.hpp"
+#include "tests/core/journal/handles_fixture.hpp"
 #include "tests/core/model/random_source.hpp"
 
 namespace hive::core {
@@ -16,8 +16,12 @@ enum class crash_kind : std::uint8_t { worker_before_report, worker_after_report
 
 /// A minimal function runtime. A task of type "parent" does a step, a sleep, a signal, an approval, a call and another
 /// step; one of type "child" does two steps. Each returns the values that it has received.
-struct function_world : journal_fixture {
+struct function_world : handles_fixture {
   struct attempt_over {};
+
+  explicit function_world(bool has_new_worker = false) {
+    if (!has_new_worker) register_worker({});
+  }
 
   /// Every report is a point at which the crash can happen.
   v1::Outcome report_with_crash(std::uint64_t id, v1::TaskReport what) {
@@ -94,9 +98,66 @@ struct function_world : journal_fixture {
   std::set<std::string> returned;  // the outside record: steps whose value the function has received
 };
 
+/// A workflow that is canceled while it waits. It then shields a child, signals it twice, withdraws a sleep, and runs a
+/// shielded step. The child returns the signals that it has received.
+struct cleanup_world : function_world {
+  cleanup_world() : function_world(/*has_new_worker=*/true) {}
+
+  /// Every replay sends every record again, which must change nothing.
+  void clean_up(const v1::TaskAssignment& given) {
+    const std::uint64_t id = given.task_id();
+    const auto record = [&](v1::TaskReport what) { return report_with_crash(id, std::move(what)).journal().entry(); };
+    await(given, signal_named("never"));
+    record(shielded(call_report(id, of_type("child"))));
+    record(shielded(wait_report(id, sleep_named("limit"), hour_ms)));
+    record(shielded(send_report(id, step_named("go"), "go", "1")));
+    record(shielded(send_report(id, step_named("go", 2), "go", "2")));
+    if (!is_closed(record(shielded(call_report(id, of_type("child")))))) {
+      report_with_crash(id, suspension({call_named("child"), sleep_named("limit")}));
+      throw attempt_over{};
+    }
+    record(withdrawal(id, sleep_named("limit")));
+    if (!is_closed(record(shielded(open_report(id, "refund"))))) await(given, step_named("refund"));
+    record(open_report(id, "unshielded"));
+  }
+
+  void execute_cleanup(const v1::TaskAssignment& given) {
+    v1::TaskReport last;
+    std::string& value = *last.mutable_completed()->mutable_result();
+    if (given.spec().type() == "flow") {
+      clean_up(given);
+    } else {
+      for (std::uint32_t count = 1; count <= 2; ++count) value += await(given, signal_named("go", count));
+      CHECK(entries(given.task_id()).size() == 2);
+    }
+    report_with_crash(given.task_id(), last);
+  }
+
+  /// Returns the workflow's journal.
+  entry_texts run_cleanup() {
+    const auto id = create_task("flow", of_type("flow"));
+    for (int round = 0; task(id).state() != v1::TASK_STATE_CANCELED; ++round) {
+      REQUIRE(round < 50);
+      if (is_suspended(id)) cancel_task(id);
+      pass(300);
+      lease(1);
+      if (out.assignments.empty()) continue;
+      const v1::TaskAssignment given = out.assignments.front().message;
+      try {
+        execute_cleanup(given);
+      } catch (const attempt_over&) {
+        continue;
+      }
+    }
+    CHECK(tables.size(table::task_status) == 2);
+    return texts(id);
+  }
+};
+
 /// Sends random reports and commands, and compares with what a client could know.
-struct random_journals : journal_fixture {
-  explicit random_journals(std::uint64_t seed) : random(seed) {
+struct random_journals : handles_fixture {
+  random_journals(std::uint64_t seed, bool has_new_worker) : random(seed), has_handles(has_new_worker) {
+    if (!has_handles) register_worker({});
     v1::PlanDocument made = document({{"a"}, {"b"}, {"c"}, {"d", {"a"}}});
     made.set_max_parallel(static_cast<std::uint32_t>(random.below(3)));
     fan_out(*made.mutable_steps(2)->mutable_task(), 3, 1);
@@ -110,8 +171,9 @@ struct random_journals : journal_fixture {
       queue.mutable_set_queue()->mutable_queue()->mutable_rate()->set_per_ms(1000);
       applied(queue);
     }
+    if (has_handles) made.mutable_steps(0)->mutable_task()->set_type("flow");
     create(made);
-    create_task("one", of_type("function"));
+    create_task("one", of_type(has_handles ? "flow" : "function"));
   }
 
   v1::JournalKey any_key(v1::JournalKey::Kind kind) {
@@ -124,7 +186,29 @@ struct random_journals : journal_fixture {
     for (const v1::JournalEntry& entry : entries(id)) {
       if (random.is_one_in(is_closed(entry) ? 10 : 2)) asked.keys.push_back(entry.key());
     }
-    if (is_ok(send(id, suspension(asked.keys, asked.needs_all)).status())) waits[id] = asked;
+    v1::TaskReport made = suspension(asked.keys, asked.needs_all);
+    for (const v1::JournalKey& one : asked.keys) {
+      if (has_handles && one.kind() == v1::JournalKey::KIND_SIGNAL && random.is_one_in(2))
+        *made.mutable_suspended()->add_shielded_signals() = one;
+    }
+    if (is_ok(send(id, made).status())) waits[id] = asked;
+  }
+
+  /// Shields a record, or replaces it with one that opens, withdraws or signals. A failure may reject a signal.
+  void add_handles(v1::TaskReport& made) {
+    if (made.has_failed()) *made.mutable_journal()->mutable_rejected_signal() = any_key(v1::JournalKey::KIND_SIGNAL);
+    if (!made.has_record()) return;
+    v1::JournalRecord& record = *made.mutable_record();
+    record.set_is_shielded(random.is_one_in(3));
+    if (record.has_call() && random.is_one_in(3)) record.mutable_call()->mutable_task()->set_type("flow");
+    if (random.is_one_in(5)) {
+      record.mutable_withdraw();
+    } else if (record.has_step() && random.is_one_in(2)) {
+      *record.mutable_send()->mutable_call() = any_key(v1::JournalKey::KIND_CALL);
+      record.mutable_send()->set_signal("n");
+    } else if (record.has_step() && random.is_one_in(2)) {
+      record.mutable_open();
+    }
   }
 
   void act_as_worker(std::uint64_t id) {
@@ -157,11 +241,13 @@ struct random_journals : journal_fixture {
       made.mutable_completed();
     }
     if (random.is_one_in(4)) *made.mutable_journal()->add_taken_signals() = any_key(v1::JournalKey::KIND_SIGNAL);
+    if (has_handles) add_handles(made);
     expect_no_bug(send(id, made));
   }
 
   v1::Outcome act_as_client(std::uint64_t id) {
     const std::uint64_t choice = random.below(16);
+    if (choice < 2 && has_handles) return apply(signal_command(id, "n", "1", std::to_string(random.below(9))));
     if (choice < 4) return signal(id, "n");
     if (choice < 6) return approve(id, "");
     if (choice < 9) return cancel_task(id, 0, choice == 8);
@@ -182,14 +268,16 @@ struct random_journals : journal_fixture {
     REQUIRE(code_of(outcome) != errc::internal);
   }
 
-  /// A completed entry never changes, and a task is suspended only while what it asked for has not happened.
+  /// A completed entry never changes, unless it is a rejected signal or a retry drops it with its call. A task is
+  /// suspended only while what it asked for has not happened.
   void compare(std::uint64_t id, const v1::TaskStatus& status) {
     std::set<std::string> ready;
-    for (const v1::JournalEntry& entry : entries(id)) {
+    for (v1::JournalEntry& entry : entries(id)) {
       const std::string name = describe_key(entry.key());
       if (is_closed(entry) || (entry.key().kind() == v1::JournalKey::KIND_STEP && entry.due_unix_ms() == 0))
         ready.insert(name);
-      if (entry.outcome() != v1::JournalEntry::OUTCOME_COMPLETED) continue;
+      if (entry.outcome() != v1::JournalEntry::OUTCOME_COMPLETED || entry.has_about_call()) continue;
+      entry.clear_is_rejected();
       const std::string place = std::to_string(id) + " " + std::to_string(status.journal().generation()) + " " + name;
       REQUIRE(completed.emplace(place, entry.SerializeAsString()).first->second == entry.SerializeAsString());
     }
@@ -234,6 +322,7 @@ struct random_journals : journal_fixture {
     std::uint32_t attempt = 0;
   };
   test::random_source random;
+  bool has_handles;
   std::map<std::uint64_t, waiting> waits;
   std::map<std::string, std::string> completed;
 };
@@ -261,12 +350,31 @@ TEST_CASE("after a crash at any point no step that has returned runs again, and 
   }
 }
 
+TEST_CASE("after a crash at any point a shielded cleanup ends, and its child gets each signal once") {
+  cleanup_world straight;
+  const entry_texts expected = straight.run_cleanup();
+  const std::string child = cleanup_world::id_json(straight.ids.at("flow") + 1);
+  REQUIRE(expected == entry_texts{"signal never canceled", "step go=" + child, "step go#2=" + child, "call child=12",
+                                  "sleep limit withdrawn", "step refund=refund", "step unshielded canceled"});
+  for (const crash_kind kind : {crash_kind::worker_before_report, crash_kind::worker_after_report,
+                                crash_kind::answer_lost, crash_kind::node_restarts}) {
+    for (int point = 0; point < straight.points; ++point) {
+      CAPTURE(kind, point);
+      cleanup_world world;
+      world.crash = kind;
+      world.crash_point = point;
+      CHECK(world.run_cleanup() == expected);
+    }
+  }
+}
+
 TEST_CASE("random reports and commands keep journals consistent, and lose no waking") {
+  const bool has_new_worker = GENERATE(false, true);
   const std::uint64_t first = journal_setting("HIVE_PROPERTY_SEED", 1);
   for (std::uint64_t seed = first; seed < first + journal_setting("HIVE_PROPERTY_SEQUENCES", 4); ++seed) {
-    random_journals world{seed};
+    random_journals world{seed, has_new_worker};
     for (int action = 0; action < 200; ++action) {
-      CAPTURE(seed, action);
+      CAPTURE(has_new_worker, seed, action);
       world.act();
       REQUIRE(world.tables.size(table::failed_timer) == 0);
     }

@@ -148,7 +148,10 @@ struct journal_fixture : current_plan_fixture {
     command.mutable_end_worker()->set_worker_id(worker.id());
     command.mutable_end_worker()->set_is_lost(true);
     applied(std::move(command));
-    register_worker({});
+    if (worker.spec().journal_level() == 0) return register_worker({});
+    v1::Command again;
+    *again.mutable_register_worker()->mutable_spec() = worker.spec();
+    worker = applied(std::move(again)).worker();
   }
 
   // ---- clients and time ----
@@ -224,7 +227,7 @@ struct journal_fixture : current_plan_fixture {
   }
   /// "step a=1", "call b failed", "sleep c open", in the order of a page.
   [[nodiscard]] entry_texts texts(std::uint64_t id) const {
-    const entry_texts outcomes{" open", "=", " failed", " timed out", " canceled"};
+    const entry_texts outcomes{" open", "=", " failed", " timed out", " canceled", " withdrawn"};
     entry_texts all;
     for (const v1::JournalEntry& entry : entries(id))
       all.push_back(describe_key(entry.key()) + outcomes.at(static_cast<std::size_t>(entry.outcome())) + entry.value());

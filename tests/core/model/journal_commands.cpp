@@ -44,6 +44,47 @@ void fill_wait(random_source& random, v1::JournalRecord& record) {
   record.mutable_wait()->set_duration_ms(random.is_one_in(4) ? 0 : below_32(random, 3000));
 }
 
+/// A record that opens a step, withdraws an entry, or concerns a child.
+void fill_handle_record(random_source& random, const model_journal& journal, v1::JournalRecord& record) {
+  *record.mutable_key() = message_of(some_key(random, v1::JournalKey::KIND_STEP));
+  const auto choice = random.below(5);
+  if (choice == 0) {
+    record.mutable_open();
+  } else if (choice < 3) {
+    record.mutable_withdraw();
+    if (random.is_one_in(10)) *record.mutable_key() = message_of(some_key(random, v1::JournalKey::KIND_CALL));
+  } else {
+    *record.mutable_send()->mutable_call() = message_of(some_key(random, v1::JournalKey::KIND_CALL));
+    if (random.is_one_in(2)) record.mutable_send()->set_signal("go");
+  }
+  for (const auto& [key, entry] : journal.entries) {
+    if (record.has_withdraw() && entry.is_open() && random.is_one_in(2)) *record.mutable_key() = message_of(key);
+    if (record.has_send() && kind_of(key) == v1::JournalKey::KIND_CALL && !random.is_one_in(3))
+      *record.mutable_send()->mutable_call() = message_of(key);
+  }
+}
+
+/// Adds the fields of level 21 to a report, or replaces its body with a record of that level.
+void add_level_21_fields(random_source& random, const model_journal& journal, v1::TaskReport& report) {
+  if (report.has_failed() && random.is_one_in(2))
+    *report.mutable_journal()->mutable_rejected_signal() = message_of({v1::JournalKey::KIND_SIGNAL, "go", 1});
+  if (!report.record().has_call() && !report.has_failed() && random.is_one_in(5)) {
+    report.clear_body();
+    fill_handle_record(random, journal, *report.mutable_record());
+  }
+  if (report.record().has_key()) {
+    report.mutable_record()->set_digest(std::to_string(random.below(100)));
+    report.mutable_record()->set_position(below_32(random, journal.last_number + 2));
+    report.mutable_record()->set_is_shielded(random.is_one_in(3));
+  }
+  if (!report.has_suspended()) return;
+  v1::JournalSuspension& suspension = *report.mutable_suspended();
+  suspension.set_position(1 + below_32(random, journal.last_number + 1));
+  for (const v1::JournalKey& key : suspension.awaited()) {
+    if (key.kind() == v1::JournalKey::KIND_SIGNAL && random.is_one_in(3)) *suspension.add_shielded_signals() = key;
+  }
+}
+
 void fill_suspension(random_source& random, const model_journal& journal, v1::JournalSuspension& suspension) {
   for (const auto& [key, entry] : journal.entries) {
     if (entry.is_open() ? !random.is_one_in(3) : random.is_one_in(12)) *suspension.add_awaited() = message_of(key);
@@ -110,6 +151,9 @@ void command_generator::fill_journal_report(v1::Command& command, std::uint64_t 
   } else {
     report.mutable_record();
   }
+  const auto holder = model_.workers().find(task.worker);
+  if (holder != model_.workers().end() && holder->second.spec.journal_level() >= 21)
+    add_level_21_fields(random_, journal, report);
   const std::uint32_t seen = random_.is_one_in(2) ? journal.last_number : below_32(random_, journal.last_number + 2);
   if (report.has_record()) report.mutable_record()->set_seen_number(seen);
   if (random_.is_one_in(8))
@@ -125,7 +169,7 @@ void command_generator::fill_journal_request(v1::Command& command) {
   if (choice < 4) {
     v1::SignalTaskRequest& signal = *command.mutable_signal_task();
     signal.set_task_id(live);
-    if (!random_.is_one_in(40)) signal.set_name("go");
+    if (!random_.is_one_in(40)) signal.set_name(random_.is_one_in(10) ? "stop" : "go");
     signal.set_value(std::to_string(random_.below(100)));
     if (random_.is_one_in(3)) signal.set_idempotency_key("once");
   } else if (choice < 6) {

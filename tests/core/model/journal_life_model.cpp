@@ -45,6 +45,7 @@ void task_model::deliver(std::uint64_t id, const std::string& name, const std::s
   journal.exists = true;
   journal.open(key).value = value;
   journal.open(key).is_untaken = true;
+  journal.open(key).is_shielded = false;  // only the wait was
   close(id, key, v1::JournalEntry::OUTCOME_COMPLETED);
 }
 
@@ -54,11 +55,14 @@ expectation task_model::signal_task(const v1::SignalTaskRequest& command) {
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
   model_journal& journal = task->journal;
-  // An idempotency key outlives one restart.
+  // Below level 21, an idempotency key outlives one restart. From then on it lasts a day, which no sequence does.
   const auto sent = journal.signal_keys.find(command.idempotency_key());
-  if (sent != journal.signal_keys.end() && sent->second + 1 >= journal.generation) return accept(id, true);
+  if (sent != journal.signal_keys.end() && rules_level_ >= 21)
+    return sent->second.name == command.name() ? accept(id, true) : refuse(errc::already_exists);
+  if (sent != journal.signal_keys.end() && sent->second.generation + 1 >= journal.generation) return accept(id, true);
   if (is_final(task->state)) return refuse(errc::failed_precondition);
-  if (!command.idempotency_key().empty()) journal.signal_keys[command.idempotency_key()] = journal.generation;
+  if (!command.idempotency_key().empty())
+    journal.signal_keys[command.idempotency_key()] = {journal.generation, command.name()};
   deliver(id, command.name(), command.value());
   return accept(id);
 }
@@ -110,7 +114,7 @@ void task_model::spread_cancel(std::uint64_t id) {
   const std::set<model_entry_key> awaited = journal.missing;
   for (const auto& [key, entry] : journal.entries) {
     // A call closes when its child has ended.
-    if (!entry.is_open() || (entry.has_live_child && !entry.is_detached)) continue;
+    if (!entry.is_open() || entry.is_shielded || (entry.has_live_child && !entry.is_detached)) continue;
     // Only an awaited entry can tell the function first. Closing it spreads the cancel to the others.
     if (first_number == 0 && awaited.contains(key)) return close(id, key, v1::JournalEntry::OUTCOME_CANCELED);
     const bool is_wanted = awaited.contains(key) || kind_of(key) != v1::JournalKey::KIND_SIGNAL;
@@ -158,13 +162,15 @@ void task_model::cancel_children(std::uint64_t id) {
 bool task_model::is_cancel_coming(std::uint64_t id) const {
   const model_parent& link = tasks_.at(id).parent;
   if (rules_level_ < 21 || link.task == 0 || link.is_detached) return false;
+  const auto found = tasks_.find(link.task);
   const auto unwanted = unwanted_children_.find(link.task);
   if (unwanted != unwanted_children_.end() && std::count(unwanted->second.begin(), unwanted->second.end(), id) != 0)
-    return true;
-  const auto found = tasks_.find(link.task);
+    return found == tasks_.end() || !found->second.journal.spares(id);
   if (found == tasks_.end() || is_final(found->second.state)) return false;
   const model_task& caller = found->second;
-  if (caller.is_cancel_requested || caller.journal.is_cancel_pending()) return true;
+  if (caller.is_cancel_requested) return true;
+  if (link.is_shielded) return false;
+  if (caller.journal.is_cancel_pending()) return true;
   if (caller.journal.stop) return false;  // the child is part of the cleanup
   if (caller.plan == 0) return is_cancel_coming(link.task);
   return plans_.at(caller.plan).state == v1::PLAN_STATE_CANCELING || is_cancel_coming(caller.plan);
@@ -188,6 +194,7 @@ bool task_model::hold_for_cancel(std::uint64_t id) {
 void task_model::fire_child_timer(std::uint64_t id) {
   const std::vector<std::uint64_t> unwanted = std::exchange(unwanted_children_[id], {});
   for (const auto child : unwanted) {
+    if (tasks_.contains(id) && tasks_.at(id).journal.spares(child)) continue;
     const model_task* const task = visible_task(child);
     if (task != nullptr && task->parent.task == id) cancel_for(child, v1::REASON_PARENT_CANCELED, 0, true);
   }
@@ -211,6 +218,8 @@ void task_model::end_function(std::uint64_t id) {
   call->second.has_live_child = false;
   if (task.state == v1::TASK_STATE_COMPLETED)
     return close(parent.task, parent.call, v1::JournalEntry::OUTCOME_COMPLETED);
+  if (task.state == v1::TASK_STATE_CANCELED && call->second.is_withdrawing)
+    return close(parent.task, parent.call, v1::JournalEntry::OUTCOME_WITHDRAWN);
   if (task.reason != v1::REASON_PARENT_CANCELED)
     return close(parent.task, parent.call, v1::JournalEntry::OUTCOME_FAILED);
   // A child that the function ignores must not use up its cancel.
@@ -240,12 +249,14 @@ void task_model::reopen_journal(std::uint64_t id) {
   const bool has_failed = task.state == v1::TASK_STATE_FAILED || task.state == v1::TASK_STATE_CANCELED;
   if (task.attempt != 0 && (!has_failed || journal.may_have_undone())) return renew_journal(id);
   journal.failed_number = 0;
+  journal.suspended_position.reset();
   // What went wrong after the function's last work is done anew, and so are the calls whose children end with it.
   std::erase_if(journal.entries, [&](const auto& one) {
     const model_entry& entry = one.second;
     if (entry.is_open()) return kind_of(one.first) == v1::JournalKey::KIND_CALL && !entry.is_detached;
     return entry.number > journal.worked_after && entry.outcome != v1::JournalEntry::OUTCOME_COMPLETED;
   });
+  journal.drop_stray_sends();
   // Signals move up into the places of canceled waits, where the function will look for them.
   for (const auto& [key, entry] : closed_in_order(journal)) {
     if (kind_of(key) != v1::JournalKey::KIND_SIGNAL || entry.outcome != v1::JournalEntry::OUTCOME_COMPLETED) continue;
@@ -281,9 +292,10 @@ expectation task_model::rerun_task(const v1::RerunTaskRequest& command) {
     if (entry.number >= before || entry.outcome == v1::JournalEntry::OUTCOME_CANCELED) break;
     if (kind_of(key) == v1::JournalKey::KIND_APPROVAL && !command.keep_approvals()) continue;
     journal.entries[key] = entry;
-    journal.last_number = entry.number;
-    journal.worked_after = entry.number;
   }
+  journal.drop_stray_sends();
+  for (const auto& [key, entry] : journal.entries) journal.last_number = std::max(journal.last_number, entry.number);
+  journal.worked_after = journal.last_number;
   const model_run& source = earlier->run;
   if (!journal.entries.empty())
     tasks_.at(created.id).run = {source.has_new_keys, false, source.has_new_keys, source.level, {}, false};

@@ -1,6 +1,8 @@
 // The part of task_model that follows a durable function's reports: records, suspensions and restarts.
 #include <algorithm>
+#include <utility>
 
+#include "base/ids.hpp"
 #include "tests/core/model/model_answers.hpp"
 
 namespace hive::test {
@@ -24,7 +26,9 @@ errc refusal_of(const model_task& task, const v1::TaskReport& report) {
   if (!report.has_record()) return errc::none;
   if (task.reason == v1::REASON_TIMED_OUT || (task.is_cancel_requested && task.journal.is_active))
     return errc::failed_precondition;
-  const bool is_stopping = task.journal.stop || task.is_cancel_requested;
+  if (report.record().has_send() && !task.journal.entries.contains(model_key_of(report.record().send().call())))
+    return errc::invalid_argument;
+  const bool is_stopping = (task.journal.stop || task.is_cancel_requested) && !report.record().is_shielded();
   const bool invents_cancel = report.record().step().outcome() == journal_entry::OUTCOME_CANCELED && !is_stopping;
   const bool is_signal = report.record().key().kind() == journal_key::KIND_SIGNAL;
   return invents_cancel || is_signal ? errc::invalid_argument : errc::none;
@@ -33,10 +37,24 @@ errc refusal_of(const model_task& task, const v1::TaskReport& report) {
 /// Progress forgives earlier failures.
 void note_work(model_task& task, const v1::JournalRecord& record) {
   model_journal& journal = task.journal;
-  journal.worked_after = std::max(journal.worked_after, std::min(record.seen_number(), journal.last_number));
+  std::uint32_t seen = std::min(record.seen_number(), journal.last_number);
+  if (record.has_send() && journal.is_send(seen)) seen = journal.is_send(seen - 1) ? 0 : seen - 1;
+  journal.worked_after = std::max(journal.worked_after, seen);
   task.failures = 0;
   task.workers_lost = 0;
   task.returns = 0;
+}
+
+/// Null unless the report has failed on a signal that the function has not taken.
+model_entry* unusable_signal(model_journal& journal, const v1::TaskReport& report) {
+  const auto found = journal.entries.find(model_key_of(report.journal().rejected_signal()));
+  const bool has_ended_on_it = report.has_failed() || report.has_parked();
+  return has_ended_on_it && found != journal.entries.end() && found->second.is_untaken ? &found->second : nullptr;
+}
+
+bool is_shielded_signal(const v1::JournalSuspension& suspension, const model_entry_key& key) {
+  return std::ranges::any_of(suspension.shielded_signals(),
+                             [&key](const journal_key& one) { return model_key_of(one) == key; });
 }
 
 }  // namespace
@@ -84,12 +102,23 @@ expectation task_model::journal_report(const v1::Command& command) {
 void task_model::take_note(std::uint64_t id, const v1::TaskReport& report) {
   model_journal& journal = tasks_.at(id).journal;
   if (!journal.exists) return;
+  const model_entry* const unusable = unusable_signal(journal, report);
   for (const journal_key& last : report.journal().taken_signals()) {
     for (auto& [key, entry] : journal.entries) {
+      if (unusable != nullptr && entry.number >= unusable->number) continue;
       if (std::get<1>(key) == last.name() && std::get<2>(key) <= last.count()) entry.is_untaken = false;
     }
   }
   if (report.has_failed()) journal.failed_number = report.journal().failed_number();
+}
+
+void task_model::reject_fatal_signal(std::uint64_t id, const v1::TaskReport& report) {
+  model_task& task = tasks_.at(id);
+  model_entry* const signal = unusable_signal(task.journal, report);
+  if (signal == nullptr || task.state != v1::TASK_STATE_FAILED) return;
+  signal->is_untaken = false;
+  signal->is_rejected = true;
+  task.run.level = 21;
 }
 
 void task_model::record(std::uint64_t id, const v1::Command& command) {
@@ -98,10 +127,23 @@ void task_model::record(std::uint64_t id, const v1::Command& command) {
   model_task& task = tasks_.at(id);
   const bool is_known = task.journal.entries.contains(key);
   model_entry& entry = task.journal.open(key);
-  if (!entry.is_open() || (is_known && !record.has_step())) return;
+  if (!is_known) {
+    entry.digest = record.digest();
+    entry.position = std::min(record.position(), task.journal.last_number);
+    entry.is_shielded = record.is_shielded();
+  }
+  if (!entry.is_open()) return;
+  const bool is_new_kind = record.has_open() || record.has_withdraw() || record.has_send() || record.is_shielded();
+  if (is_new_kind && (!is_known || record.has_step() || record.has_withdraw() || record.has_send()))
+    task.run.level = 21;
   if (record.has_step()) return record_try(id, record);
-  if (task.journal.cancels(record.seen_number())) return close(id, key, journal_entry::OUTCOME_CANCELED);
+  if (record.has_withdraw()) return withdraw(id, key);
+  if (record.has_send()) entry.about_call = model_key_of(record.send().call());
+  if (is_known && !record.has_send()) return;
+  if (task.journal.cancels(entry, record.seen_number())) return close(id, key, journal_entry::OUTCOME_CANCELED);
   note_work(task, record);
+  if (record.has_open()) return;
+  if (record.has_send()) return send_to_child(id, record);
   if (record.has_call()) return start_child(id, command);
   const bool is_approval = kind_of(key) == journal_key::KIND_APPROVAL;
   if (is_approval && record.wait().duration_ms() == 0) return;
@@ -125,9 +167,29 @@ void task_model::record_try(std::uint64_t id, const v1::JournalRecord& record) {
   v1::RetryPolicy policy = task.spec.retry();
   policy.MergeFrom(step.retry());
   if (!has_failed || !step.is_retryable() || entry.tries >= attempts_of(policy)) return close(id, key, step.outcome());
-  if (task.journal.cancels(record.seen_number())) return close(id, key, journal_entry::OUTCOME_CANCELED);
+  if (task.journal.cancels(entry, record.seen_number())) return close(id, key, journal_entry::OUTCOME_CANCELED);
   entry.due = now_ + (step.retry_after_ms() > 0 ? step.retry_after_ms() : backoff_of(policy, entry.tries));
   arm(entry.due, core::timer_kind::journal_due, id);
+}
+
+void task_model::withdraw(std::uint64_t id, const model_entry_key& key) {
+  model_entry& entry = tasks_.at(id).journal.entries.at(key);
+  if (!entry.has_live_child) return close(id, key, journal_entry::OUTCOME_WITHDRAWN);
+  if (!std::exchange(entry.is_withdrawing, true)) cancel_for(entry.child, v1::REASON_PARENT_CANCELED, 0, true);
+}
+
+void task_model::send_to_child(std::uint64_t id, const v1::JournalRecord& record) {
+  const model_entry_key key = model_key_of(record.key());
+  model_journal& journal = tasks_.at(id).journal;
+  const std::uint64_t child = journal.entries.at(model_key_of(record.send().call())).child;
+  const model_task* const receiver = visible_task(child);
+  const bool signals = !record.send().signal().empty();
+  ++journal.entries.at(key).tries;
+  if (child == 0 || (signals && (receiver == nullptr || is_final(receiver->state))))
+    return close(id, key, journal_entry::OUTCOME_FAILED);
+  if (signals) deliver(child, record.send().signal(), record.send().value());
+  journal.entries.at(key).value = '"' + to_string(task_id{child}) + '"';
+  close(id, key, journal_entry::OUTCOME_COMPLETED);
 }
 
 void task_model::start_child(std::uint64_t id, const v1::Command& command) {
@@ -151,7 +213,7 @@ void task_model::start_child(std::uint64_t id, const v1::Command& command) {
   entry.child = created.id;
   entry.is_detached = call.is_detached();
   entry.has_live_child = true;
-  tasks_.at(created.id).parent = {id, key, call.is_detached()};
+  tasks_.at(created.id).parent = {id, key, call.is_detached(), entry.is_shielded};
 }
 
 void task_model::leave_worker(std::uint64_t id, const v1::TaskReport& report) {
@@ -166,6 +228,11 @@ void task_model::leave_worker(std::uint64_t id, const v1::TaskReport& report) {
     task.failures = 0;
     renew_journal(id);
   }
+  if (!report.suspended().awaited().empty() && report.suspended().position() != 0) {
+    const std::uint32_t position = std::min(report.suspended().position(), journal.last_number);
+    journal.suspended_position = std::max(journal.suspended_position.value_or(0), position);
+  }
+  if (!report.suspended().shielded_signals().empty()) task.run.level = 21;
   journal.needs_all = report.suspended().needs_all();
   bool is_any_ready = false;
   for (const journal_key& key : report.suspended().awaited()) {
@@ -178,7 +245,10 @@ void task_model::leave_worker(std::uint64_t id, const v1::TaskReport& report) {
   if (journal.missing.empty() || (is_any_ready && !journal.needs_all)) {
     wake(id);
   } else {
-    for (const model_entry_key& key : journal.missing) journal.open(key);  // signals need no record
+    for (const model_entry_key& key : journal.missing) {  // signals need no record
+      if (kind_of(key) == journal_key::KIND_SIGNAL)
+        journal.open(key).is_shielded = is_shielded_signal(report.suspended(), key);
+    }
     if (journal.is_cancel_pending()) spread_cancel(id);
   }
   if (task.plan != 0) admit(id);
@@ -200,6 +270,7 @@ void task_model::close(std::uint64_t id, const model_entry_key& key, v1::Journal
   model_journal& journal = tasks_.at(id).journal;
   model_entry& entry = journal.entries.at(key);
   entry.outcome = outcome;
+  entry.is_withdrawing = false;
   entry.number = ++journal.last_number;
   if (outcome == journal_entry::OUTCOME_CANCELED && journal.is_cancel_pending()) {
     journal.stop.value().first_number = entry.number;

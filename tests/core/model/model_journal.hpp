@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -35,6 +36,12 @@ struct model_entry {
   bool is_detached = false;
   bool has_live_child = false;
   bool is_untaken = false;  // a signal that the function has not received
+  bool is_rejected = false;
+  bool is_shielded = false;
+  bool is_withdrawing = false;
+  std::string digest;
+  std::uint32_t position = 0;
+  std::optional<model_entry_key> about_call;
 
   [[nodiscard]] bool is_open() const { return number == 0; }
 };
@@ -45,6 +52,12 @@ struct model_stop {
   v1::Reason reason = v1::REASON_UNSPECIFIED;
   std::int64_t due = 0;
   std::uint32_t first_number = 0;  // of the first canceled entry; 0: the function has not been told
+};
+
+/// The signal that was first sent with an idempotency key.
+struct model_signal_key {
+  std::uint32_t generation = 0;
+  std::string name;
 };
 
 struct model_journal {
@@ -59,14 +72,33 @@ struct model_journal {
   bool needs_all = false;
   std::uint32_t worked_after = 0;   // the highest number that the function had seen when it did new work
   std::uint32_t failed_number = 0;  // of the entry that ended the task
-  std::map<std::string, std::uint32_t> signal_keys;  // idempotency key -> the generation that got the signal
+  std::optional<std::uint32_t> suspended_position;
+  std::map<std::string, model_signal_key> signal_keys;
 
   [[nodiscard]] bool is_cancel_pending() const { return stop && stop->first_number == 0; }
-  /// Whether the cancel closes an entry that the function asked for when it had seen this number.
-  [[nodiscard]] bool cancels(std::uint32_t seen) const {
-    return stop && (is_cancel_pending() || seen < stop->first_number);
+  /// Whether the cancel closes this entry, which the function asked for when it had seen this number.
+  [[nodiscard]] bool cancels(const model_entry& entry, std::uint32_t seen) const {
+    return stop && !entry.is_shielded && (is_cancel_pending() || seen < stop->first_number);
   }
   [[nodiscard]] bool may_have_undone() const { return failed_number != 0 && worked_after >= failed_number; }
+  /// Whether the entry of this number is a step about a child.
+  [[nodiscard]] bool is_send(std::uint32_t number) const {
+    return number != 0 && std::ranges::any_of(entries, [number](const auto& one) {
+             return one.second.number == number && one.second.about_call;
+           });
+  }
+  /// Whether a cancel of the function leaves this child alone.
+  [[nodiscard]] bool spares(std::uint64_t child) const {
+    return stop && std::ranges::any_of(entries, [child](const auto& one) {
+             return one.second.child == child && one.second.is_shielded;
+           });
+  }
+  /// Removes the steps about calls that are gone.
+  void drop_stray_sends() {
+    std::erase_if(entries, [this](const auto& one) {
+      return one.second.about_call && !entries.contains(*one.second.about_call);
+    });
+  }
   /// Adds an open entry, unless there is one with that key.
   model_entry& open(const model_entry_key& key) {
     const auto [at, is_new] = entries.try_emplace(key);
@@ -80,6 +112,7 @@ struct model_parent {
   std::uint64_t task = 0;  // 0: it has none, or has ended since
   model_entry_key call;
   bool is_detached = false;
+  bool is_shielded = false;
 };
 
 }  // namespace hive::test

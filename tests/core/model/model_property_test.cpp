@@ -133,10 +133,15 @@ std::string compare_journal(const table_reader& tables, std::uint64_t id, const 
     const model_entry& one = found->second;
     if (fields_of(entry) != entry_fields{one.outcome, one.number, one.tries, one.due, one.child, one.value})
       return differs(describe_key(entry.key()) + ", which should have the number " + std::to_string(one.number));
+    if (entry.digest() != one.digest || entry.position() != one.position || entry.is_shielded() != one.is_shielded ||
+        entry.is_withdrawing() != one.is_withdrawing || entry.is_rejected() != one.is_rejected)
+      return differs("the digest, position or flags of " + describe_key(entry.key()));
     if (one.is_untaken) ++untaken;
   }
   if (page.generation() != expected.generation || page.last_number() != expected.last_number)
     return differs("the generation or the last number");
+  if (page.suspended_position() != expected.suspended_position.value_or(0))
+    return differs("the position of its suspensions");
   if (page.is_cancel_pending() != expected.is_cancel_pending()) return differs("the pending cancel");
   if (status.journal().stop().due_unix_ms() != (expected.stop ? expected.stop->due : 0)) return "the grace period";
   return status.journal().untaken_signals() == untaken ? "" : differs("the untaken signals");

@@ -201,6 +201,10 @@ class task_model {
   void take_note(std::uint64_t id, const v1::TaskReport& report);
   void record(std::uint64_t id, const v1::Command& command);
   void record_try(std::uint64_t id, const v1::JournalRecord& record);
+  void withdraw(std::uint64_t id, const model_entry_key& key);
+  void send_to_child(std::uint64_t id, const v1::JournalRecord& record);
+  /// The report has failed the attempt, and may have failed the task.
+  void reject_fatal_signal(std::uint64_t id, const v1::TaskReport& report);
   void start_child(std::uint64_t id, const v1::Command& command);
   /// A suspension or a restart.
   void leave_worker(std::uint64_t id, const v1::TaskReport& report);

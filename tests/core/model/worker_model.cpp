@@ -92,6 +92,7 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
   } else {
     fail_attempt(id, v1::REASON_HANDLER_ERROR, report.failed().is_retryable());
   }
+  reject_fatal_signal(id, report);
   return accept(id);
 }
 
