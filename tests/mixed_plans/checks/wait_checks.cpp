@@ -42,6 +42,14 @@ void check_not_imminent(const explained_task& task) {
   }
 }
 
+/// Lifting the limit would end such a wait, and so hide it.
+void check_keeper_goes_first(const explained_task& task) {
+  const bool waits = task.says(R"(Waiting for limit "db")") || task.status.reason() == v1::REASON_PLAN_PARALLEL ||
+                     task.status.reason() == v1::REASON_THROTTLED;
+  if (task.status.has_kept_units() && waits)
+    throw check_failure{id_text(task.id) + " keeps units, and yet waits for room: " + task.text};
+}
+
 bool answer_approvals(const world& on, simulated_operator& person, std::uint64_t task) {
   const v1::JournalPage journal = on.node.journal(task);
   bool has_answered = false;
@@ -95,6 +103,7 @@ bool provide_what_explain_names(world& on, simulated_workers& workers, simulated
   const std::vector<explained_task> waiting = explain_unfinished(on, workers);
   if (waiting.empty()) return false;
   std::ranges::for_each(waiting, check_not_imminent);
+  std::ranges::for_each(waiting, check_keeper_goes_first);
   bool has_helped = false;
   for (const explained_task& task : waiting) has_helped = provide_answer(on, person, task) || has_helped;
   for (const explained_task& task : waiting) has_helped = has_helped || provide_worker(workers, person, task);

@@ -61,7 +61,16 @@ simulated_workers::simulated_workers(world& on)
       workers_{new_worker("plain", {}, 0), new_worker("cpu", {{"cpus", "4"}, {"memory", "8GiB"}}, 0),
                new_worker("gpu", {{"cpus", "2"}, {"gpus", "[0-1]"}, {"memory", "4GiB"}}, 3)} {
   on_.node.observers.emplace_back([this](const core::effects& out) { take_effects(out); });
-  for (v1::Worker& worker : workers_) enroll(worker);
+  const bool runs_workflows = on_.random.is_one_in(2);
+  for (v1::Worker& worker : workers_) {
+    if (runs_workflows) {
+      worker.mutable_spec()->set_journal_level(21);
+      v1::WorkflowType& workflow = *worker.mutable_spec()->add_workflows();
+      workflow.set_type("function");
+      workflow.set_keeps_limits(true);
+    }
+    enroll(worker);
+  }
 }
 
 void simulated_workers::take_effects(const core::effects& out) {
@@ -158,6 +167,10 @@ function_move simulated_workers::next_move(const held_attempt& held) {
   } else if (!held.has_started && random.wants("return", 20)) {
     move.report.mutable_returned()->set_is_untouched(random.is_one_in(2));
     move.action = "is given back";
+  } else if (spec.type() == "function" && held.assignment.journal_level() != 0 && random.wants("bug", 10)) {
+    move.report.mutable_parked()->set_message("a bug on purpose");
+    move.report.mutable_parked()->set_is_retryable(true);
+    move.action = "meets a bug";
   } else {
     auto next = spec.type() == "function" ? functions_.next_move(held.assignment.task_id()) : std::nullopt;
     move = next ? *std::move(next) : outcome_of(spec);

@@ -30,6 +30,7 @@ world::world(std::uint64_t seed, transcript& to)
       materials{0, [this] { return store.upload_value(); }} {
   node.observers.emplace_back([this](const core::effects&) {
     if (node.tables().size(core::table::family_throttled) != 0) log.count("throttling");
+    if (node.tables().size(core::table::kept_units) != 0) log.count("kept units");
   });
   const core::core_limits& limits = node.rules().limits();
   node.note(concat({"sweeps take ", std::to_string(limits.sweep_steps_max), " steps at a time, and tasks are kept for ",
