@@ -31,13 +31,13 @@ bool has_concurrency_limit(const context& on, const limit_list& uses) {
 
 /// The limits that the task keeps, or will keep when its attempt ends.
 const limit_list& kept_limits_of(const context& on, const v1::TaskStatus& status) {
-  const bool will_keep = is_held(status.state()) && status.run().keeps_limits();
-  return will_keep ? on.state.signatures.at(status.signature_id()).record.limits() : status.kept_units().limits();
+  return is_keeping_attempt(status) ? on.state.signatures.at(status.signature_id()).record.limits()
+                                    : status.kept_units().limits();
 }
 
 /// Whether the task, whose attempt has just ended, takes its units along into its new state.
 bool goes_on_keeping(const context& on, const v1::TaskStatus& status, v1::TaskState from) {
-  if (!status.run().keeps_limits() || is_final(status.state()) || status.reason() == v1::REASON_REPEATING) return false;
+  if (is_final(status.state()) || status.reason() == v1::REASON_REPEATING) return false;
   const bool has_begun = from == v1::TASK_STATE_RUNNING || status.reason() != v1::REASON_LEASE_RETURNED;
   return (has_begun || status.has_kept_units()) &&
          has_concurrency_limit(on, on.state.signatures.at(status.signature_id()).record.limits());
@@ -66,7 +66,8 @@ void erase_kept_row(context& on, task_id id) {
 std::uint64_t waiter_of(const context& on, const v1::TaskStatus& status) {
   if (views::is_item(status)) return read_array(on.tables, status.array_id()).task_id();
   if (status.plan_id() != 0) return status.plan_id();
-  return status.parent().is_detached() ? 0 : status.parent().task_id();
+  // A child that was retried after it had ended is on its own, but a sub-plan is retried by its step.
+  return status.parent().is_detached() || (status.has_rerun() && !status.is_sub_plan()) ? 0 : status.parent().task_id();
 }
 
 /// Calls `visit` with the task `first` and each one that waits for it, until that returns true.
@@ -97,10 +98,10 @@ std::string find_kept_row(const context& on, const limit_list& kept, const v1::L
 
 }  // namespace
 
-void update_kept_units(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from) {
+void update_kept_units(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from, bool was_keeping) {
   if (is_held(from)) {
     if (is_held(status.state())) return;
-    return goes_on_keeping(on, status, from) ? put_kept_row(on, id, status) : status.clear_kept_units();
+    return was_keeping && goes_on_keeping(on, status, from) ? put_kept_row(on, id, status) : status.clear_kept_units();
   }
   // An item that is set aside starts again like a new one, and needs room like one.
   const bool is_set_aside = views::is_item(status) &&

@@ -16,9 +16,16 @@ inline bool is_keeping_units(const v1::TaskStatus& status) {
   return status.has_kept_units() && !is_held(status.state());
 }
 
+/// Whether the task is held, and will keep its units when this attempt ends. An attempt that a client drives by hand
+/// keeps only what the task had kept before.
+inline bool is_keeping_attempt(const v1::TaskStatus& status) {
+  if (!is_held(status.state())) return false;
+  return status.worker_id() != 0 ? status.run().keeps_limits() : status.has_kept_units();
+}
+
 /// Does not store. The task has left the state `from`: begins or ends the keeping of its units. Call it before the
-/// units of a lease are freed, so that nobody sees them free in between.
-void update_kept_units(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from);
+/// units of a lease are freed, so that nobody sees them free in between. `was_keeping`: is_keeping_attempt() before.
+void update_kept_units(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from, bool was_keeping);
 
 /// Does not store. The task gives up any units that it keeps. It must not be queued.
 void release_kept_units(context& on, task_id id, v1::TaskStatus& status);

@@ -1,6 +1,7 @@
 #include <string>
 
 #include "core/admission/admission.hpp"
+#include "core/admission/kept_units.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -259,9 +260,11 @@ void adopt_parent(context& on, task_id id, v1::TaskStatus& status) {
   if (status.state() == v1::TASK_STATE_RUNNING) {  // driven by hand so far
     status.set_reason(v1::REASON_PLAN);
     status.set_has_limits(false);
+    release_kept_units(on, id, status);
     return store_status(on, id, status);
   }
   transition(on, id, status, v1::TASK_STATE_RUNNING, v1::REASON_PLAN);
+  release_kept_units(on, id, status);
   status.set_has_limits(has_limits);
   if (has_limits) take_units(on, status);
   status.set_attempt(status.attempt() + 1);

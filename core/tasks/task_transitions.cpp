@@ -116,6 +116,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   HIVE_ASSERT(on, to != v1::TASK_STATE_LEASED);  // only take_lease() takes the units of its limits
   if (status.reason() == v1::REASON_WAITS_FOR_SIGNAL) leave_signal_wait(on, id, status);
   const worker_id worker{status.worker_id()};
+  const bool was_keeping = status.has_limits() && is_keeping_attempt(status);
   const bool keeps_lease = is_held(from) && is_held(to);  // leased -> running: its row stays as it is
   if (from != v1::TASK_STATE_UNSPECIFIED) {
     if (!keeps_lease) erase_index(on, id, status);
@@ -150,7 +151,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   status.set_due_unix_ms(0);
   if (!keeps_lease) put_index(on, id, status);
   count_task(on, status, 1);
-  if (status.has_limits()) update_kept_units(on, id, status, from);
+  if (status.has_limits()) update_kept_units(on, id, status, from, was_keeping);
   if (is_held(from) && !is_held(to)) {
     const bool lingers = reason == v1::REASON_UPDATED_BY_CLIENT && linger(on, id, status, worker);
     if (!lingers) free_units(on, status);
