@@ -13,7 +13,7 @@ list(FILTER example_tests EXCLUDE REGEX ${property_pattern})
 
 hive_batch(admission calls plans queries records)
 hive_batch(arrays bulk checker definitions explain journal rows tasks time)
-hive_batch(attempts machine schedules sharing tables)
+hive_batch(attempts machine schedules sharing tables workflows)
 hive_batch(files plan_validation recovery resources scenarios state steps validation views webhooks workers)
 add_library(core_example_tests OBJECT)
 hive_sources(core_example_tests ${example_tests} scenarios/scenario.cpp)
