@@ -39,8 +39,9 @@ report_outline outline_of_malformed(std::string_view text) {
     if (token != json_token::key || scanner.depth() > 2) continue;
     const std::string key = json_string_value(scanner.token());
     if (scanner.depth() == 2) {
+      const bool is_failure = outline.kind == v1::TaskReport::kFailed || outline.kind == v1::TaskReport::kParked;
       if (key == "is_retryable" && scanner.next() == json_token::literal)
-        outline.is_retryable = outline.kind == v1::TaskReport::kFailed && scanner.token() == "true";
+        outline.is_retryable = is_failure && scanner.token() == "true";
       continue;
     }
     const auto* const field = v1::TaskReport::descriptor()->FindFieldByName(key);

@@ -356,6 +356,10 @@ def try_journals(trial, api):
     tasks = trial.changes("ListTasks", column("tasks", "id"))
     assert tasks(parent_task_id=task) == [child]
     assert task in tasks(waits_for_approval="true")
+    assert tasks(has_journal="true") == [task]
+    worker.report(parked={"message": "a bug"})
+    assert tasks(is_parked="true") == [task]
+    worker.claim()
     worker.report(suspended={"awaited": [entry_key("signal", "never")]})
     once = {"Idempotency-Key": "journal"}
     replays = [trial.ask("SignalTask", {}, task_id=task, name="go", headers=once)["is_replay"] for _ in range(2)]

@@ -77,6 +77,7 @@ MALFORMED = {
     "key before the kind": ({"colour": 1, "completed": {}, "log": None}, "colour", FAIL),
     "retry delay": ({"failed": {"retry_after_ms": "soon"}}, "failed.retry_after_ms", without("retry_after_ms")),
     "retryable failure": ({"failed": {"message": 7, "is_retryable": True}}, "failed.message", RETRY),
+    "retryable bug": ({"parked": {"message": 7, "is_retryable": True}}, "parked.message", RETRY),
     "huge result": ({"completed": {"result": HUGE}}, None, FAIL),
     "huge signal": ({"record": {"key": STEP, "send": {"signal": "go", "value": HUGE}}}, None, FAIL_STEP),
     "huge partial result": ({"failed": {"result": HUGE}}, None, without("result")),

@@ -1,0 +1,69 @@
+"""Parked runs and kept limits, as HTTP workers and hivectl see them."""
+
+from contextlib import closing
+
+import outgoing_peers
+import pytest
+from api_document import Connection
+from journal_session import Session, entry_key
+
+from hive_orchestration.testing import Server
+
+BUG = {"message": "KeyError: 'id'", "error": {"type": "KeyError"}}
+
+
+@pytest.fixture
+def node():
+    with Server(["--set", "workers.grace_ms=120000"]) as server:
+        yield server
+
+
+@pytest.fixture
+def api(node):
+    with closing(Connection(node.url)) as connection:
+        yield connection
+
+
+def hivectl(node, *arguments):
+    done = outgoing_peers.hivectl(node, *arguments)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def test_hivectl_and_the_metrics_show_a_parked_run_until_it_is_fixed(node, api):
+    worker = Session(api, "order")
+    task = worker.begin()
+    worker.record(entry_key("step", "charge"), step={"outcome": "completed", "value": 1})
+    hivectl(node, "hold", "create", "--type", "order")  # or the next attempt could begin before the move
+    assert worker.report(parked=BUG)["state"] == "scheduled"
+    hivectl(node, "task", "move", task, "--delay", "1h")
+    hivectl(node, "hold", "release", "type:order")
+    assert "1 task  (hivectl task list --parked)" in hivectl(node, "status")
+    assert "\nhive_tasks_parked 1" in outgoing_peers.metrics(node)
+    for command in (["task", "list", "--parked"], ["task", "get", task], ["task", "explain", task]):
+        shown = hivectl(node, *command)
+        assert task in shown
+        assert "KeyError: 'id'" in shown
+    assert "task.parked" in hivectl(node, "events", "tail", "--name", "task.parked", "--no-follow")
+
+    assert "1 retried" in hivectl(node, "task", "retry", "--parked")
+    assert worker.claim()["task_id"] == task
+    worker.report(completed={})
+    assert task not in hivectl(node, "task", "list", "--parked")
+    assert "parked" not in hivectl(node, "status")
+
+
+def test_hivectl_names_the_workflow_that_keeps_a_limit(node, api):
+    hivectl(node, "limit", "set", "account", "--max-running", "1")
+    workflows = [{"type": "order", "keeps_limits": True}]
+    worker = Session(api, "order", journal_level=21, workflows=workflows)
+    first = worker.begin(limits=[{"name": "account"}])
+    worker.report(suspended={"awaited": [entry_key("signal", "go")]})
+    second = hivectl(node, "task", "create", "--type", "order", "--limit", "account").split()[0]
+    assert f"{first} (kept)" in hivectl(node, "limit", "show", "account")
+    assert f"Workflow {first} has kept it" in hivectl(node, "task", "explain", second)
+    assert "account since" in hivectl(node, "task", "get", first)
+    hivectl(node, "task", "signal", first, "go")
+    assert worker.claim()["task_id"] == first
+    worker.report(completed={})
+    assert worker.claim()["task_id"] == second
