@@ -132,6 +132,7 @@ void add_failures(CLI::App& tasks, session& context) {
   auto* command = tasks.add_subcommand("failures", "Group failed tasks by error, most frequent first.");
   auto options = std::make_shared<failures_options>();
   add_filter_options(*command, options->filter);
+  command->remove_option(command->get_option("--parked"));
   command->add_option("--retry", options->retried_group, "Retry all tasks of this group (from the GROUP column)");
   on_chosen(*command, context, show_failures, options);
 }
@@ -193,6 +194,7 @@ void add_task_commands(CLI::App& app, session& context) {
       add_change(*tasks, context, "purge", "Delete finished tasks before their retention period ends.", purge_tasks)
           .first;
   purge->remove_option(purge->get_option("--plan"));  // steps go with their plan
+  purge->remove_option(purge->get_option("--parked"));
 }
 
 }  // namespace hive::hivectl
