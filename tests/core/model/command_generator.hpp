@@ -24,9 +24,12 @@ class command_generator {
   v1::Command next();
   /// Mostly commands about durable functions, and otherwise next(). Needs rules level 20.
   v1::Command next_with_journals();
+  /// The same, with functions that meet bugs and keep their limits. Needs rules level 21.
+  v1::Command next_with_workflows();
 
  private:
   v1::Command next_of_plan();
+  v1::Command next_of_workflows();
   std::optional<v1::Command> next_of_resources();
   void ask_for_resources(v1::TaskSpec& spec);
   void offer_resources(v1::WorkerSpec& spec);

@@ -235,6 +235,7 @@ void task_model::renew_journal(std::uint64_t id) {
   journal.exists = true;
   journal.generation = old.generation + 1;
   tasks_.at(id).run = {};
+  tasks_.at(id).has_kept_units = false;
   journal.signal_keys = old.signal_keys;
   for (const auto& [key, entry] : closed_in_order(old)) {
     if (entry.is_untaken) deliver(id, std::get<1>(key), entry.value);

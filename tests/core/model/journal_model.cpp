@@ -40,6 +40,7 @@ void note_work(model_task& task, const v1::JournalRecord& record) {
   std::uint32_t seen = std::min(record.seen_number(), journal.last_number);
   if (record.has_send() && journal.is_send(seen)) seen = journal.is_send(seen - 1) ? 0 : seen - 1;
   journal.worked_after = std::max(journal.worked_after, seen);
+  journal.bugs = 0;
   task.failures = 0;
   task.workers_lost = 0;
   task.returns = 0;
@@ -112,13 +113,14 @@ void task_model::take_note(std::uint64_t id, const v1::TaskReport& report) {
   if (report.has_failed()) journal.failed_number = report.journal().failed_number();
 }
 
-void task_model::reject_fatal_signal(std::uint64_t id, const v1::TaskReport& report) {
+bool task_model::reject_signal(std::uint64_t id, const v1::TaskReport& report) {
   model_task& task = tasks_.at(id);
   model_entry* const signal = unusable_signal(task.journal, report);
-  if (signal == nullptr || task.state != v1::TASK_STATE_FAILED) return;
+  if (signal == nullptr) return false;
   signal->is_untaken = false;
   signal->is_rejected = true;
   task.run.level = 21;
+  return true;
 }
 
 void task_model::record(std::uint64_t id, const v1::Command& command) {
@@ -199,6 +201,9 @@ void task_model::start_child(std::uint64_t id, const v1::Command& command) {
     if (spec.priority() == 0 && !call.has_priority()) spec.set_priority(tasks_.at(id).spec.priority());
   };
   expectation created = refuse(errc::invalid_argument);  // a child cannot have an idempotency key
+  const auto is_kept = [&](const v1::TaskSpec& spec) { return !call.is_detached() && needs_kept_units(id, spec); };
+  if (is_kept(call.task()) || std::ranges::any_of(command.child_plan().steps(), is_kept, &v1::PlannedStep::task))
+    return close(id, key, journal_entry::OUTCOME_FAILED);
   if (call.has_plan() && command.child_plan().begin().idempotency_key().empty()) {
     v1::CreatePlan plan = command.child_plan();
     for (v1::PlannedStep& step : *plan.mutable_steps()) inherit(*step.mutable_task());
@@ -219,6 +224,8 @@ void task_model::start_child(std::uint64_t id, const v1::Command& command) {
 void task_model::leave_worker(std::uint64_t id, const v1::TaskReport& report) {
   model_task& task = tasks_.at(id);
   model_journal& journal = task.journal;
+  keep_units(id, v1::REASON_SUSPENDED);
+  journal.bugs = 0;
   task.state = v1::TASK_STATE_BLOCKED;
   task.reason = v1::REASON_SUSPENDED;
   task.worker = 0;
@@ -258,6 +265,7 @@ void task_model::wake(std::uint64_t id) {
   model_journal& journal = tasks_.at(id).journal;
   journal.missing.clear();
   journal.is_waking = true;
+  tasks_.at(id).has_woken = true;
   make_ready(id, v1::REASON_RESUMED);
 }
 

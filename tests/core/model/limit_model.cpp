@@ -48,15 +48,20 @@ limit_model::settings limit_model::settings_of(const limit_name& name) const {
   return {limit->second.max_running(), limit->second.rate()};
 }
 
-bool limit_model::has_room(const v1::TaskSpec& spec, const std::map<limit_name, std::uint64_t>& used,
-                           bool is_waking) const {
+std::uint32_t limit_model::total_of(const std::string& limit) const {
+  return settings_of({total_mark + limit, ""}).max_running;
+}
+
+bool limit_model::has_room(const v1::TaskSpec& spec, const std::map<limit_name, std::uint64_t>& used, bool is_waking,
+                           bool has_kept_units) const {
   if (is_held(spec)) return false;
   for (const auto& [name, units] : asks_of(spec)) {
     const auto set = settings_of(name);
     const auto held = used.find(name);
     const auto known = keys_.find(name);
     const std::uint64_t after = (held == used.end() ? 0 : held->second) + units;
-    if (set.is_paused || (set.max_running != 0 && after > set.max_running)) return false;
+    const bool needs_units = name.first.empty() || !has_kept_units;
+    if (set.is_paused || (needs_units && set.max_running != 0 && after > set.max_running)) return false;
     if (known != keys_.end() && (is_waking ? known->second.held_until : known->second.opens) != 0) return false;
   }
   return true;
@@ -207,8 +212,10 @@ std::map<limit_name, std::uint64_t> task_model::used() const {
   std::map<limit_name, std::uint64_t> used;
   for (const auto& [id, task] : tasks_) {
     const bool is_held = task.state == v1::TASK_STATE_LEASED || task.state == v1::TASK_STATE_RUNNING;
-    if (!is_held || task.is_parent) continue;
-    for (const auto& [name, units] : limit_model::asks_of(task.spec)) used[name] += units;
+    if (task.is_parent) continue;
+    for (const auto& [name, units] : limit_model::asks_of(task.spec)) {
+      if (is_held || (task.has_kept_units && !name.first.empty())) used[name] += units;
+    }
   }
   for (const model_lingering& one : lingering_) {
     for (const auto& [name, units] : limit_model::asks_of(one.spec)) used[name] += units;

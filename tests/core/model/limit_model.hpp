@@ -32,9 +32,10 @@ class limit_model {
   static bool is_key(const limit_name& name) { return !name.first.empty() && name.first.front() >= ' '; }
 
   [[nodiscard]] settings settings_of(const limit_name& name) const;
+  [[nodiscard]] std::uint32_t total_of(const std::string& limit) const;
   /// `used`: by all tasks that somebody has. Rates do not apply to a waking.
-  [[nodiscard]] bool has_room(const v1::TaskSpec& spec, const std::map<limit_name, std::uint64_t>& used,
-                              bool is_waking) const;
+  [[nodiscard]] bool has_room(const v1::TaskSpec& spec, const std::map<limit_name, std::uint64_t>& used, bool is_waking,
+                              bool has_kept_units) const;
   [[nodiscard]] bool can_ever_fit(const v1::TaskSpec& spec) const;
 
   void spend(const v1::TaskSpec& spec, std::int64_t now, bool is_waking);

@@ -70,6 +70,7 @@ struct model_journal {
   std::optional<model_stop> stop;
   std::set<model_entry_key> missing;  // while suspended: the awaited entries that are not ready
   bool needs_all = false;
+  std::uint32_t bugs = 0;           // in a row; the task is parked unless this is 0
   std::uint32_t worked_after = 0;   // the highest number that the function had seen when it did new work
   std::uint32_t failed_number = 0;  // of the entry that ended the task
   std::optional<std::uint32_t> suspended_position;

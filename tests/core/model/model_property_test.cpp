@@ -161,13 +161,15 @@ class sequence {
         machine_(limits_) {}
 
   /// Empty if all went well, else what went wrong, with the log.
-  std::string run() {
+  std::string run(bool has_workflows) {
     command_generator generator{random_, model_, !is_chunked_, has_newest_rules_};
     const auto length = has_journals_ ? 40 + random_.below(41) : 10 + random_.below(31);
     if (!machine_.load(tables_)) return "empty tables cannot be loaded";
     if (has_newest_rules_) raise_rules();
     for (std::uint64_t i = 0; i < length && problem_.empty(); ++i) {
-      const auto command = has_journals_ ? generator.next_with_journals() : generator.next();
+      const auto command = has_workflows   ? generator.next_with_workflows()
+                           : has_journals_ ? generator.next_with_journals()
+                                           : generator.next();
       // In small steps the model, which does all at once, sees only the end of them.
       if (is_chunked_) drain(command.time_unix_ms());
       apply(command);
@@ -311,6 +313,8 @@ class sequence {
       }
       if (has_new_keys(status) != task.run.has_new_keys || status.run().version() != task.run.version)
         fail("task " + std::to_string(id) + " has the wrong keys or version: " + status.ShortDebugString());
+      if (status.has_kept_units() != task.has_kept_units || status.journal().parking().count() != task.journal.bugs)
+        fail("task " + std::to_string(id) + " has the wrong kept units or bugs: " + status.ShortDebugString());
       if (const std::string wrong = compare_journal(tables_, id, status, task.journal); !wrong.empty())
         fail("task " + std::to_string(id) + " differs in " + wrong + "; its status is " + status.ShortDebugString());
       return true;
@@ -393,13 +397,13 @@ std::uint64_t setting(const char* name, std::uint64_t standard) {
   return text == nullptr || *text == '\0' ? standard : std::strtoull(text, nullptr, 10);
 }
 
-void run_sequences(std::uint64_t part, bool has_journals = false) {
+void run_sequences(std::uint64_t part, bool has_journals = false, bool has_workflows = false) {
   const auto count = setting("HIVE_PROPERTY_SEQUENCES", HIVE_PROPERTY_SEQUENCES_DEFAULT / (has_journals ? 6 : 1));
   const auto first = setting("HIVE_PROPERTY_SEED", 1 + part * 1'000'000'000);
   std::uint64_t commands = 0;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     sequence one{seed, has_journals};
-    const auto problem = one.run();
+    const auto problem = one.run(has_workflows);
     commands += one.commands();
     if (problem.empty()) continue;
     FAIL("HIVE_PROPERTY_SEED=" << seed << " HIVE_PROPERTY_SEQUENCES=1: " << problem);
@@ -414,3 +418,6 @@ TEST_CASE("random commands do what the model says, part 2 of 4") { run_sequences
 TEST_CASE("random commands do what the model says, part 3 of 4") { run_sequences(2); }
 TEST_CASE("random commands do what the model says, part 4 of 4") { run_sequences(3); }
 TEST_CASE("random commands about durable functions do what the model says") { run_sequences(4, /*has_journals=*/true); }
+TEST_CASE("random commands about parking and kept limits do what the model says") {
+  run_sequences(5, /*has_journals=*/true, /*has_workflows=*/true);
+}

@@ -177,6 +177,7 @@ void task_model::start(std::uint64_t id) {
   auto& parent = tasks_.at(id);
   if (parent.state != v1::TASK_STATE_RUNNING) ++parent.attempt;
   parent.is_parent = true;
+  parent.has_kept_units = false;
   parent.state = v1::TASK_STATE_RUNNING;
   parent.reason = v1::REASON_PLAN;
   parent.worker = 0;

@@ -34,6 +34,7 @@ void task_model::arm_total(std::uint64_t id) {
 void task_model::make_ready(std::uint64_t id, v1::Reason reason) {
   auto& task = tasks_.at(id);
   if (is_held(task.state)) task.requeued = now_;
+  keep_units(id, reason);
   task.worker = 0;
   task.is_cancel_requested = false;
   task.finished = 0;
@@ -63,6 +64,8 @@ void task_model::set_final(std::uint64_t id, v1::TaskState state, v1::Reason rea
   task.state = state;
   task.reason = reason;
   task.finished = now_;
+  task.has_kept_units = false;
+  task.journal.bugs = 0;
   task.is_cancel_requested = false;
   if (reason != v1::REASON_RETURNED_TOO_OFTEN) task.returns = 0;
   if (task.plan == 0) arm(now_ + limits_.retention_ms, core::timer_kind::retention, id);
@@ -102,6 +105,7 @@ void task_model::fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retry
   if (task.journal.stop && reason == v1::REASON_HANDLER_ERROR) return finish_undo(id);
   const auto& retry = task.spec.retry();
   if (!is_retryable || task.failures >= attempts_of(retry)) return finish(id, v1::TASK_STATE_FAILED, reason);
+  keep_units(id, v1::REASON_RETRY_BACKOFF);
   task.journal.failed_number = 0;
   task.journal.is_waking = false;
   task.state = v1::TASK_STATE_SCHEDULED;
@@ -131,6 +135,7 @@ void task_model::return_task(std::uint64_t id, bool is_pausing) {
   ++task.returns;
   if (task.returns >= limits_.returns_max) return finish(id, v1::TASK_STATE_FAILED, v1::REASON_RETURNED_TOO_OFTEN);
   if (!is_pausing) return requeue(id, v1::REASON_LEASE_RETURNED);
+  keep_units(id, v1::REASON_LEASE_RETURNED);
   task.workers_lost = 0;
   task.journal.is_waking = false;
   task.state = v1::TASK_STATE_SCHEDULED;
@@ -195,7 +200,8 @@ expectation task_model::update_task(const v1::UpdateTaskStatus& update) {
        (!task->journal.is_active && is_cancel_coming(task->plan)))) {
     return refuse(errc::failed_precondition);
   }
-  if (to == v1::TASK_STATE_RUNNING && !limits_and_queues_.has_room(task->spec, used(), task->journal.is_waking)) {
+  if (to == v1::TASK_STATE_RUNNING &&
+      !limits_and_queues_.has_room(task->spec, used(), task->journal.is_waking, task->has_kept_units)) {
     return refuse(errc::failed_precondition);
   }
   if (to == v1::TASK_STATE_RUNNING) {
@@ -242,6 +248,7 @@ expectation task_model::cancel_for(std::uint64_t id, v1::Reason reason, std::int
 expectation task_model::retry_task(std::uint64_t id) {
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
+  if (task->journal.bugs != 0) return retry_parked(id);
   if (task->state != v1::TASK_STATE_FAILED && task->state != v1::TASK_STATE_CANCELED) {
     return refuse(errc::failed_precondition);
   }
@@ -274,8 +281,10 @@ expectation task_model::move_task(const v1::MoveTask& command) {
   const auto id = command.task_id();
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
+  const bool ends_pause = task->journal.bugs != 0 && command.has_delay_ms() && command.delay_ms() == 0;
+  if (ends_pause && command.queue().empty() && !command.has_priority()) return retry_parked(id);
   if (task->is_parent || is_held(task->state) || is_final(task->state)) return refuse(errc::failed_precondition);
-  if (command.has_delay_ms() && task->plan != 0) return refuse(errc::failed_precondition);
+  if (command.has_delay_ms() && task->plan != 0 && !ends_pause) return refuse(errc::failed_precondition);
   if (!command.queue().empty()) task->spec.set_queue(command.queue() == "default" ? "" : command.queue());
   if (command.has_priority()) task->spec.set_priority(command.priority());
   if (!command.has_delay_ms()) return accept(id);

@@ -27,6 +27,7 @@ struct model_run {
   std::uint32_t level = 0;
   std::string version;
   bool is_held = false;  // by a worker, after the last command
+  bool keeps_limits = false;
 };
 
 struct model_task {
@@ -56,6 +57,8 @@ struct model_task {
   model_journal journal;
   model_parent parent;
   model_run run;
+  bool has_woken = false;
+  bool has_kept_units = false;  // since an earlier attempt
 };
 
 struct model_worker {
@@ -203,8 +206,6 @@ class task_model {
   void record_try(std::uint64_t id, const v1::JournalRecord& record);
   void withdraw(std::uint64_t id, const model_entry_key& key);
   void send_to_child(std::uint64_t id, const v1::JournalRecord& record);
-  /// The report has failed the attempt, and may have failed the task.
-  void reject_fatal_signal(std::uint64_t id, const v1::TaskReport& report);
   void start_child(std::uint64_t id, const v1::Command& command);
   /// A suspension or a restart.
   void leave_worker(std::uint64_t id, const v1::TaskReport& report);
@@ -242,6 +243,17 @@ class task_model {
   void fix_run(model_task& task) const;
   /// After each command: what the attempts that it has ended mean for their runs.
   void end_runs(const v1::Command& command);
+
+  // Workflows.
+  /// False if the report counts as an ordinary failure.
+  bool park(std::uint64_t id, const v1::TaskReport& report);
+  bool reject_signal(std::uint64_t id, const v1::TaskReport& report);
+  expectation retry_parked(std::uint64_t id);
+  [[nodiscard]] bool bounds_concurrency(const v1::LimitUse& use) const;
+  static void choose_keeping(model_task& task, const v1::WorkerSpec& worker);
+  /// Call before a task leaves its attempt without ending.
+  void keep_units(std::uint64_t id, v1::Reason next);
+  [[nodiscard]] bool needs_kept_units(std::uint64_t caller, const v1::TaskSpec& child) const;
 
   // Plans.
   expectation refuse_begin(const v1::BeginPlan& command);

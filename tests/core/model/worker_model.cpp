@@ -35,17 +35,18 @@ expectation task_model::report(std::uint64_t worker, const v1::TaskReport& repor
   if (report.has_progress() && report.progress().ppm() > 1'000'000) return refuse(errc::invalid_argument);
   if (report.has_log() && report.log().data().empty()) return refuse(errc::invalid_argument);
   const auto id = report.task_id();
-  const bool is_last = report.has_completed() || report.has_failed() || report.has_canceled() || report.has_returned();
+  const bool is_last = report.has_completed() || report.has_failed() || report.has_canceled() ||
+                       report.has_returned() || report.has_parked();
   if (is_last && end_lingering(worker, id, report.attempt())) return accept(id);
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
   if (task->worker != worker || task->attempt != report.attempt()) return refuse(errc::failed_precondition);
   const auto state = task->state;
-  const bool is_repeated =
-      (report.has_started() && state == v1::TASK_STATE_RUNNING) ||
-      (report.has_completed() && state == v1::TASK_STATE_COMPLETED) ||
-      (report.has_failed() && (state == v1::TASK_STATE_FAILED || state == v1::TASK_STATE_CANCELED)) ||
-      (report.has_canceled() && state == v1::TASK_STATE_CANCELED);
+  const bool is_repeated = (report.has_started() && state == v1::TASK_STATE_RUNNING) ||
+                           (report.has_completed() && state == v1::TASK_STATE_COMPLETED) ||
+                           ((report.has_failed() || report.has_parked()) &&
+                            (state == v1::TASK_STATE_FAILED || state == v1::TASK_STATE_CANCELED)) ||
+                           (report.has_canceled() && state == v1::TASK_STATE_CANCELED);
   if (is_repeated) return accept(id, true);
   if (!is_held(state)) return refuse(errc::failed_precondition);
   return end_by_worker(id, report);
@@ -73,7 +74,7 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
     return accept(id);
   }
   if (report.has_completed()) finish(id, v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED);
-  if (!report.has_failed()) return accept(id);
+  if (report.has_parked() ? park(id, report) : !report.has_failed()) return accept(id);
   for (const auto& [name, units] : limit_model::asks_of(task.spec)) {
     const auto hold_ms = report.failed().hold_limits_ms();
     if (hold_ms > 0 && limit_model::is_key(name)) limits_and_queues_.hold(name, now_ + hold_ms, now_);
@@ -90,9 +91,9 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
   } else if (report.failed().is_time_over() && has_run) {
     fail_attempt(id, v1::REASON_RUN_TIMEOUT, true);
   } else {
-    fail_attempt(id, v1::REASON_HANDLER_ERROR, report.failed().is_retryable());
+    fail_attempt(id, v1::REASON_HANDLER_ERROR, report.failed().is_retryable() || report.parked().is_retryable());
   }
-  reject_fatal_signal(id, report);
+  if (report.has_failed() && task.state == v1::TASK_STATE_FAILED) reject_signal(id, report);
   return accept(id);
 }
 
@@ -270,7 +271,7 @@ expectation task_model::offer_slots(const v1::OfferSlots& command) {
     for (const auto& [id, task] : tasks_) {
       if (task.state != v1::TASK_STATE_QUEUED || !fits(task.spec, found->second.spec)) continue;
       if (!may_continue(task, found->second.spec)) continue;
-      if (!limits_and_queues_.has_room(task.spec, held, task.journal.is_waking) ||
+      if (!limits_and_queues_.has_room(task.spec, held, task.journal.is_waking, task.has_kept_units) ||
           !find_room(command.worker_id(), task))
         continue;
       if (best == 0 || task.spec.priority() > tasks_.at(best).spec.priority()) best = id;
@@ -284,6 +285,7 @@ expectation task_model::offer_slots(const v1::OfferSlots& command) {
     limits_and_queues_.spend(task.spec, now_, task.journal.is_waking);
     task.grant = find_room(command.worker_id(), task).value();
     choose_run(task, found->second.spec);
+    choose_keeping(task, found->second.spec);
     task.state = v1::TASK_STATE_LEASED;
     task.reason = v1::REASON_ASSIGNED;
     task.worker = command.worker_id();

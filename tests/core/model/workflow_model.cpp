@@ -1,0 +1,90 @@
+// The part of task_model about parking, and about the units that workflows keep.
+#include <algorithm>
+
+#include "tests/core/model/model_answers.hpp"
+
+namespace hive::test {
+namespace {
+
+bool has_used_its_journal(const model_task& task) {
+  const auto is_own = [](const auto& one) { return kind_of(one.first) != v1::JournalKey::KIND_SIGNAL; };
+  return task.run.is_fixed || task.has_woken || std::ranges::any_of(task.journal.entries, is_own);
+}
+
+bool keeps_units(const model_task& task) {
+  return test::is_held(task.state) && task.worker != 0 ? task.run.keeps_limits : task.has_kept_units;
+}
+
+}  // namespace
+
+bool task_model::park(std::uint64_t id, const v1::TaskReport& report) {
+  model_task& task = tasks_.at(id);
+  if (task.is_cancel_requested || task.reason == v1::REASON_TIMED_OUT) return false;
+  const bool is_rejected = reject_signal(id, report);
+  if (!is_rejected && !has_used_its_journal(task)) return false;
+  task.workers_lost = 0;
+  task.returns = 0;
+  task.journal.is_waking = true;
+  task.journal.failed_number = 0;
+  if (is_rejected) {
+    requeue(id, v1::REASON_RESUMED);
+    return true;
+  }
+  keep_units(id, v1::REASON_PARKED);
+  task.state = v1::TASK_STATE_SCHEDULED;
+  task.reason = v1::REASON_PARKED;
+  task.worker = 0;
+  task.journal.is_active = true;
+  task.due = now_ + std::min<std::int64_t>(600'000, 1000LL << std::min(task.journal.bugs++, 10U));
+  arm(task.due, core::timer_kind::ready, id);
+  if (task.plan != 0) admit(id);
+  return true;
+}
+
+expectation task_model::retry_parked(std::uint64_t id) {
+  model_task& task = tasks_.at(id);
+  if (task.state != v1::TASK_STATE_SCHEDULED || task.reason == v1::REASON_WAITS_TO_RUN_ALONE) return accept(id, true);
+  task.spec.clear_not_before_unix_ms();
+  task.spec.clear_delay_ms();
+  make_ready(id, v1::REASON_RETRIED_BY_CLIENT);
+  return accept(id);
+}
+
+bool task_model::bounds_concurrency(const v1::LimitUse& use) const {
+  return limits_and_queues_.settings_of({use.name(), use.key()}).max_running != 0 ||
+         limits_and_queues_.total_of(use.name()) != 0;
+}
+
+void task_model::choose_keeping(model_task& task, const v1::WorkerSpec& worker) {
+  if (task.run.is_fixed || !task.run.has_new_keys) return;
+  task.run.keeps_limits = std::ranges::any_of(worker.workflows(), [&task](const v1::WorkflowType& one) {
+    return one.type() == task.spec.type() && one.keeps_limits();
+  });
+}
+
+void task_model::keep_units(std::uint64_t id, v1::Reason next) {
+  model_task& task = tasks_.at(id);
+  if (!is_held(task.state)) return;
+  const bool is_untouched = task.state == v1::TASK_STATE_LEASED && next == v1::REASON_LEASE_RETURNED;
+  task.has_kept_units =
+      keeps_units(task) && (!is_untouched || task.has_kept_units) &&
+      std::ranges::any_of(task.spec.limits(), [this](const v1::LimitUse& use) { return bounds_concurrency(use); });
+}
+
+bool task_model::needs_kept_units(std::uint64_t caller, const v1::TaskSpec& child) const {
+  const auto found = tasks_.find(caller);
+  if (found == tasks_.end() || is_final(found->second.state)) return false;
+  const model_task& task = found->second;
+  for (const v1::LimitUse& asked : child.limits()) {
+    for (const v1::LimitUse& kept : task.spec.limits()) {  // at most one for each limit
+      if (!keeps_units(task) || kept.name() != asked.name()) continue;
+      const std::uint32_t total = limits_and_queues_.total_of(asked.name());
+      if (kept.key() == asked.key() && bounds_concurrency(asked)) return true;
+      if (total != 0 && kept.units() + asked.units() > total) return true;
+    }
+  }
+  if (task.plan != 0) return needs_kept_units(task.plan, child);
+  return !task.parent.is_detached && needs_kept_units(task.parent.task, child);
+}
+
+}  // namespace hive::test
