@@ -349,6 +349,8 @@ def try_journals(trial, api):
     assert listed(after=2) == listed(page_token=trial.ask("GetJournal", task_id=task)["journal"]["next_page_token"])
     assert listed(without_values="true") == [1, 2, 3, 0, 0]
     assert listed(only_open="true") == [0, 0]
+    assert listed(only_asked="true") == [0]
+    assert trial.changes("GetJournal", numbers, task_id=task, only_asked="true")(name="other") == []
     assert trial.changes("GetJournal", numbers, task_id=task, after=2)(only_closed="true") == [3]
     worker.record(entry_key("sleep", "nap"), wait={"duration_ms": 200})
     assert numbers(trial.ask("GetJournal", task_id=task, after=3, wait_ms=1000))[0] == 4
