@@ -10,7 +10,10 @@ scenarios:
   - name: failures that the code foresees do not park a workflow
     steps:
       - submit: {as: workflow, actions: [*first, {fail: {message: sold out}}]}
-      - submit: {as: workflow, task: step, actions: [{step: {name: pay, max_attempts: 1, actions: [{throw: no funds}]}}]}
+      - submit:
+          as: workflow
+          task: step
+          actions: [{step: {name: pay, max_attempts: 1, actions: [{throw: no funds}]}}]
       - submit: {as: workflow, task: call, actions: [{call: [{fail: {message: no courier}}]}]}
       - submit:
           as: workflow

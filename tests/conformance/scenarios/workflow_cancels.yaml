@@ -99,7 +99,10 @@ scenarios:
             - branch:
                 as: branch
                 actions:
-                  - try: {actions: [{call: [{try: {actions: [{signal: never}], catch: [{step: {name: undo, actions: [{wait: end}]}}]}}]}]}
+                  - try:
+                      actions:
+                        - call:
+                            - try: {actions: [{signal: never}], catch: [{step: {name: undo, actions: [{wait: end}]}}]}
             - *pause
             - {cancel: branch}
             - await: branch
@@ -232,7 +235,10 @@ scenarios:
             - start:
                 as: forgotten
                 action:
-                  step: {name: mail, max_attempts: 2, actions: [{note: try}, {fail: {message: bounced, is_retryable: true}}]}
+                  step:
+                    name: mail
+                    max_attempts: 2
+                    actions: [{note: try}, {fail: {message: bounced, is_retryable: true}}]
       - expect: {state: failed, message: {contains: bounced}, notes: [try, try]}
 
   - name: a plain task's end waits for a running step
