@@ -241,6 +241,17 @@ TEST_CASE("old code that meets a newer run names the guard") {
   CHECK((names_in(journal).back() == "old") == !fails);
 }
 
+TEST_CASE("a guard is false where a lost attempt may have passed it, and true beyond that") {
+  fake_journal journal;
+  journal.page().set_lost_after_number(0);
+  const auto report = journal.run([](replayer& task) {
+    CHECK_FALSE(task.changed("tax"));
+    CHECK(run_step(task, "pay") == R"("seed/0/pay#1")");
+    CHECK(task.changed("later"));
+  });
+  CHECK(report.has_completed());
+}
+
 TEST_CASE("the entries that a rerun has copied are no divergence") {
   fake_journal journal;
   journal.add({v1::JournalKey::KIND_STEP, "later", 1}, "1").set_is_copied(true);

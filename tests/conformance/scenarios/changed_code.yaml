@@ -266,6 +266,26 @@ scenarios:
       - expect: {state: failed, message: {contains: guard}, notes: {lacks: old}}
       - expect: {task: keyed, state: completed, step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]}
 
+  - name: a guard is false where a lost attempt may have passed it, and true beyond that
+    steps:
+      - submit:
+          as: workflow
+          actions: [*last, &paying {step: {name: pay, actions: [{note_key: true}, {wait: end}]}}]
+      - expect: {step_keys: ["SEED1/0/pay#1"]}
+      - worker: crash
+      - deploy:
+          actions:
+            - *last
+            - changed: {name: tax, then: [{step: {name: pay, actions: [{note: tax}]}}]}
+            - *paying
+            - *guard
+      - open: end
+      - worker: start
+      - expect:
+          state: completed
+          step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]
+          flags: [step guard marker, step tax inserted, step tax marker]
+
   - name: a run that began as a plain task takes only its bug handling from a workflow
     steps:
       - submit: {actions: [{try: {actions: [*pause]}}, *last]}
