@@ -159,6 +159,15 @@ describe("bugs", () => {
     expect((await (await start(code)).ended()).status.state).toBe("failed");
   });
 
+  test.each<[string, Code, unknown, RegExp]>([
+    ["stepKey outside a step", async (ctx) => ctx.stepKey, "", /ctx.stepKey has no value outside a step; read it/],
+    ["a sleep without a time", (ctx) => ctx.sleep("nap", undefined as never), undefined, /time: must be a duration/],
+  ])("%s is a bug in a workflow, but not in a task", async (_, mistake, result, message) => {
+    const code: Code = (ctx) => ctx.step("first", () => 1).then(() => mistake(ctx));
+    expect(await bugOf(await start(code))).toMatch(message);
+    expect(await (await start(code, "task")).result()).toBe(result);
+  });
+
   test("a bug that the worker detects runs no cleanup", async () => {
     const run = await change(calling("a"), (ctx) => calling("b")(ctx).finally(() => ctx.step("undo", () => 1)));
     await bugOf(run);

@@ -1,7 +1,7 @@
 import { type Duration, milliseconds } from "../base/duration.js";
-import { invalid, TaskStoppedError } from "../base/errors.js";
+import { HiveError, invalid, TaskStoppedError } from "../base/errors.js";
 import * as options from "../base/options.js";
-import type { Target } from "../base/target.js";
+import { isWorkflow, type Target, type TaskRef } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
 import { type Caller, never, type Request } from "./caller.js";
 import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
@@ -22,6 +22,7 @@ export interface DurableStepOptions extends options.RetryOptions {
 }
 
 interface Source {
+  readonly task: TaskRef;
   readonly caller: Caller;
   readonly activity: Activity;
   /** The step whose body runs here. */
@@ -55,7 +56,7 @@ function promisesOf(list: readonly unknown[]): unknown[] {
 
 /**
  * The calls of a context that keep a journal. When the function runs again, each returns what it returned before.
- * Names have 1 to 128 bytes and no `#`, and may repeat. A call starts at once, and may be awaited later.
+ * Names have 1 to 128 bytes and no `#`, and may repeat. A call starts by itself, and may be awaited later.
  *
  * A function that waits for long is suspended: its promises never settle, and a later attempt starts from the top.
  * A cancel reaches the function as a TaskStoppedError from these calls. Make the calls that clean up inside `shield`.
@@ -67,9 +68,15 @@ export class DurableCalls {
     this.#source = source;
   }
 
-  /** Inside a step: an idempotency key that is the same for all its tries. Empty elsewhere. */
+  /**
+   * Inside a step: an idempotency key that is the same for all its tries. Elsewhere it throws in a workflow, and is
+   * empty in a plain task.
+   */
   get stepKey(): string {
-    return this.#source.stepTry?.stepKey ?? "";
+    const { stepTry, task } = this.#source;
+    if (stepTry || !isWorkflow(task)) return stepTry?.stepKey ?? "";
+    const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
+    throw new HiveError("failed_precondition", `ctx.stepKey has no value outside a step; ${advice}`);
   }
 
   /**
@@ -91,6 +98,8 @@ export class DurableCalls {
 
   /** Waits for a duration or until a time, without holding a slot. */
   sleep(name: string, time: Duration | Date): Promise<void> {
+    if (time === undefined && isWorkflow(this.#source.task))
+      throw invalid("time", "must be a duration or a Date, got undefined");
     const wait =
       time instanceof Date ? { until_at: options.timeText(time, "time") } : { duration_ms: milliseconds(time, "time") };
     return this.#open({ kind: "sleep", name, outcome: () => undefined }, { wait });
