@@ -183,6 +183,9 @@ test("replay() makes the same checks against a saved journal", async () => {
   expect(await replay(flow, path, 2)).toEqual({ isFinished: true, result: 5, next: [] });
   await expect(replay(flow, path, 3)).rejects.toThrow("the call double was recorded with other arguments");
   await expect(replay(task("saved", code), path, 3)).rejects.toMatchObject({ code: "failed_precondition" });
+  const failing = (_: number) => Promise.reject(new TaskError("no address", { isRetryable: false }));
+  await expect(replay(workflow("saved", failing), path, 2)).rejects.toThrow("no address, but has not asked for double");
+  await expect(replay(task("saved", failing), path, 2)).rejects.toThrow("the function throws no address");
   await expect(replay(flow, {} as never, 2)).rejects.toMatchObject({ field: "journal" });
 });
 

@@ -91,6 +91,16 @@ describe("changed code", () => {
     expect(await bugOf(run)).toContain("it returns, but has not asked for echo#2");
   });
 
+  test("a new check that fails a run before its recorded calls parks a workflow, and fails a task", async () => {
+    const checking: Code = () => Promise.reject(new TaskError("no address", { isRetryable: false }));
+    const run = await change(calling("a"), checking);
+    expect(await bugOf(run)).toContain("it throws no address, but has not asked for echo");
+    run.deploy(calling("a"));
+    expect(await run.result()).toEqual(["a"]);
+    const plain = await change(calling("a"), checking, "task");
+    await expect(plain.result()).rejects.toThrow(/no address$/);
+  });
+
   test("a guard is decided before the work beside it is judged, and can be deleted later", async () => {
     const guarded: Code = async (ctx) => {
       const branch = async () => [await ctx.changed("v2"), await ctx.call(echo, "a")];

@@ -1,6 +1,7 @@
 // What is left to do between the end of a function and the report of that end.
+import { failureOf } from "../reports/failures.js";
 import type { Body } from "../reports/reporter.js";
-import { failedNumber, firstOf, type Key, stepOutcome } from "./entries.js";
+import { failedNumber, firstOf, type Key, stepOutcome, unfitSignal } from "./entries.js";
 import type { Ledger } from "./ledger.js";
 import type { End, Link } from "./link.js";
 import { Step } from "./step.js";
@@ -23,7 +24,15 @@ export class Finale {
     readonly link: Link,
     readonly ledger: Ledger,
     readonly report?: Body,
+    readonly thrown?: { error: unknown },
   ) {}
+
+  /** What the function does, if strict code may do that only after it has asked for all entries. */
+  get finalAct(): string | undefined {
+    if (this.how === "return") return this.report ? "restarts" : "returns";
+    const thrown = this.how === "failure" ? (this.raised ?? this.thrown) : undefined;
+    return thrown && !unfitSignal(thrown.error) ? `throws ${failureOf(thrown.error).message}` : undefined;
+  }
 
   /** Makes the error of an unawaited branch the function's own, if the function is structured. */
   raiseBranchError(): void {

@@ -3,7 +3,7 @@
 import { TaskStoppedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Body } from "../reports/reporter.js";
-import type { Key } from "./entries.js";
+import { type Key, unfitSignal } from "./entries.js";
 import { Finale } from "./finale.js";
 import { History } from "./history.js";
 import { Judge } from "./judge.js";
@@ -195,9 +195,10 @@ export class Journal {
    * After the function's end, waits for the work that it has left behind. Resolves with an error that replaces its
    * result, if there is one.
    */
-  async finish(how: End, unfitSignal?: Key): Promise<{ error: unknown } | undefined> {
-    if (unfitSignal) this.recorder.untake(unfitSignal);
-    this.#endFunction(how);
+  async finish(how: End, thrown?: { error: unknown }): Promise<{ error: unknown } | undefined> {
+    const signal = unfitSignal(thrown?.error);
+    if (signal) this.recorder.untake(signal);
+    this.#endFunction(how, undefined, thrown);
     await new Promise<void>((resolve) => {
       this.#onFinished = resolve;
     });
@@ -220,8 +221,8 @@ export class Journal {
   }
 
   /** `Promise.all` passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup. */
-  #endFunction(how: End, report?: Body): void {
-    this.#finale ??= new Finale(how, this.link, this.ledger, report);
+  #endFunction(how: End, report?: Body, thrown?: { error: unknown }): void {
+    this.#finale ??= new Finale(how, this.link, this.ledger, report, thrown);
     this.#isFinishing ||= this.#finale.how !== "cancel";
     this.#wake();
   }
@@ -351,8 +352,9 @@ export class Journal {
   /** Returns false if the end has to wait, or is a bug. */
   #prepareEnd(finale: Finale): boolean {
     if (!finale.hasBegun) {
-      if (finale.how === "return" && this.#judge.isStrict && this.history.unasked.size > 0) {
-        if (!this.#waitsForOutsideWork()) this.#diverge(finale.report ? "restarts" : "returns");
+      const act = this.#judge.isStrict && this.history.unasked.size > 0 && finale.finalAct;
+      if (act) {
+        if (!this.#waitsForOutsideWork()) this.#diverge(act);
         return false;
       }
       if (this.link.assignment.is_structured) this.takesCalls = false;

@@ -395,7 +395,7 @@ export class Attempt implements Link {
     this.#invokedAt = 0;
     if (this.#journal) {
       const how = thrown ? this.endAfter(thrown.error) : this.#isCanceledForGood ? "cancel" : "return";
-      thrown = (await this.#journal.finish(how, unfitSignal(thrown?.error))) ?? thrown;
+      thrown = (await this.#journal.finish(how, thrown)) ?? thrown;
     }
     if (thrown) throw thrown.error;
     return value;
