@@ -166,8 +166,8 @@ def test_a_signal_that_does_not_fit_is_rejected_also_beside_a_running_step(scene
 def test_a_bug_is_logged_at_once_and_parks_the_run_when_its_running_step_has_ended(scene):
     @scene.workflow
     def function(ctx):
-        ctx.start(ctx.step, "slow", scene.wait_note, "go")
-        yield ctx.step("first", int)
+        ctx.start(ctx.step, "slow", lambda: scene.note("running") and scene.wait_note("go"))
+        yield ctx.step("first", scene.wait_note, "running")
         raise ValueError("typo")
 
     scene.work()
