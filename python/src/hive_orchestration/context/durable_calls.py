@@ -26,7 +26,8 @@ class DurableCalls:
     __slots__ = ()
 
     step_key = _StepKey()
-    """Inside a step: an idempotency key that is the same for all its tries. Empty elsewhere."""
+    """Inside a step: an idempotency key that is the same for all its tries. Elsewhere, a workflow raises
+    FailedPreconditionError, and a plain task gets an empty string."""
 
     def _front(self) -> Front:
         raise NotImplementedError
@@ -94,7 +95,8 @@ class DurableCalls:
         return self._front().shield()
 
     def changed(self, name: str) -> Any:
-        """False in runs that had passed this point before the call was added, and true in all others."""
+        """False in runs that had passed this point before the call was added, or may have in an attempt that was lost.
+        True in all others."""
         return self._front().changed(name)
 
     def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:

@@ -29,17 +29,18 @@ class Changes:
         self._unasked = unasked
         self._rules = rules
         self._suspended_position: int = page.get("suspended_position", -1)
-        self._lost_after_number: int = page.get("lost_after_number", 0)
+        self._lost_after_number: int = page.get("lost_after_number", -1)
         self._ahead: dict[bool, list[Entry]] = {}
 
     def is_inserted(self, position: int, *, is_marker: bool) -> bool:
         """Whether something lies ahead of a call that was made at ``position``.
 
         Unasked markers count only for other markers. The position ignores inserted entries, so a deleted guard would
-        otherwise stop it for ever."""
+        otherwise stop it for ever. The same holds for a lost attempt, which may have passed a guard's place in older
+        code and begun a step there."""
         if not self._rules.has_digests:
             return bool(self._unasked)
-        if self._suspended_position >= position:
+        if self._suspended_position >= position or (is_marker and self._lost_after_number >= position):
             return True
         if not self._unasked:
             return False
@@ -92,7 +93,7 @@ class Changes:
         return Finding(message, is_bug, UNASKED), names
 
     def before_end(self, verb: str) -> Finding | None:
-        """What is wrong with a return or a restart now."""
+        """What is wrong with a return, a restart or a final TaskError now."""
         if not self._unasked or not self._rules.is_strict or not (names := self.passed_by()):
             return None
         message = f"the code has changed: it {verb}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"

@@ -6,6 +6,7 @@ import functools
 from collections.abc import Iterable
 from typing import Callable
 
+from ..context import TaskError
 from ..messages.entries import CALL, FAILED, STEP
 from ..reports.failures import failure_report
 from .bugs import Fate
@@ -70,11 +71,17 @@ class Closing:
                     call.wait.value()
                 except Exception as failure:
                     self.failure = failure
-        if self.failure is None and (
-            finding := journal.changes.before_end("restarts" if journal.restart else "returns")
-        ):
+        if journal.unasked and (verb := self._chosen_end()) and (finding := journal.changes.before_end(verb)):
             journal.note(finding)
         journal.is_finishing = True
+
+    def _chosen_end(self) -> str:
+        """How the code itself ends the run, for a message; empty if it does not."""
+        failure = self.failure
+        if failure is None:
+            return "restarts" if self._journal.restart else "returns"
+        is_final = isinstance(failure, TaskError) and (not failure.is_retryable or self._is_final)
+        return f"fails with {_text_of(failure)!r:.200}" if is_final else ""
 
     def _must_wait_for(self, call: Call) -> bool:
         journal, key = self._journal, call.wait.key

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn
 from ..base.running_loop import running_loop
 from ..context import Context, TaskStoppedError
 from ..context.durable_calls import Duration
-from ..errors import InvalidArgumentError
+from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..files.renewal import renew_for_journal
 from ..messages.entries import APPROVAL, CALL, SLEEP, STEP, TIMEOUT, Key, check_name, derived_name
 from ..messages.exchange import encode, milliseconds
@@ -66,6 +66,11 @@ class Front:
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
         journal, step = self.journal, self._step_here()
+        if step is None and journal.rules.is_workflow:
+            raise FailedPreconditionError(
+                "ctx.step_key was read outside a step, where there is no key",
+                next_step="read current_context().step_key inside the step's function, instead of passing it in",
+            )
         if step is None:
             return ""
         prefix = journal.rules.key_prefix or f"{journal.context.task_id or 'local'}/{journal.generation}"
@@ -105,6 +110,8 @@ class Front:
             bound: Callable[[], Any] = function
             if args or kwargs:
                 bound = functools.partial(function, *args, **kwargs)
+                if call.arguments and (driver or not waits):
+                    call.given = args, kwargs
             kind = LoopStep if driver else Step if waits and not timeout else ThreadStep
             call.work = kind(journal, call, Body(bound, codec, retry, timeout, contextvars.copy_context()))
             if driver is None and not waits and (args or kwargs) and journal.rules.is_strict:
@@ -133,7 +140,7 @@ class Front:
         """See :meth:`Context.signal`."""
         body = None if timeout is None else {"duration_ms": _milliseconds(timeout, "timeout")}
         journal = self.journal
-        codec = values.codec_for(result_type, is_strict=True) if journal.rules.checks_signals else None
+        codec = values.codec_for(result_type, is_strict=True) if journal.rules.is_workflow else None
         outcome: Outcome
         if codec is not None and not codec._unsupported:  # it would refuse every value
             outcome = functools.partial(values.checked_signal_outcome, codec, default, journal.recorder.note_misfit)
@@ -394,6 +401,7 @@ class Front:
             return Started(journal, call)
         pending = _pending(driver, call.wait)
         pending.call = call
+        pending.is_question = waits and (call.is_marker or call.wait.key.kind in (APPROVAL, TIMEOUT))
         return pending
 
 

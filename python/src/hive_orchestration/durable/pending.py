@@ -8,6 +8,7 @@ import sys
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Callable
 
+from .findings import USAGE, Finding, described
 from .handles import Handle
 from .values import is_withdrawal
 from .waits import CancelReached, Group, Wait
@@ -25,6 +26,9 @@ _BLOCKING = asyncio.Future.__dict__["_asyncio_future_blocking"]
 class Pending(Handle, _Future):
     """The result of a journal call in an async function."""
 
+    is_question = False
+    """It stands for an approval, a signal or a guard, whose answer the function is likely to test."""
+
     def __init__(self, driver: LoopDriver, wait: Wait) -> None:
         super().__init__(loop=driver.loop)
         self.journal = driver.journal
@@ -33,6 +37,19 @@ class Pending(Handle, _Future):
         """It has ended because the function canceled it."""
         self._driver = driver
         self._awaiters = 0
+
+    def __bool__(self) -> bool:
+        """Like any future it is true, so ``if ctx.approval(...)`` without ``await`` would approve everything."""
+        journal, call = self.journal, self.call
+        if self.is_question and call is not None and not self.wait.was_awaited and not journal.is_finishing:
+            self.is_question = False
+            what = f"ctx.changed({call.wait.key.name!r})" if call.is_marker else described(call.wait.key)
+            message = f"{what} is used as a condition without await, so it is always true"
+            advice = "await it, or compare the handle with None"
+            journal.note(Finding(f"{message}; {advice}", journal.rules.is_workflow, USAGE))
+            if journal.rules.is_workflow:
+                journal.raise_if_over()
+        return True
 
     def add_done_callback(self, callback: Callable[[Any], object], /, *, context: Any = None) -> None:
         """Every way of awaiting a future comes here."""

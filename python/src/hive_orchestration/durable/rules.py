@@ -21,8 +21,8 @@ class Rules(NamedTuple):
     is_structured: bool = False
     on_change: str = "warn"
     parks: bool = False
-    checks_signals: bool = False
-    """A signal that does not fit its ``result_type`` raises, instead of staying plain JSON."""
+    is_workflow: bool = False
+    """Mistakes that release 1.1.0 let pass are errors, such as a signal that does not fit its ``result_type``."""
 
     @classmethod
     def of(cls, assignment: Mapping[str, Any], options: DurableOptions) -> Rules:
@@ -35,13 +35,13 @@ class Rules(NamedTuple):
             is_structured=assignment.get("is_structured", False),
             on_change=options.on_change,
             parks=parks(assignment, options),
-            checks_signals=options.is_workflow,
+            is_workflow=options.is_workflow,
         )
 
     @classmethod
     def local(cls, options: DurableOptions) -> Rules:
         """The rules without a node, where nothing can be parked."""
-        return cls(is_structured=options.structured, on_change=options.on_change, checks_signals=options.is_workflow)
+        return cls(is_structured=options.structured, on_change=options.on_change, is_workflow=options.is_workflow)
 
     @property
     def is_strict(self) -> bool:

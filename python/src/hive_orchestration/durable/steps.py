@@ -19,6 +19,8 @@ from ..files.renewal import FileGoneError
 from ..messages.entries import CANCELED, COMPLETED, FAILED
 from ..reports.failures import failure_report, sendable, traceback_of
 from ..values.codec import Codec, MissingAnnotationError
+from .digests import fingerprint
+from .findings import USAGE, Finding
 from .journal import Journal
 from .link import in_background
 from .outside import GEVENT_TIMEOUT_TEXT, is_outer_gevent_timeout
@@ -153,11 +155,14 @@ class Step(Work):
         journal = self.journal
         self._began_at = time.monotonic()
         with journal.lock:
+            is_stopped = self.call.is_withdrawn or journal.cancels(self.call)
+            may_run = not is_stopped and (not self.must_open or self.key in journal.ledger.open)
+            if may_run and self.call.given is not None:
+                self._check_arguments()
             if journal.ending is not None:
                 journal.release(None)
                 return False
-            is_stopped = self.call.is_withdrawn or journal.cancels(self.call)
-            if not is_stopped and (not self.must_open or self.key in journal.ledger.open):
+            if may_run:
                 journal.running.add(self)
                 if self._step.timeout_seconds:
                     self._set_alarm(self._step.timeout_seconds, self._time_out)
@@ -169,6 +174,13 @@ class Step(Work):
         if self.agenda is None:  # the function may be busy, and not look at the journal for long
             journal.start_work()
         return False
+
+    def _check_arguments(self) -> None:
+        """Copying them at the call would break the programs that pass a list for the step to fill."""
+        given, self.call.given = self.call.given, None
+        if given is not None and fingerprint(*given) != self.call.arguments:
+            message = f"the arguments of the step {self.key} were modified between its call and its start; pass a copy"
+            self.journal.note(Finding(message, self.journal.rules.is_strict, USAGE))
 
     def _completed(self, value: Any) -> Mapping[str, Any]:
         if self._has_ended or (value is None and self._is_asked_to_stop and self._has_seen_stop()):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ..messages.entries import COMPLETED, Key
@@ -21,6 +21,7 @@ class Call:
     __slots__ = (
         "arguments",
         "digest",
+        "given",
         "is_detached",
         "is_forgotten",
         "is_marker",
@@ -37,6 +38,8 @@ class Call:
         self.wait = wait
         self.arguments = arguments
         self.digest = ""
+        self.given: tuple[Sequence[Any], Mapping[str, Any]] | None = None
+        """The arguments of a step, while the function can change them before the first try."""
         self.position = self.seen_number = 0
         self.shield: Shield | None = None
         self.work: Work | None = None

@@ -11,7 +11,7 @@ from ..durable import branches
 from ..durable.bugs import Fate, is_bug
 from ..durable.rules import parks
 from ..durable.stalls import stalls
-from ..durable.values import failed_number, misfit_signal
+from ..durable.values import failed_number, members_of, misfit_signal
 from ..reports.encoding import Report
 from ..reports.failures import failure_report
 
@@ -82,10 +82,12 @@ def _fate_of(run: Run, journal: Journal, failure: BaseException) -> Fate:
 
 def _last_report(run: Run, journal: Journal, value: object, failure: BaseException | None) -> Report:
     kind, body = journal.ending or ("", {})
+    if kind == "parked" and run.stop_reason:  # the node must learn that a running step may have been cut off
+        kind = "stopped"
     number, rejected = 0, None
     if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
         report = run.failed(failure)
-    elif kind == "stopped" or (not kind and _is_canceled(run, journal, failure)):
+    elif kind == "stopped" or (not kind and _is_canceled(journal, failure)):
         report = run.stopped()
     elif kind in ("failed", "parked"):
         report = run._failed(body, parks=kind == "parked")
@@ -101,9 +103,15 @@ def _last_report(run: Run, journal: Journal, value: object, failure: BaseExcepti
     return report
 
 
-def _is_canceled(run: Run, journal: Journal, failure: BaseException | None) -> bool:
+def _is_canceled(journal: Journal, failure: BaseException | None) -> bool:
+    """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
     if not journal.ledger.canceled_number:
         return False
     if journal.rules.is_structured:
-        return failure is None or not is_bug(failure, run.function.no_retry_on)
+        return failure is None or _is_stop(failure)
     return isinstance(failure, STOPS)
+
+
+def _is_stop(failure: BaseException) -> bool:
+    members = members_of(failure)
+    return all(map(_is_stop, members)) if members else isinstance(failure, STOPS)

@@ -175,7 +175,12 @@ class Rehearser:
 
 
 def _findings_of(run: DryRun) -> tuple[Finding, ...]:
-    """A worker judges skipped entries only at new work, which a waiting run has not reached yet."""
+    """A worker judges skipped entries only at new work, which a waiting run has not reached and a failing one never
+    does."""
+    if run.failure is not None and run.unasked and not any(one.is_bug for one in run.findings):
+        kind, names = type(run.failure).__name__, ", ".join(run.unasked)
+        message = f"the code has changed: it ends with {kind}, but has not asked for {names}"
+        return (*run.findings, Finding(message, is_bug=True, kind=UNASKED))
     if run.findings or run.is_finished or not run.unasked:
         return run.findings
     message = (
