@@ -1,4 +1,5 @@
 // A new task that starts with a copy of the first part of a finished task's journal.
+#include <algorithm>
 #include <set>
 #include <string>
 #include <utility>
@@ -17,6 +18,7 @@ namespace hive::core {
 namespace {
 
 constexpr int kept_listed_max = 1'000;
+constexpr std::uint32_t repeated_named_max = 20;
 constexpr std::size_t copy_entries_max = 1'000;
 constexpr std::uint64_t copy_bytes_max = 4ULL << 20;
 
@@ -81,6 +83,20 @@ void list_kept(const context& on, journal_id source, v1::JournalStatus::Copy& co
     if (outcome.copied_size() < kept_listed_max) *outcome.add_copied() = entry.key;
     return true;
   });
+}
+
+/// Names the completed steps and calls that are not kept. Empty if there are none.
+std::string name_repeated_work(const context& on, journal_id source, const v1::JournalStatus::Copy& copy) {
+  std::string names;
+  std::uint32_t count = 0;
+  scan_closed(on.tables, source, std::max(copy.before_number(), 1U) - 1, [&](const closed_entry& entry) {
+    const bool is_work = entry.key.kind() == v1::JournalKey::KIND_STEP || entry.key.kind() == v1::JournalKey::KIND_CALL;
+    if (!is_work || entry.outcome != v1::JournalEntry::OUTCOME_COMPLETED) return true;
+    if (++count <= repeated_named_max) names += (names.empty() ? "" : ", ") + describe_key(entry.key);
+    return true;
+  });
+  if (count > repeated_named_max) names += " and " + std::to_string(count - repeated_named_max) + " more";
+  return count == 0 ? names : "completed work would run again, with new step keys: " + names;
 }
 
 v1::Outcome create_copy(context& on, const v1::RerunTaskRequest& command, const v1::JournalStatus::Copy& copy) {
@@ -162,14 +178,26 @@ v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
   v1::JournalStatus::Copy copy;
   copy.set_generation(source.generation);
   copy.set_keeps_approvals(command.keep_approvals());
+  bool is_from_shielded = false;
   if (!command.from().empty()) {
     const auto first = find_named_entry(on, source, command.from());
     if (!first) return refuse(first.failure());
     copy.set_before_number(is_closed(*first) ? first->number() : ended->journal().last_number() + 1);
+    is_from_shielded = first->is_shielded();
   }
+  const std::uint32_t from_number = copy.before_number();
   v1::Outcome outcome;
   list_kept(on, source, copy, outcome);
-  if (command.dry_run()) return outcome;
+  if (is_from_shielded && copy.before_number() != from_number) {
+    return refuse(errc::failed_precondition,
+                  "this entry follows the task's cancel, and a rerun would continue as if it had not been canceled: "
+                  "finish the cleanup with another task",
+                  "from");
+  }
+  if (command.dry_run()) {
+    if (ended->run().is_structured()) outcome.set_warning(name_repeated_work(on, source, copy));
+    return outcome;
+  }
 
   v1::Outcome created = create_copy(on, command, copy);
   if (!is_ok(created.status())) return created;

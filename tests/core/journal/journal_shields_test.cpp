@@ -50,6 +50,25 @@ TEST_CASE_METHOD(handles_fixture, "a cancel that an unshielded entry meets spare
   CHECK(is_queued(child));
 }
 
+TEST_CASE_METHOD(handles_fixture, "a rerun cannot begin in the cleanup of a cancel, and a dry run names repeats") {
+  const auto id = run(of_type("flow"));
+  do_step(id, "charge");
+  suspend(id, {signal_named("address")});
+  cancel_task(id);
+  take();
+  recorded(id, shielded(step_report(id, step_named("refund"), "", v1::JournalEntry::OUTCOME_FAILED)));
+  confirm(id);
+  const v1::Outcome refused = apply(rerun_command(id, "refund"));
+  CHECK(code_of(refused) == errc::failed_precondition);
+  CHECK(refused.status().field() == "from");
+
+  v1::Command command = rerun_command(id, "charge");
+  command.mutable_rerun_task()->set_dry_run(true);
+  CHECK(applied(command).warning() == "completed work would run again, with new step keys: step charge");
+  command.mutable_rerun_task()->set_from("address");
+  CHECK(applied(command).warning().empty());
+}
+
 TEST_CASE_METHOD(handles_fixture, "the latest wait for a signal decides whether it is shielded") {
   const auto id = run();
   suspend_for_shielded_signal(id, signal_named("s"));

@@ -274,11 +274,19 @@ expectation task_model::rerun_task(const v1::RerunTaskRequest& command) {
   if (earlier == nullptr) return refuse(errc::not_found);
   if (earlier->is_parent || earlier->plan != 0 || !is_final(earlier->state)) return refuse(errc::failed_precondition);
   std::uint32_t before = 0;
+  bool is_from_shielded = false;
   for (const auto& [key, entry] : earlier->journal.entries) {
-    if (kind_of(key) != v1::JournalKey::KIND_TIMEOUT && counted_text(key) == command.from())
+    if (kind_of(key) != v1::JournalKey::KIND_TIMEOUT && counted_text(key) == command.from()) {
       before = entry.is_open() ? earlier->journal.last_number + 1 : entry.number;
+      is_from_shielded = entry.is_shielded;
+    }
   }
   if (before == 0 && !command.from().empty()) return refuse(errc::not_found);
+  const auto is_earlier_cancel = [before](const auto& one) {
+    return one.second.outcome == v1::JournalEntry::OUTCOME_CANCELED && one.second.number < before;
+  };
+  if (is_from_shielded && std::ranges::any_of(earlier->journal.entries, is_earlier_cancel))
+    return refuse(errc::failed_precondition);
   if (command.dry_run()) return accept();
   v1::CreateTask create;
   v1::TaskSpec& spec = *create.mutable_spec() = earlier->spec;
