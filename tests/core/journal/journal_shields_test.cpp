@@ -136,7 +136,8 @@ TEST_CASE_METHOD(handles_fixture, "a shielded child and its descendants start an
   CHECK(take().at(0).journal().is_cancel_pending());
 }
 
-TEST_CASE_METHOD(handles_fixture, "--now and the end of the grace period stop a shield, and the message names it") {
+TEST_CASE_METHOD(handles_fixture,
+                 "an immediate cancel or the end of the grace stops a shield, and the message says so") {
   const auto id = run();
   recorded(id, shielded(open_report(id, "refund")));
   const auto child = call_shielded(id, of_type("child"));
