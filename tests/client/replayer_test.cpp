@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/ids.hpp"
 #include "base/journal_fields.hpp"
 #include "tests/client/fake_journal.hpp"
 
