@@ -146,7 +146,7 @@ int drain_version(session& context, client& connection, const drain_options& opt
 }
 
 int drain_worker_or_version(session& context, const drain_options& options) {
-  if (options.worker.empty() && !options.version) return fail_usage("give a worker, or --version", {});
+  if (options.worker.empty() && !options.version) return fail_usage("a worker or --version is required", {});
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   return options.version ? drain_version(context, *connection, options) : drain_worker(context, *connection, options);
