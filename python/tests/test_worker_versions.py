@@ -143,3 +143,60 @@ def test_hivectl_refuses_an_empty_or_ambiguous_version(node, tmp_path, arguments
     done = Rig([node], tmp_path).try_ctl(*arguments)
     assert done.returncode == 2
     assert "version" in done.stderr
+
+
+def test_bulk_commands_select_by_version_and_by_parking(node, api, tmp_path):
+    rig = Rig([node], tmp_path)
+    old = Session(api, "order", journal_level=21, version="v1")
+    new = Session(api, "refund", journal_level=21, version="v2")
+
+    def recorded_run(worker):
+        task = worker.begin()
+        worker.record(entry_key("step", "charge"), step={"outcome": "completed", "value": 1})
+        return task
+
+    def field(task, part, name):
+        return api.ask("GetTasks", task_id=task)[part].get(name)
+
+    failed, other_failed = recorded_run(old), recorded_run(new)
+    old.report(failed={"message": "card declined"})
+    new.report(failed={"message": "no such account"})
+    failures = rig.ctl("task", "failures", "--version", "v1")
+    assert "card declined" in failures
+    assert "no such account" not in failures
+
+    waiting, parked = suspended_run(new), recorded_run(old)
+    rig.ctl("hold", "create", "--type", "order")  # keeps the parked and the retried run from starting
+    old.report(parked={"message": "KeyError: 'id'"})
+    rig.ctl("task", "reprioritize", "--parked", "--priority", "3")
+    assert [field(task, "status", "priority") or 0 for task in (parked, waiting)] == [3, 0]
+    rig.ctl("task", "reprioritize", "--version", "v1", "--priority", "5")
+    assert [field(task, "status", "priority") or 0 for task in (parked, waiting)] == [5, 0]
+    rig.ctl("task", "move", "--parked", "--to-version", "v3")
+    assert [field(task, "status", "run")["version"] for task in (parked, waiting)] == ["v3", "v2"]
+    rig.ctl("task", "cancel", "--parked", "--grace", "1ms")
+    eventually(lambda: field(parked, "status", "state") == "canceled", "the parked run is canceled")
+    assert field(waiting, "status", "state") == "blocked"
+
+    rig.ctl("task", "retry", "--version", "v1")
+    assert [field(task, "status", "state") for task in (failed, other_failed)] == ["queued", "failed"]
+    rig.ctl("task", "purge", "--version", "v3")
+    listed = rig.ctl("task", "list")
+    assert [task in listed for task in (parked, other_failed)] == [False, True]
+
+
+def test_scale_starts_a_worker_only_for_the_version_that_a_run_is_pinned_to(node, api, tmp_path):
+    rig = Rig([node], tmp_path)
+    task = suspended_run(Session(api, "order", journal_level=21, version="v1"))
+    (worker,) = api.ask("ListWorkers")["workers"]
+    api.ask("DeregisterWorker", worker_id=worker["id"])
+    rig.ctl("task", "signal", task, "go")
+    started = tmp_path / "started"
+    # This stands in for a worker. It cancels the run, so that the command becomes idle.
+    script = 'touch "$1"; curl --noproxy "*" -fsS "$2" -H "content-type: application/json" -d "$3"'
+    rest = ["--max", "1", "--type", "order", "--until-idle", "--start-timeout", "1s", "--", "sh", "-c", script, "sh"]
+    rest += [started, f"{node.url}/api/v1/tasks/{task}/cancel", '{"is_immediate": true}']
+    rig.ctl("scale", "--version", "v2", *rest)
+    assert not started.exists()
+    rig.ctl("scale", "--version", "v1", *rest)
+    assert started.exists()
