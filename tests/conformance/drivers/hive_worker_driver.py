@@ -48,7 +48,8 @@ def perform(values: list, folder: str, actions: list[dict]) -> None:
         "value": lambda value: value,
         "repeat": lambda what: what["text"] * what["times"],
         "fail": fail,
-        "log": lambda line: print(line, file=sys.stderr, flush=True),
+        # The log mixes both streams, so this text can follow an unfinished line of stdout.
+        "log": lambda line: print(f"\n{line}\n", end="", file=sys.stderr, flush=True),
         "items": lambda pool: os.environ[f"HIVE_RESOURCE_{pool.upper()}_ITEMS"].split(","),
         "read": read,
         "write": write,

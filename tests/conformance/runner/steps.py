@@ -64,8 +64,9 @@ def deploy(subject: Subject, code: dict[str, Any], _deadline: float) -> None:
     subject.deploy(code.get("task", "main"), code["actions"])
 
 
-def rehearse(subject: Subject, broken: list[str], deadline: float) -> None:
-    found, expected = subject.rehearse(deadline - time.monotonic()), sorted(subject.tasks[name] for name in broken)
+def rehearse(subject: Subject, broken: list[str], _deadline: float) -> None:
+    """The kinds of worker rehearse one after another, so each gets its own time instead of the step's deadline."""
+    found, expected = subject.rehearse(seconds=60), sorted(subject.tasks[name] for name in broken)
     if not isinstance(found, list) or sorted(map(str, found)) != expected:
         raise StepError(f"the rehearsal lists {found}, expected {expected}")
 
