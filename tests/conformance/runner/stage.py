@@ -53,7 +53,7 @@ class Stage:
     def __init__(self, scenarios: list[Scenario], drivers: list[Driver]) -> None:
         self._scenarios = scenarios
         self._drivers = drivers
-        self._has_link = any(name == "link" for scenario in scenarios for name, _ in scenario.steps)
+        self._has_link = any(name in ("link", "lose_response") for one in scenarios for name, _ in one.steps)
         self._stack = ExitStack()
         self._folder = Path()
         self._nodes: Nodes | None = None
