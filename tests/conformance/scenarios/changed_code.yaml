@@ -10,6 +10,8 @@ x-actions:
   - &new {step: {name: new, actions: [{note: new}]}}
   - &last {step: {name: last, actions: [{note: last}]}}
   - &key {step: {name: pay, actions: [{note_key: true}]}}
+  - &paying {step: {name: pay, actions: [{note_key: true}, {wait: end}]}}
+  - &declined {step: {name: pay, actions: [{fail: {message: declined}}]}}
   - &guard {changed: {name: guard, then: [*new], else: [*old]}}
 
 scenarios:
@@ -134,19 +136,15 @@ scenarios:
       - request: [POST, "/tasks/${main}/rerun", {}]
       - expect: {step_keys: {contains: "SEED3/0/pay#1"}}
 
-  - name: a workflow opens steps of one name that start together
+  - name: a workflow opens a step before its body runs, and a plain task does not
     steps:
-      - submit:
-          as: workflow
-          actions:
-            - start: {as: a, action: {step: {name: pay, argument: ada, actions: [{note: began}, {wait: end}]}}}
-            - start: {as: b, action: {step: {name: pay, argument: bob, actions: [{note: began}, {wait: end}]}}}
-            - await: a
-            - await: b
-      - expect: {notes: [began, began]}
-      - check: {open: [step pay, step pay]}
+      - submit: {as: workflow, actions: [*paying]}
+      - submit: {task: plain, actions: [*paying]}
+      - expect: {step_keys: ["SEED1/0/pay#1", "SEED2/0/pay#1"]}
+      - check: {open: [step pay]}
+      - check: {task: plain, open: []}
       - open: end
-      - expect: {state: completed, journal: [step pay completed, step pay completed]}
+      - expect: {state: completed, journal: [step pay completed]}
 
   - name: a guard is false behind a suspension, and true beyond it
     steps:
@@ -251,9 +249,44 @@ scenarios:
       - expect: {parking: {contains: last}}
       - expect: {task: again, parking: {contains: last}}
 
+  - name: a workflow whose changed code no longer catches a failed entry is parked
+    steps:
+      - submit: {as: workflow, actions: &catching [{try: {actions: [*declined], catch: [*last, *pause]}}]}
+      - submit:
+          as: workflow
+          task: parent
+          actions: [{try: {actions: [&refused {call: [{fail: {message: refused}}]}], catch: [*last, *pause]}}]
+      - *suspended
+      - expect: {task: parent, reason: suspended, open: [signal go]}
+      - deploy: {actions: [*declined]}
+      - deploy: {task: parent, actions: [*refused]}
+      - *go
+      - request: [POST, "/tasks/${parent}/signals/go", {value: go}]
+      - expect: {parking: {contains: last}}
+      - expect: {task: parent, parking: {contains: last}}
+      - deploy: {actions: *catching}
+      - expect: {state: completed, notes: [last, last]}
+
+  - name: an unchanged workflow fails by a failed entry, although other branches have later entries
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - branch: {as: a, actions: [*old, {signal: never}, *new]}
+            - branch: {as: b, actions: [{shield: [{signal: more}, *last, *pause]}]}
+            - signal: pay
+            - *declined
+      - expect: {reason: suspended, notes: [old]}
+      - request: [POST, "/tasks/${main}/signals/pay", {value: 1}]
+      - expect: {reason: suspended, journal: {contains: step pay failed}}
+      - request: [POST, "/tasks/${main}/signals/more", {value: 1}]
+      - expect: {reason: suspended, notes: [old, last]}
+      - *go
+      - expect: {state: failed, message: {contains: declined}, notes: [old, last], parking: null}
+
   - name: after a crash, a step keeps its key, and old code does not take the other branch
     steps:
-      - submit: {task: keyed, actions: [{step: {name: pay, actions: [{note_key: true}, {wait: end}]}}]}
+      - submit: {task: keyed, actions: [*paying]}
       - expect: {step_keys: ["SEED1/0/pay#1"]}
       - submit:
           as: fail
@@ -266,25 +299,53 @@ scenarios:
       - expect: {state: failed, message: {contains: guard}, notes: {lacks: old}}
       - expect: {task: keyed, state: completed, step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]}
 
-  - name: a guard is false where a lost attempt may have passed it, and true beyond that
+  - name: a change to a step whose worker was lost parks a workflow, unless it is guarded
     steps:
-      - submit:
-          as: workflow
-          actions: [*last, &paying {step: {name: pay, actions: [{note_key: true}, {wait: end}]}}]
+      - submit: {as: workflow, actions: [*last, *paying]}
       - expect: {step_keys: ["SEED1/0/pay#1"]}
+      - submit: {as: workflow, task: renamed, actions: [*paying]}
+      - expect: {step_keys: ["SEED1/0/pay#1", "SEED2/0/pay#1"]}
       - worker: crash
       - deploy:
           actions:
             - *last
-            - changed: {name: tax, then: [{step: {name: pay, actions: [{note: tax}]}}]}
-            - *paying
+            - changed: {name: tax, then: [{step: {name: pay, actions: [{note: tax}]}}], else: [*paying]}
             - *guard
+      - deploy: {task: renamed, actions: [{step: {name: charge, actions: [{note: charge}]}}]}
       - open: end
       - worker: start
+      - expect: {task: renamed, parking: {contains: pay}, open: [step pay], notes: {lacks: charge}}
       - expect:
           state: completed
-          step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]
+          notes: {contains: new, lacks: tax}
+          step_keys: ["SEED1/0/pay#1", "SEED2/0/pay#1", "SEED1/0/pay#1"]
           flags: [step guard marker, step tax inserted, step tax marker]
+
+  - name: a new step does not take the key of a step of the same name whose worker was lost
+    steps:
+      - submit:
+          as: workflow
+          actions: [&paying_bob {step: {name: pay, argument: {to: bob}, actions: [{note: bob}, {wait: end}]}}]
+      - expect: {notes: [bob]}
+      - worker: crash
+      - deploy: {actions: [*pay_ada, *paying_bob]}
+      - worker: start
+      - expect: {parking: {contains: pay}, notes: [bob]}
+
+  - name: a plain task whose attempt is lost before a guard takes the new branch
+    steps:
+      - submit: {actions: &late_guard [*last, {note: began}, {block: end}, *guard]}
+      - &lose_before_guard
+        - expect: {notes: [last, began]}
+        - worker: crash
+        - open: end
+        - worker: start
+        - expect: {state: completed, notes: {contains: new, lacks: old}, flags: [step guard marker]}
+
+  - name: a workflow whose attempt is lost before a guard takes the new branch
+    steps:
+      - submit: {as: workflow, actions: *late_guard}
+      - *lose_before_guard
 
   - name: a run that began as a plain task takes only its bug handling from a workflow
     steps:

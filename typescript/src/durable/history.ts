@@ -71,8 +71,6 @@ export class History {
   /** The entries that a rerun has copied. */
   readonly #copied: Key[] = [];
   readonly #suspendedPosition: number;
-  /** The highest position that a lost attempt may have reached, or -1. */
-  readonly #lostPosition: number;
   /** The true markers after which an attempt was lost before it had recorded anything else. */
   #lastOfLost: Entry[];
   readonly #undecided: Match[] = [];
@@ -87,8 +85,7 @@ export class History {
     this.#byPosition = hasDigests ? [...this.#left].sort((left, right) => positionOf(left) - positionOf(right)) : [];
     this.#workByPosition = this.#byPosition.filter((entry) => !entry.is_marker);
     this.#suspendedPosition = page?.suspended_position ?? -1;
-    this.#lostPosition = hasDigests ? (page?.lost_after_number ?? -1) : -1;
-    const [lostAfter, highest] = [this.#lostPosition, positionOf(this.#byPosition.at(-1))];
+    const [lostAfter, highest] = [page?.lost_after_number ?? 0, positionOf(this.#byPosition.at(-1))];
     this.#lastOfLost = this.#byPosition.filter((one) => isTrue(one) && one.number <= lostAfter && one.number > highest);
   }
 
@@ -136,11 +133,10 @@ export class History {
 
   /**
    * Whether an earlier attempt has got past a call that is made at this position. Markers lie ahead only of markers, or
-   * all work after a deleted guard would count as inserted. So does a lost attempt, which may have been running a step
-   * of the old branch. That step's next try must not count as inserted, or the position would stay behind for ever.
+   * all work after a deleted guard would count as inserted.
    */
   liesAhead(position: number, isMarker: boolean): boolean {
-    if (this.#suspendedPosition >= position || (isMarker && this.#lostPosition >= position)) return true;
+    if (this.#suspendedPosition >= position) return true;
     const entries = isMarker ? this.#byPosition : this.#workByPosition;
     while (entries.length > 0 && !this.#left.has(entries.at(-1) as Entry)) entries.pop();
     return entries.length > 0 && positionOf(entries.at(-1)) >= position;

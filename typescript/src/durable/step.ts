@@ -5,7 +5,7 @@ import { encodeResult } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import { failureOf, finalFailure } from "../reports/failures.js";
 import { withdrawal } from "./entries.js";
-import type { Link } from "./link.js";
+import { JOURNAL_LEVEL, type Link } from "./link.js";
 import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./scope.js";
 import type { Single } from "./waits.js";
 import { type Origin, type RecordBody, Work, type WorkJournal } from "./work.js";
@@ -163,13 +163,23 @@ export class Step extends Work {
     return !this.wait.isShielded && ledger.cancels(link.assignment.is_structured ? 0 : this.origin.seenNumber);
   }
 
+  /**
+   * Whether the node must know of the step before its body runs: to keep a cancel away from a shield, or so that changed
+   * code finds the step of a lost worker. The step is queued again after the answer.
+   */
+  get #mustOpen(): boolean {
+    const { ledger, link } = this.journal;
+    const { is_structured, journal_level } = link.assignment;
+    const isStrict = link.task.config.onChange === "strict" && journal_level >= JOURNAL_LEVEL;
+    return (this.wait.isShielded || is_structured || isStrict) && !ledger.has(this.key);
+  }
+
   override start(): void {
     const { journal } = this;
     this.#beganAt = performance.now();
     if (journal.ending || this.wait.isWithdrawn) journal.release(this);
     else if (this.#isCanceled) journal.recorder.send(this, this.#record({ outcome: "canceled" }));
-    // The node must know of the shield before the body runs. An open step is queued again.
-    else if (this.wait.isShielded && !journal.ledger.has(this.key)) journal.recorder.send(this, { open: {} }, true);
+    else if (this.#mustOpen) journal.recorder.send(this, { open: {} }, true);
     else void this.#runTry();
   }
 
