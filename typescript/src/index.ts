@@ -9,6 +9,7 @@ export type { DurableStepOptions, Winner } from "./durable/calls.js";
 export type { Started } from "./durable/handles.js";
 export type { ArrayCounts, ChildArray, ChildOptions, ChildPlan } from "./durable/children.js";
 export type { Approval } from "./durable/entries.js";
+export { Restarting } from "./durable/restart.js";
 export type { Duration } from "./base/duration.js";
 export {
   type ErrorCode,

@@ -44,7 +44,17 @@ export function workflowActions(ctx, folder, handlers) {
     id: (name) => handles.get(name).id(),
     send: ({ to, signal, value }) => handles.get(to).signal(signal, value),
     shield: (actions) => ctx.shield(() => run(actions)),
-    try: (block) => run(block.actions).catch(async (error) => [caught(error), ...(await run(block.catch))]),
+    async try(block) {
+      const [first, ...rest] = block.actions;
+      try {
+        // A plain task reaches its finally block only if it returns the restart without awaiting it.
+        return first.restart ? handlers.restart(true, rest) : await run(block.actions);
+      } catch (error) {
+        return [caught(error), ...(await run(block.catch))];
+      } finally {
+        await run(block.finally);
+      }
+    },
     async linger(gate) {
       await handlers.wait(gate).catch(() => {});
       while (!existsSync(`${folder}/${gate}`)) await sleep(POLL_MS);

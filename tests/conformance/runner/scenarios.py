@@ -71,7 +71,7 @@ def _inner_actions(name: str, argument: Any) -> list[dict[str, Any]]:
     if name == "start":
         return [argument["action"]]
     if name in ("step", "child", "changed", "try", "branch"):
-        return [one for part in ("actions", "then", "else", "catch") for one in argument.get(part, [])]
+        return [one for part in ("actions", "then", "else", "catch", "finally") for one in argument.get(part, [])]
     return []
 
 

@@ -241,6 +241,37 @@ scenarios:
                     actions: [{note: try}, {fail: {message: bounced, is_retryable: true}}]
       - expect: {state: failed, message: {contains: bounced}, notes: [try, try]}
 
+  - name: a workflow's restart runs the cleanup around it, which may suspend
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - try: {actions: [*first, {restart: true}, *last], finally: [*refund, *pause, {shield: [*refund]}]}
+            - note: unreachable
+      - expect: {reason: suspended, journal: [step first completed, step refund completed]}
+      - *go
+      - expect: {state: completed, notes: [first, refund, refund, last], journal: [step last completed], warnings: ""}
+
+  - name: a failure or a cancel in the cleanup replaces a workflow's restart
+    steps:
+      - submit:
+          as: workflow
+          task: failing
+          actions:
+            - try:
+                actions: [{restart: true}, *last]
+                finally: [{step: {name: release, actions: [{fail: {message: stuck}}]}}]
+      - submit: {as: workflow, actions: [{try: {actions: [{restart: true}, *last], finally: [*pause]}}]}
+      - expect: {reason: suspended}
+      - *cancel
+      - expect: {state: canceled}
+      - expect: {task: failing, state: failed, message: {contains: stuck}, notes: []}
+
+  - name: a plain task's restart skips the cleanup around it, and names the call
+    steps:
+      - submit: {actions: [{try: {actions: [{restart: true}, *last], finally: [*refund]}}]}
+      - expect: {state: completed, notes: [last], warnings: {contains: refund}}
+
   - name: a plain task's end waits for a running step
     steps:
       - submit:
@@ -276,6 +307,42 @@ scenarios:
     steps:
       - submit: {as: workflow, actions: [*first, {branch: {as: busy, actions: [{timer: 3600000}]}}, *last]}
       - expect: {parking: {contains: timer}, notes: [first]}
+
+  - name: a workflow's cleanup waits for the step that its cancel has interrupted, which keeps its result
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - try:
+                actions: [{step: {name: pay, actions: [{note: began}, {linger: end}, {note: paid}]}}, *last]
+                catch: [{shield: [*refund]}]
+      - expect: {notes: [began]}
+      - *cancel
+      - expect: {notes: [began, stopped]}
+      - open: end
+      - expect: {state: canceled, notes: [began, stopped, paid, refund], journal: {contains: step pay completed}}
+
+  - name: a step whose worker was lost does not run again after a cancel or withdrawal, but after a retry
+    steps:
+      - submit: {as: workflow, actions: [{try: {actions: [*endless], catch: [{shield: [*refund]}]}}]}
+      - submit:
+          as: workflow
+          task: withdrawn
+          actions: [{start: {as: step, action: *endless}}, *pause, {cancel: step}, {try: {actions: [{await: step}]}}]
+      - expect: {notes: [began, began]}
+      - submit: {as: workflow, task: retried, actions: [{step: {name: pay, actions: [{note_key: true}, {wait: end}]}}]}
+      - expect: {step_keys: ["SEED1/0/pay#1"]}
+      - worker: crash
+      - *cancel
+      - request: [POST, "/tasks/${withdrawn}/signals/go", {value: go}]
+      - request: [POST, "/tasks/${retried}/cancel", {}]
+      - worker: start
+      - expect: {state: canceled, journal: [step endless canceled, step refund completed]}
+      - expect: {task: withdrawn, state: completed, journal: [signal go completed, step endless withdrawn]}
+      - expect: {task: retried, state: canceled, step_keys: ["SEED1/0/pay#1"], notes: {lacks: stopped}}
+      - open: end
+      - request: [POST, "/tasks/${retried}/retry", {}]
+      - expect: {task: retried, state: completed, step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]}
 
   - name: a function that makes no journal call for 10 s gets a warning
     long: true

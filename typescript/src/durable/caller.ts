@@ -1,9 +1,11 @@
 // Passes a function's calls to its journal. It applies the shields and cancels of the scope in which each is made.
 import { HiveError, TaskStoppedError } from "../base/errors.js";
+import type { Body } from "../reports/reporter.js";
 import { fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "./digest.js";
 import { checkName, type Entry, Key, type Kind, withdrawal } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { JOURNAL_LEVEL } from "./link.js";
+import { Restart } from "./restart.js";
 import type { Scope } from "./scope.js";
 import { Refused, Signal, Single, type Wait } from "./waits.js";
 import type { Origin, Work } from "./work.js";
@@ -64,11 +66,16 @@ export function never(): Wait {
 }
 
 export class Caller {
+  readonly restart: Restart;
   #calls = 0;
+  /** Whether a plain task has restarted, and no call has been skipped since. */
+  #warnsOfSkip = false;
   /** How many calls were refused, by the journal's cancel or the branch that refused them. */
   readonly #refusals = new Map<object, number>();
 
-  constructor(readonly journal: Journal) {}
+  constructor(readonly journal: Journal) {
+    this.restart = new Restart(journal);
+  }
 
   /** The scope of the running code. A step's body must not use the journal, because a replay would skip that call. */
   scopeFor(what: string): Scope {
@@ -84,6 +91,16 @@ export class Caller {
   scopeForNew(what: string): Scope {
     if ((this.journal.link.assignment.journal_level ?? 0) >= JOURNAL_LEVEL) return this.scopeFor(what);
     throw new HiveError("failed_precondition", `${what} needs release 1.2.0 or later on all nodes`);
+  }
+
+  /** Returns the promise that unwinds the function, or undefined if the function ends where it stands. */
+  beginRestart(report: Body): Promise<never> | undefined {
+    const { journal } = this;
+    this.scopeFor("restart");
+    if (journal.link.assignment.is_structured) return this.restart.begin(report);
+    this.#warnsOfSkip = true;
+    journal.leave("return", report);
+    return undefined;
   }
 
   /** Makes a call. If it starts nothing, only its wait is returned. */
@@ -136,7 +153,11 @@ export class Caller {
   /** What a call gives if it must start nothing. */
   #refusal(scope: Scope, what: string): Wait | undefined {
     const { journal } = this;
-    if (!scope.shield && !journal.takesCalls) return never();
+    if (!scope.shield && !journal.takesCalls) {
+      if (this.#warnsOfSkip) journal.link.warn(`${what} is skipped, because it comes after ctx.restart`);
+      this.#warnsOfSkip = false;
+      return never();
+    }
     const cancel = !scope.shield && journal.link.assignment.is_structured ? journal.cancel : undefined;
     const isReached = (from: Scope) => scope.isReachedFrom(from);
     const cause = cancel ?? scope.branches.find(({ canceledFrom }) => [...canceledFrom].some(isReached));

@@ -7,6 +7,7 @@ import { type Caller, never, type Request } from "./caller.js";
 import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
 import * as entries from "./entries.js";
 import { Pending, Started, startBranch, startPromise } from "./handles.js";
+import { Restarting } from "./restart.js";
 import { type Activity, Scope, type StepTry } from "./scope.js";
 import { Step } from "./step.js";
 import { Group, type Wait } from "./waits.js";
@@ -39,9 +40,19 @@ export type Winner<List extends readonly unknown[]> = {
   };
 }[number];
 
+/** Like one member of `Promise.allSettled`, but a restart passes through. */
+async function endOf(promise: unknown): Promise<PromiseSettledResult<unknown>> {
+  try {
+    return { status: "fulfilled", value: await promise };
+  } catch (reason) {
+    if (reason instanceof Restarting) throw reason;
+    return { status: "rejected", reason };
+  }
+}
+
 /** Waits for all, and then throws a cancel, or else the first failure, unless failures count as results. */
 async function allOf(promises: readonly unknown[], returnsErrors: boolean): Promise<unknown[]> {
-  const ends = await Promise.allSettled(promises);
+  const ends = await Promise.all(Array.from(promises, endOf));
   const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
   const cancel = errors.find((error) => error instanceof TaskStoppedError);
   if (cancel || (errors.length > 0 && !returnsErrors)) throw cancel ?? entries.firstOf(errors);
@@ -245,13 +256,17 @@ export class DurableCalls {
     return this.#issue({ kind: "step", name, outcome: entries.stepOutcome, work });
   }
 
-  /** Begins again under the same id, with an empty journal and this input. Signals that were not taken move over. */
+  /**
+   * Begins again under the same id, with an empty journal and this input. Signals that were not taken move over.
+   *
+   * Write `return ctx.restart(input)`. In a workflow, the `finally` blocks around it run first, and awaiting it throws
+   * {@link Restarting}. In a plain task it never settles, and later calls start nothing.
+   */
   restart(input?: unknown): Promise<never> {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");
     const { caller } = this.#source;
-    caller.scopeFor("restart");
-    caller.journal.leave("return", { restarted: { payload: value, content_type: contentType } });
-    return new Pending(caller, never());
+    const report = { restarted: { payload: value, content_type: contentType } };
+    return caller.beginRestart(report) ?? new Pending(caller, never());
   }
 
   #call(given: Parameters<typeof childOf>): Promise<unknown> {

@@ -5,6 +5,7 @@
 import { AsyncResource, createHook, executionAsyncResource } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { OutsideWork } from "./outside.js";
+import { Restarting } from "./restart.js";
 
 const SCOPE = Symbol("hive.scope");
 const FETCH_CHANNEL = "undici:request:create";
@@ -147,6 +148,8 @@ export class Activity {
       readonly isFunction: boolean;
       /** Gets an error that cannot be passed to the function. */
       logBranchError(error: unknown): void;
+      /** A restart has ended a branch that nobody awaits. */
+      noteStrayRestart(): void;
     },
   ) {}
 
@@ -181,7 +184,8 @@ export class Activity {
   }
 
   noteRejection(promise: object, error: unknown): void {
-    if (this.#hasEnded) this.owner.logBranchError(error);
+    if (error instanceof Restarting) this.owner.noteStrayRestart();
+    else if (this.#hasEnded) this.owner.logBranchError(error);
     else this.unhandled.set(promise, error);
   }
 }

@@ -311,6 +311,10 @@ export class Attempt implements Link {
     this.services.connection.logger.warn(`${text} ${describe(this.context)}: ${message}`);
   }
 
+  noteStrayRestart(): void {
+    if (this.#invokedAt > 0) this.#caller?.restart.force("ctx.restart has ended a branch that nobody awaits");
+  }
+
   bugReport(message: string): Body {
     return this.#parks ? { parked: finalFailure(message) } : { failed: finalFailure(message) };
   }
@@ -393,6 +397,7 @@ export class Attempt implements Link {
       thrown = { error };
     }
     this.#invokedAt = 0;
+    if (this.#caller) thrown = this.#caller.restart.conclude(thrown);
     if (this.#journal) {
       const how = thrown ? this.endAfter(thrown.error) : this.#isCanceledForGood ? "cancel" : "return";
       thrown = (await this.#journal.finish(how, thrown)) ?? thrown;

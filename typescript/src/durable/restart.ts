@@ -1,0 +1,68 @@
+// The way from `ctx.restart` to the end of a structured function, on which its `finally` blocks run.
+import type { Body } from "../reports/reporter.js";
+
+/** What a restart needs of its journal. The class Journal describes these members. */
+interface RestartJournal {
+  readonly link: { warn(message: string): void };
+  leave(how: "return", report: Body): void;
+  bug(message: string): void;
+}
+
+/** Awaiting `ctx.restart` in a workflow throws this, so that `finally` blocks run. If you catch it, throw it again. */
+export class Restarting extends Error {
+  override name = "Restarting";
+}
+
+/** The restart of one call of a function. */
+export class Restart {
+  #report: Body | undefined;
+  #isThrown = false;
+
+  constructor(readonly journal: RestartJournal) {}
+
+  /**
+   * Returns a promise that rejects only once it is awaited, so `return ctx.restart()` passes `catch` blocks by. Returns
+   * undefined if the function ends where it stands, as a loop that catches everything must.
+   */
+  begin(report: Body): Promise<never> | undefined {
+    const isRepeated = this.#report !== undefined;
+    this.#report = report;
+    if (isRepeated) return void this.force("ctx.restart is called again before the function has ended");
+    const reject = () => {
+      this.#isThrown = true;
+      return Promise.reject(new Restarting("the function restarts; a catch block must throw this again"));
+    };
+    return {
+      [Symbol.toStringTag]: "Promise",
+      // biome-ignore lint/suspicious/noThenProperty: this object is meant to be awaited
+      then: (onValue, onError) => reject().then(onValue, onError),
+      catch: (onError) => reject().catch(onError),
+      finally: (onEnd) => reject().finally(onEnd),
+    };
+  }
+
+  /** Restarts without waiting for the function's end. */
+  force(why: string): void {
+    const report = this.#take();
+    if (!report) return;
+    this.journal.link.warn(`${why}, so the run restarts without its remaining finally blocks`);
+    this.journal.leave("return", report);
+  }
+
+  /** The function has ended. Returns its error, unless that is the restart. Any other error replaces the restart. */
+  conclude(thrown: { error: unknown } | undefined): { error: unknown } | undefined {
+    const isCaught = this.#isThrown && !thrown;
+    const report = this.#take();
+    if (thrown && !(report && thrown.error instanceof Restarting)) return thrown;
+    if (isCaught) this.journal.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
+    else if (report) this.journal.leave("return", report);
+    return undefined;
+  }
+
+  #take(): Body | undefined {
+    const report = this.#report;
+    this.#report = undefined;
+    this.#isThrown = false;
+    return report;
+  }
+}
