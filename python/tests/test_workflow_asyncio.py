@@ -147,24 +147,27 @@ def test_the_end_waits_for_a_branch_that_is_inside_a_shield(scene, end, replay_a
             with ctx.shield():
                 await ctx.sleep("clearing", 0.05)
                 await ctx.step("credit", scene.note, "credit")
+            await ended.wait()  # a branch goes on during the cleanup
             await ctx.step("notify", scene.note, "notify")
 
+        ended = asyncio.Event()
         if is_restarted:
             return
         await ctx.first(transfer(), ctx.sleep("limit", 0))
-        if end == "raise":
-            raise TaskError("too slow", is_retryable=False)
         try:
+            if end == "raise":
+                raise TaskError("too slow", is_retryable=False)
             if end == "restart":
                 ctx.restart(is_restarted=True)
         finally:
             if end == "restart":
                 with ctx.shield():
                     await ctx.step("finally", scene.note, "finally")
+            ended.set()
 
     scene.work(replay_always=replay_always)
     assert scene.ended(function.submit()).state == ("failed" if end == "raise" else "completed")
-    assert scene.notes() == ["credit"]
+    assert sorted(scene.notes()) == (["credit", "finally"] if end == "restart" else ["credit"])
 
 
 def test_as_completed_gives_each_branch_its_own_child_and_step(scene):

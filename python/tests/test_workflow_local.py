@@ -201,7 +201,8 @@ def step_entry(name, number, *args, count=1, **fields):
 
 
 def dry(function, *entries, **page):
-    return dry_run(function, {"step_key_prefix": "seed/0", "journal": {"entries": entries, **page}})
+    run = {"step_key_prefix": "seed/0", "is_structured": function.durable.structured}
+    return dry_run(function, {**run, "journal": {"entries": entries, **page}})
 
 
 def paying(style, *amounts, **options):

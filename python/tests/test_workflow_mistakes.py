@@ -7,35 +7,25 @@ from durable_scene import in_all_modes, only_async, scene, stop  # noqa: F401 - 
 from test_workflow_local import directly, dry, step_entry, styles
 from waiting_for import SECONDS
 
-from hive_orchestration import FailedPreconditionError, TaskError, TaskStoppedError, Worker, task, workflow
+from hive_orchestration import Context, FailedPreconditionError, TaskError, TaskStoppedError, Worker, task, workflow
+from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
 
 
 @styles
-@pytest.mark.parametrize(
-    ("page", "answers"),
-    [({}, [True, True]), ({"lost_after_number": 0}, [False, False]), ({"lost_after_number": 3}, [False, False])],
-)
-def test_guards_at_the_start_are_false_only_after_a_lost_attempt(style, page, answers):
-    @workflow
+@pytest.mark.parametrize("decorator", [task, workflow])
+@pytest.mark.parametrize("lost_after_number", [0, 1])
+def test_a_lost_attempt_does_not_make_a_guard_false(style, decorator, lost_after_number):
+    @decorator
     @style
     def function(ctx):
-        return [(yield ctx.changed("one")), (yield ctx.changed("two"))]
-
-    assert dry(function, **page).result == answers
-
-
-@styles
-@pytest.mark.parametrize(("lost_after_number", "answer"), [(0, True), (1, False)])
-def test_a_guard_is_true_again_once_the_run_has_passed_its_lost_attempt(style, lost_after_number, answer):
-    @workflow
-    @style
-    def function(ctx):
-        yield ctx.step("load", pytest.fail)
+        if lost_after_number:
+            yield ctx.step("load", pytest.fail)
         return (yield ctx.changed("new"))
 
-    assert dry(function, step_entry("load", 1), lost_after_number=lost_after_number).result is answer
+    entries = [step_entry("load", 1)] * lost_after_number
+    assert dry(function, *entries, lost_after_number=lost_after_number).result is True
 
 
 def hold_until_stopped(scene, ctx):
@@ -218,13 +208,79 @@ def test_a_new_check_that_would_fail_a_run_is_rehearsed_and_parks_it(scene, is_r
 
 
 @only_async
-def test_a_task_around_a_call_becomes_done_without_being_awaited(scene):
+@pytest.mark.parametrize("wrap", [asyncio.create_task, asyncio.ensure_future, lambda call: call])
+@pytest.mark.parametrize("kind", ["step", "signal", "all"])
+def test_a_polled_call_becomes_done_at_the_same_point_in_every_replay(scene, wrap, kind):
     @scene.workflow
     async def function(ctx):
-        work = asyncio.create_task(ctx.step("work", int))
+        call = ctx.signal("go") if kind == "signal" else ctx.step("work", scene.wait_note, "tick 2")
+        work, ticks = wrap(ctx.all([call]) if kind == "all" else call), 0
         while not work.done():
-            await ctx.sleep("tick", 0.01)
-        return work.result()
+            ticks += 1
+            await ctx.step("tick", scene.note, f"tick {ticks}")
+        return [work.result(), await ctx.step("count", int, ticks)]
 
     scene.work(replay_always=True)
-    assert function.submit().result(timeout=SECONDS) == 0
+    run = function.submit()
+    scene.wait_note("tick 2")
+    if kind == "signal":
+        run.signal("go", 7)
+    result = run.result(timeout=SECONDS)
+    assert result == [{"step": None, "signal": 7, "all": [None]}[kind], len(scene.notes())]
+    assert replay(function, run.journal()).result == result
+
+
+def test_a_poll_that_says_no_takes_no_signal_and_leaves_a_step_to_the_end():
+    saved = []
+
+    @workflow
+    async def function(ctx):
+        polled = ctx.signal("word").done()
+        return [polled, await ctx.signal("word"), ctx.step("save", saved.append, 1).done()]
+
+    with Context(signals={"word": ["hello"]}):
+        assert (directly(function), saved) == ([False, "hello", False], [1])
+
+
+@styles
+@pytest.mark.parametrize(("decorator", "following"), [(task, "guard"), (workflow, "new")])
+def test_the_replay_of_a_plain_task_stops_at_a_new_guard(style, decorator, following):
+    @decorator
+    @style
+    def function(ctx):
+        yield ctx.step("load", pytest.fail)
+        if (yield ctx.changed("guard")):
+            yield ctx.step("new", pytest.fail)
+
+    assert replay(function, [step_entry("load", 1)]).next == (following,)
+
+
+FAILED_SHIP = {**step_entry("ship", 2), "outcome": "failed", "position": 1}
+
+
+@styles
+def test_a_failed_step_is_a_bug_if_its_recorded_compensation_was_deleted(style):
+    @workflow
+    @style
+    def order(ctx):
+        yield ctx.step("charge", pytest.fail)
+        yield ctx.step("ship", pytest.fail)
+
+    (found,) = dry(order, step_entry("charge", 1), FAILED_SHIP, {**step_entry("refund", 3), "position": 2}).findings
+    assert (found.is_bug, "has not asked for refund" in found.message) == (True, True)
+
+
+def test_a_failed_step_may_overtake_a_slower_branch_but_not_a_compensation():
+    @workflow
+    async def order(ctx):
+        async def slow():
+            await asyncio.Event().wait()  # stands for a thread job
+            await ctx.step("mail", pytest.fail)
+
+        await asyncio.gather(slow(), ctx.step("ship", pytest.fail))
+
+    entries = [step_entry("mail", 1), FAILED_SHIP]
+    run = dry(order, *entries)
+    assert (run.findings, run.unasked, run.failure.step) == ((), (), "ship")
+    (found,) = dry(order, *entries, {**step_entry("refund", 3), "position": 2}).findings
+    assert "has not asked for refund;" in found.message

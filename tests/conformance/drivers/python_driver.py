@@ -189,6 +189,12 @@ class Task:
 
     async def do_try(self, block: dict[str, Any]) -> list[Any]:
         try:
+            return await self._catching(block)
+        finally:
+            await self.perform(block.get("finally", []))
+
+    async def _catching(self, block: dict[str, Any]) -> list[Any]:
+        try:
             return await self.perform(block["actions"])
         except (TaskCanceledError, TaskStoppedError, asyncio.CancelledError):
             caught = "canceled"

@@ -101,5 +101,5 @@ class DurableCalls:
 
     def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:
         """Begins again under the same id, with an empty journal and this payload or these arguments. Signals that were
-        not taken move over."""
+        not taken move over. In a workflow, the cleanup around this call runs first, as for a ``return``."""
         self._front().restart(payload, arguments)

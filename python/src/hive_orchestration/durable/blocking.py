@@ -34,7 +34,7 @@ class Started(Handle):
         with journal.lock:
             journal.check_call("cancel of another entry")
             self._withdraw()
-        if not journal.has_entries_ahead:
+        if journal.may_start_early:
             journal.start_work()
 
 

@@ -6,6 +6,7 @@ import asyncio
 import enum
 
 from ..context import TaskError, TaskStoppedError
+from .outcomes import Restarted
 from .values import failed_number, members_of
 
 
@@ -19,7 +20,7 @@ class Fate(enum.Enum):
 
 def is_bug(failure: BaseException, foreseen: tuple[type[BaseException], ...] | type[BaseException]) -> bool:
     """Whether an uncaught exception is a bug. ``foreseen``: the function's ``no_retry_on``."""
-    if isinstance(failure, (TaskError, TaskStoppedError, asyncio.CancelledError, foreseen)):
+    if isinstance(failure, (TaskError, TaskStoppedError, asyncio.CancelledError, Restarted, foreseen)):
         return False
     if members := members_of(failure):
         return any(is_bug(member, foreseen) for member in members)

@@ -36,11 +36,10 @@ class Changes:
         """Whether something lies ahead of a call that was made at ``position``.
 
         Unasked markers count only for other markers. The position ignores inserted entries, so a deleted guard would
-        otherwise stop it for ever. The same holds for a lost attempt, which may have passed a guard's place in older
-        code and begun a step there."""
+        otherwise stop it for ever."""
         if not self._rules.has_digests:
             return bool(self._unasked)
-        if self._suspended_position >= position or (is_marker and self._lost_after_number >= position):
+        if self._suspended_position >= position:
             return True
         if not self._unasked:
             return False
@@ -93,7 +92,7 @@ class Changes:
         return Finding(message, is_bug, UNASKED), names
 
     def before_end(self, verb: str) -> Finding | None:
-        """What is wrong with a return, a restart or a final TaskError now."""
+        """What is wrong with a return, a restart or a final failure now."""
         if not self._unasked or not self._rules.is_strict or not (names := self.passed_by()):
             return None
         message = f"the code has changed: it {verb}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"

@@ -11,6 +11,7 @@ from ..messages.entries import CALL, FAILED, STEP
 from ..reports.failures import failure_report
 from .bugs import Fate
 from .journal import Journal
+from .values import failed_number
 from .waits import Agenda, Group, Wait
 from .work import Call
 
@@ -22,7 +23,8 @@ class Closing:
     def __init__(
         self, journal: Journal, failure: BaseException | None, fate_of: Callable[[BaseException], Fate]
     ) -> None:
-        self.failure = None if journal.restart is not None else failure
+        is_restart = failure is not None and journal.restart is not None and journal.restart.explains(failure)
+        self.failure = None if is_restart else failure
         """The function's exception, or the one that has taken the place of its result."""
         self.has_begun = False
         self._journal = journal
@@ -38,7 +40,7 @@ class Closing:
             else:
                 self._journal.warn(f"nobody has handled the error of a branch: {_text_of(error)}")
 
-    def begin(self) -> bool:
+    def begin(self, *, has_branches: bool = False) -> bool:
         """Returns False if the task is parked. Everything then stays as it is for the fixed code."""
         journal = self._journal
         if self.failure is not None and self._fate_of(self.failure) is Fate.PARKED:
@@ -47,6 +49,8 @@ class Closing:
                 journal.warn(
                     f"the run is parked when its running steps have ended, because of {_text_of(self.failure)}"
                 )
+        elif journal.unasked and journal.rules.is_strict and (has_branches or journal.is_threaded):
+            self._excuse_other_branches()
         journal.is_closing = journal.rules.is_structured or journal.has_shields
         self.has_begun = True
         return not journal.is_halted
@@ -80,8 +84,25 @@ class Closing:
         failure = self.failure
         if failure is None:
             return "restarts" if self._journal.restart else "returns"
-        is_final = isinstance(failure, TaskError) and (not failure.is_retryable or self._is_final)
-        return f"fails with {_text_of(failure)!r:.200}" if is_final else ""
+        return f"fails with {_text_of(failure)!r:.200}" if self._is_foreseen_end(failure) else ""
+
+    def _is_foreseen_end(self, failure: BaseException) -> bool:
+        if isinstance(failure, TaskError):
+            return not failure.is_retryable or self._is_final
+        if failed_number(failure, with_causes=False):
+            return True
+        return self._journal.rules.parks and not self._journal.ledger.canceled_number and self._is_final
+
+    def _excuse_other_branches(self) -> None:
+        """A failed entry can end a replay before a slower branch has asked for its entries. Only the calls that were
+        made after that failure show that the code once went on. Threads have no such order."""
+        journal = self._journal
+        if self.failure is None or not (number := failed_number(self.failure, with_causes=False)):
+            return
+        position = min(number, journal.progress.position)
+        for key, entry in list(journal.unasked.items()):
+            if entry.position < position or journal.is_threaded:
+                del journal.unasked[key]
 
     def _must_wait_for(self, call: Call) -> bool:
         journal, key = self._journal, call.wait.key

@@ -72,16 +72,21 @@ class _DryLink(LocalLink):
 
 
 def dry_run(
-    function: TaskFunction[Any, Any, Any], assignment: Mapping[str, Any], arguments: Arguments | None = None
+    function: TaskFunction[Any, Any, Any],
+    assignment: Mapping[str, Any],
+    arguments: Arguments | None = None,
+    *,
+    stops_at_guards: bool = False,
 ) -> DryRun:
     """Runs ``function`` as far as the assignment's ``journal`` goes, which must be a whole one.
 
-    ``arguments``: positional and keyword arguments that replace the assignment's payload."""
+    ``arguments``: positional and keyword arguments that replace the assignment's payload. ``stops_at_guards``: a new
+    guard beyond the last entry is not answered."""
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
     rules = Rules.of(assignment, function.durable)._replace(has_level=True, parks=False)
     journal = Journal(context, _DryLink(page), {**page, "last_number": 0}, rules)
-    journal.is_dry = True
+    journal.is_dry, journal.stops_at_guards = True, stops_at_guards
     variables = contextvars.copy_context()
     attempt: Future[tuple[Any, BaseException | None]] = Future()
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ..messages.entries import SIGNAL, TIMEOUT, Key
 
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
-OUTSIDE, USAGE, EXCEPTION = "outside", "usage", "exception"
+OUTSIDE, USAGE, EXCEPTION, RESULT = "outside", "usage", "exception", "result"
 
 
 class Finding(NamedTuple):

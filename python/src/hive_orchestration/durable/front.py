@@ -34,6 +34,8 @@ from .looping import LoopDriver
 from .outcomes import Restarted
 from .pending import Pending, PendingCall
 from .places import in_step
+from .renames import checked_outcome
+from .restarts import Restart, StructuredRestart, branch_here
 from .rules import Rules
 from .shields import Shield, shield_here
 from .steps import Body, LoopStep, Step, ThreadStep
@@ -105,6 +107,8 @@ class Front:
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
         journal, driver = self.journal, self._driver()
         outcome = functools.partial(values.step_outcome, codec)
+        if codec is not None and journal.unasked and journal.rules.is_structured:
+            outcome = functools.partial(checked_outcome, journal, codec)
         call = Call(Single(Key(STEP, name, 0), outcome), self._fingerprint(args, kwargs))
         if self._begin(driver, call):
             bound: Callable[[], Any] = function
@@ -114,8 +118,6 @@ class Front:
                     call.given = args, kwargs
             kind = LoopStep if driver else Step if waits and not timeout else ThreadStep
             call.work = kind(journal, call, Body(bound, codec, retry, timeout, contextvars.copy_context()))
-            if driver is None and not waits and (args or kwargs) and journal.rules.is_strict:
-                call.work.must_open |= journal.rules.has_digests  # it starts before its rivals are known
         return self._give(driver, call, waits)
 
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
@@ -237,8 +239,16 @@ class Front:
             except CancelReached:
                 raise _cancel_in(driver) from None
             is_finished_later = self._signature is not None or (self._direct is not None and self._direct.count > 0)
-            if is_finished_later and (rules.is_structured or rules.is_strict or journal.has_shields):
-                journal.restart = journal.restart or (body, given)
+            if is_finished_later and rules.is_structured:
+                if journal.restart is None:
+                    journal.restart = restart = StructuredRestart(body, given, self._thread)
+                    restart.unreached |= driver.branches() if driver else set()
+                elif isinstance(journal.restart, StructuredRestart) and journal.restart.origin == branch_here():
+                    journal.misuse("the function calls ctx.restart twice; it must not catch Restarted")
+                journal.wake()
+                raise Restarted(given)
+            if is_finished_later and (rules.is_strict or journal.has_shields):
+                journal.restart = journal.restart or Restart(body, given)
                 if shield is not None:
                     shield.cut()
                 journal.wake()
@@ -279,7 +289,7 @@ class Front:
         """Undoes :meth:`finish`, so that another direct call can use the same context."""
         journal = self.journal
         with journal.lock:
-            journal.rules = Rules()
+            journal.rules, journal.restart = Rules(), None
             journal.is_closing = journal.is_finishing = False
             journal.agendas -= {driver.agenda for driver in self._drivers.values()}
             self._drivers.clear()
@@ -298,7 +308,7 @@ class Front:
         journal = self.journal
         is_canceled = journal.rules.is_structured and journal.ledger.canceled_number > 0
         if journal.restart is not None and closing.failure is None and not is_canceled:
-            journal.end("restarted", journal.restart[0], functools.partial(Restarted, journal.restart[1]))
+            journal.end("restarted", journal.restart.report, functools.partial(Restarted, journal.restart.payload))
         journal.log_warnings()
         failure, withdrawn = closing.failure, journal.progress.last_withdrawn
         if isinstance(failure, asyncio.CancelledError) and withdrawn is not None and not journal.ledger.canceled_number:
@@ -396,7 +406,7 @@ class Front:
                 call.work.agenda = None if driver is None else driver.agenda
                 journal.add_work(call)
         if driver is None:
-            if not journal.has_entries_ahead:
+            if journal.may_start_early:
                 journal.start_work()
             return Started(journal, call)
         pending = _pending(driver, call.wait)

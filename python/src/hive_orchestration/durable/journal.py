@@ -22,6 +22,7 @@ from .outcomes import Restarted, Suspended
 from .places import in_step
 from .progress import Progress
 from .recorder import Recorder
+from .restarts import Restart
 from .rules import Rules
 from .shields import Shield, shield_here
 from .waits import Agenda, CancelReached, Signal, Single, Wait, Waits
@@ -65,8 +66,8 @@ class Journal:
         self.findings: list[Finding] = []
         self.ending: tuple[str, Mapping[str, Any]] | None = None
         """The kind and body of the report that ends the attempt, whatever the function does from now on."""
-        self.restart: tuple[Mapping[str, Any], Any] | None = None
-        """The report and the payload of a restart that waits for unfinished work."""
+        self.restart: Restart | None = None
+        """A restart that waits for unfinished work."""
         self.is_closing = False
         """The function has ended, and only shielded code goes on."""
         self.is_finishing = False
@@ -75,6 +76,8 @@ class Journal:
         """No more work starts."""
         self.is_dry = False
         """New work ends the attempt instead of starting."""
+        self.stops_at_guards = False
+        """In a dry run, a new guard beyond the last entry counts as new work."""
         self.is_threaded = self.has_waits = self.has_shields = self.has_begun_work = False
         self.call_count = 0
         self.active_at = time.monotonic()
@@ -99,6 +102,13 @@ class Journal:
     def has_entries_ahead(self) -> bool:
         """Whether the function is expected to ask for more recorded entries. Needs no lock."""
         return bool(self.unasked) and not self.has_begun_work and not self.is_finishing
+
+    @property
+    def may_start_early(self) -> bool:
+        """Whether a plain function's work may start before it waits. A recorded result may yet make a structured one
+        cancel a step that is open. Needs no lock."""
+        has_results_ahead = not self.has_begun_work and self.progress.seen_number < self.ledger.known_number
+        return not (self.has_entries_ahead or (has_results_ahead and self.ledger.open and self.rules.is_structured))
 
     def will_reset_failures(self) -> bool:
         """Whether work is under way whose record resets the task's count of failures. Takes the lock."""
@@ -137,7 +147,13 @@ class Journal:
 
     def admit(self, what: str) -> Shield | None:
         """The shield around a call that would start something. Raises as :meth:`check_call`, or CancelReached."""
-        self.check_call(what)
+        try:
+            self.check_call(what)
+        except Restarted:
+            self._refused_calls += 1
+            if not self.rules.is_structured and self._refused_calls <= _WARNINGS_MAX:
+                self.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
+            raise
         shield = shield_here(self) if self.has_shields else None
         if shield is not None:
             return shield
@@ -159,8 +175,8 @@ class Journal:
         if isinstance(step, Work) and step.journal is self:
             self.misuse(f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal")
         self.raise_if_over()
-        if self.restart is not None and ((shield := shield_here(self)) is None or shield.is_cut):
-            raise Restarted(self.restart[1])
+        if self.restart is not None and self.restart.stops_caller(shield_here(self)):
+            raise Restarted(self.restart.payload)
 
     def raise_if_over(self) -> None:
         """Unwinds the function once the attempt has an ending."""
@@ -259,7 +275,7 @@ class Journal:
         taken = self._due_work(agenda)
         if self.unasked and not self._is_judged:
             taken = self._judged(taken)
-        if self.is_dry and (unknown := [work for work in taken if not work.call.is_marker]):
+        if self.is_dry and (unknown := [work for work in taken if self._ends_dry_run(work)]):
             if not self.is_finishing:
                 self.end("suspended", {"awaited": [work.key.json() for work in unknown]})
             return []
@@ -272,8 +288,6 @@ class Journal:
             self.has_begun_work |= work.is_new_work
             if not (call.is_marker and work.is_inserted):
                 self.progress.first_new_number = 0
-        if len(taken) > 1 and self.rules.is_strict and self.rules.has_digests:
-            _open_rivals_first(taken)
         self.busy += len(taken)
         self._has_taken_work = True
         return taken
@@ -290,6 +304,9 @@ class Journal:
             self.log_warnings()
         for work in taken:
             work.start()
+
+    def _ends_dry_run(self, work: Work) -> bool:
+        return not work.call.is_marker or (self.stops_at_guards and not self.unasked)
 
     def _is_obsolete(self, work: Work) -> bool:
         return work.call.wait.number > 0 or self.ledger.has_closed(work.key)
@@ -475,16 +492,6 @@ class Journal:
         """Has all drivers look at the journal again."""
         for agenda in self.agendas:
             agenda.wake()
-
-
-def _open_rivals_first(taken: list[Work]) -> None:
-    """Steps of one name that differ in their arguments could swap their keys in a crash, unless they are recorded."""
-    arguments: dict[str, set[bytes]] = {}
-    steps = [work for work in taken if work.key.kind == STEP]
-    for work in steps:
-        arguments.setdefault(work.key.name, set()).add(work.call.arguments)
-    for work in steps:
-        work.must_open |= len(arguments[work.key.name]) > 1
 
 
 def _needs_news(wait: Wait) -> bool:

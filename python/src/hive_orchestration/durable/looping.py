@@ -15,6 +15,7 @@ from .journal import Journal
 from .outcomes import Restarted, Suspended
 from .outside import OutsideWork
 from .pending import Pending
+from .restarts import StructuredRestart
 from .shields import Guards, Shield, shield_here
 from .turns import Survey, turns_of
 from .waits import Agenda
@@ -56,8 +57,10 @@ class LoopDriver:
         if pending not in self._listening:
             journal = self.journal
             self._listening[pending] = shield_here(journal) if journal.has_shields else None
-            self.note_caller()
+            pending.listener = self.note_caller()
             with journal.lock:
+                if isinstance(journal.restart, StructuredRestart):
+                    journal.restart.note_caller()
                 journal.add_root(pending.wait, pending.resolve, self.agenda)
             self.wake()
 
@@ -70,13 +73,18 @@ class LoopDriver:
             self.journal.remove_root(pending.wait, pending.resolve)
         return True
 
-    def note_caller(self) -> None:
-        """Remembers the task that makes or awaits a journal call, to end it with the attempt."""
+    def note_caller(self) -> asyncio.Task[Any] | None:
+        """Returns the task that makes or awaits a journal call, and remembers to end it with the attempt."""
         task = asyncio.current_task(self.loop)
         if task is not self.main and task is not None:
             self._tasks[task] = self._tasks.get(task) or bool(getattr(task, "_callbacks", True))
             if self.journal.has_shields and (shield := shield_here(self.journal)) is not None:
                 self.guards.adopt(task, shield)
+        return task
+
+    def branches(self) -> set[object]:
+        """The function's own task, and those that have used the journal."""
+        return {self.main, *self._tasks}
 
     def wake(self) -> None:
         """Has the driver look at the journal again."""
@@ -88,10 +96,12 @@ class LoopDriver:
     async def finish(self, closing: Closing, *, is_canceled: bool) -> None:
         """After the function's end: waits for its unfinished work, and ends the tasks that it has left.
 
-        ``gather`` passes a cancel on as soon as one branch has ended. So after a cancel, the other tasks may first
-        complete their cleanup."""
+        ``gather`` passes a cancel on as soon as one branch has ended. So after a cancel, or a branch's restart, the
+        other tasks may first complete their cleanup."""
         self.main = None
         self._closing, self._awaits_cleanup = closing, is_canceled
+        if isinstance(restart := self.journal.restart, StructuredRestart) and closing.failure is None:
+            self._awaits_cleanup |= restart.origin is not asyncio.current_task()
         self._finished = self.loop.create_future()
         holds_cancel = self.guards.take_cancel()  # no call is left for it to reach
         self.wake()
@@ -186,7 +196,7 @@ class LoopDriver:
             return False
         if not closing.has_begun:
             closing.add_branch_errors(self._branch_errors())
-            if not closing.begin():
+            if not closing.begin(has_branches=bool(self._tasks or branches.tasks_of(journal.context))):
                 return True
             if journal.rules.is_structured and closing.failure is None:
                 self._warn_of_left_branches()
@@ -238,13 +248,30 @@ class LoopDriver:
 
     def _unwind_for_restart(self) -> bool:
         """Unwinds all code but that in other shields. Returns whether there was any."""
-        assert self.journal.restart is not None
-        unwound = [pending for pending, shield in self._listening.items() if shield is None or shield.is_cut]
+        restart = self.journal.restart
+        assert restart is not None
+        if isinstance(restart, StructuredRestart):
+            unwound = self._reach_branches(restart)
+        else:
+            unwound = [pending for pending, shield in self._listening.items() if restart.stops_caller(shield)]
+            self._cancel_main_soon()
         for pending in unwound:
             self.withdraw(pending)
-            pending.reject(Restarted(self.journal.restart[1]))
-        self._cancel_main_soon()
+            pending.reject(Restarted(restart.payload))
         return bool(unwound)
+
+    def _reach_branches(self, restart: StructuredRestart) -> list[Pending]:
+        """The waits that the restart ends now."""
+        if not restart.is_spreading:
+            restart.unreached = self.branches()
+            return []
+        waits = [one for one, shield in self._listening.items() if shield is None and one.listener in restart.unreached]
+        restart.unreached -= {one.listener for one in waits}
+        if not self._listening and self.main is not None and self.main in restart.unreached:
+            restart.unreached.remove(self.main)
+            restart.has_canceled_main = True
+            self._cancel_main()
+        return waits
 
     def _cancel_main_soon(self) -> None:
         if self._unwind_timer is None and self.main is not None:

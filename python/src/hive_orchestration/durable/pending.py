@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any, Callable
 
 from .findings import USAGE, Finding, described
 from .handles import Handle
+from .outcomes import Suspended
+from .places import in_step
 from .values import is_withdrawal
-from .waits import CancelReached, Group, Wait
+from .waits import Agenda, CancelReached, Group, Wait
 
 if TYPE_CHECKING:
     from .looping import LoopDriver
@@ -21,6 +23,7 @@ else:
     _Future = asyncio.Future
 
 _BLOCKING = asyncio.Future.__dict__["_asyncio_future_blocking"]
+_is_done = asyncio.Future.done
 
 
 class Pending(Handle, _Future):
@@ -28,6 +31,9 @@ class Pending(Handle, _Future):
 
     is_question = False
     """It stands for an approval, a signal or a guard, whose answer the function is likely to test."""
+    listener: asyncio.Task[Any] | None = None
+    """The task that began to await it."""
+    _polls: Agenda | None = None
 
     def __init__(self, driver: LoopDriver, wait: Wait) -> None:
         super().__init__(loop=driver.loop)
@@ -51,10 +57,34 @@ class Pending(Handle, _Future):
                 journal.raise_if_over()
         return True
 
+    def done(self) -> bool:
+        """In a workflow, a call that nobody awaits is done once the function has received a later result. A replay
+        then gives the same answer."""
+        rules = self.journal.rules
+        is_unwatched = not (_is_done(self) or self.wait.listeners) and (rules.is_workflow or rules.is_structured)
+        # asyncio.wait asks too, and must not take a signal that has lost its race.
+        is_asyncio = sys._getframe(1).f_globals.get("__name__", "").startswith("asyncio.")
+        if is_unwatched and not is_asyncio and in_step.get() is None:
+            with self.journal.lock:
+                self._poll()
+        return _is_done(self)
+
+    def _poll(self) -> None:
+        waits, progress = self.journal.waits, self.journal.progress
+        agenda = self._polls = self._polls or Agenda(lambda: None)
+        unawaited = [call.wait for call in self._calls() if not call.wait.was_awaited]
+        waits.listen(self.wait, self.resolve, agenda)
+        while (number := waits.next_number(agenda)) and number <= max(progress.position, progress.inserted_number):
+            if (entry := waits.hand_over(agenda)) is not None:
+                progress.receive(entry)
+        waits.withdraw(self.wait, self.resolve)
+        for wait in unawaited:
+            wait.was_awaited = bool(wait.number)
+
     def add_done_callback(self, callback: Callable[[Any], object], /, *, context: Any = None) -> None:
         """Every way of awaiting a future comes here."""
         super().add_done_callback(callback, context=contextvars.copy_context() if context is None else context)
-        if not self.done():
+        if not _is_done(self):
             self._awaiters += 1
             self._driver.listen(self)
 
@@ -75,7 +105,7 @@ class Pending(Handle, _Future):
             return False  # asyncio then cancels the waiting task when the entry has closed
         with journal.lock:
             is_recorded = journal.rules.is_structured and journal.ending is None and not journal.is_finishing
-            if is_recorded and not self.done():
+            if is_recorded and not _is_done(self):
                 self._withdraw()
                 self._await_all_members()
         if is_recorded:
@@ -86,13 +116,13 @@ class Pending(Handle, _Future):
     def resolve(self, _: object = None) -> None:
         """Takes the result that has been handed over."""
         self._driver.withdraw(self)
-        if self.done():
+        if _is_done(self):
             return
         try:
             self.set_result(self.wait.value())
         except CancelReached:
             self.reject(asyncio.CancelledError())
-        except Exception as failure:
+        except (Exception, Suspended) as failure:
             self.is_withdrawn = is_withdrawal(failure)
             if self.is_withdrawn:
                 super().cancel(getattr(failure, "message", None))
@@ -128,7 +158,7 @@ class PendingCall(Pending):
 
     def send(self, _: None) -> Any:
         """Keeps no generator, because several tasks can wrap one call: before Python 3.10, ``gather`` makes one."""
-        if not self.done():
+        if not _is_done(self):
             self._has_task = True
             self._driver.note_caller()
             is_left_alone = not getattr(asyncio.current_task(), "_callbacks", True)

@@ -15,6 +15,8 @@ class Progress:
         """The highest number received, ignoring inserted entries."""
         self.passed_number = 0
         """The same, also ignoring shielded entries. A cancel with a higher number is still to reach the function."""
+        self.inserted_number = 0
+        """The highest number received of an inserted entry that is no marker."""
         self.first_new_number = first_new_number
         """0 once the replay has passed the last suspension."""
         self.has_met_cancel = False
@@ -31,6 +33,8 @@ class Progress:
         elif entry.outcome == WITHDRAWN:
             self.last_withdrawn = entry
         if fields.get("is_inserted"):
+            if not entry.is_marker:
+                self.inserted_number = max(self.inserted_number, number)
             return
         self.position = max(self.position, number)
         if not fields.get("is_shielded"):

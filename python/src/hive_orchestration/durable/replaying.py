@@ -35,7 +35,8 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
     Raises :class:`DivergedError` if the function does not ask for every recorded entry, or if a worker would find a bug
     in how it uses the journal. Otherwise raises what the function raises."""
     known = function if isinstance(function, TaskFunction) else TaskFunction(function)
-    run = dry_run(known, assignment_of(journal, is_structured=known.durable.structured), (args, kwargs))
+    assignment = assignment_of(journal, is_structured=known.durable.structured)
+    run = dry_run(known, assignment, (args, kwargs), stops_at_guards=not known.durable.is_workflow)
     findings = [one for one in run.findings if one.kind != EXCEPTION]
     if run.unasked:
         raise DivergedError(f"the function does not ask for {', '.join(run.unasked)}") from run.failure

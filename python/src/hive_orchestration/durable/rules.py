@@ -48,6 +48,11 @@ class Rules(NamedTuple):
         """Whether every divergence is a bug."""
         return self.on_change == "strict"
 
+    @property
+    def opens_steps(self) -> bool:
+        """Whether each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
+        return self.has_level and (self.is_structured or self.on_change == "strict")
+
     def require_level(self, feature: str) -> None:
         """Raises FailedPreconditionError unless the cluster knows ``feature``."""
         if not self.has_level:

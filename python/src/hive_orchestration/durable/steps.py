@@ -25,6 +25,7 @@ from .journal import Journal
 from .link import in_background
 from .outside import GEVENT_TIMEOUT_TEXT, is_outer_gevent_timeout
 from .places import in_step
+from .renames import remark_on
 from .values import encoded
 from .work import WITHDRAW, Call, Work
 
@@ -47,7 +48,8 @@ class Step(Work):
 
     def __init__(self, journal: Journal, call: Call, step: Body) -> None:
         super().__init__(journal, call, {"retry": step.retry} if step.retry else {})
-        self.must_open = call.shield is not None  # the node must know of the shield before a cancel comes
+        # The node must also know of a shield before a cancel comes.
+        self._must_open = (journal.rules.opens_steps or call.shield is not None) and not journal.link.is_local
         self._step = step
         self._began_at = 0.0
         self._is_canceled = self._is_timed_out = self._is_asked_to_stop = False
@@ -156,7 +158,7 @@ class Step(Work):
         self._began_at = time.monotonic()
         with journal.lock:
             is_stopped = self.call.is_withdrawn or journal.cancels(self.call)
-            may_run = not is_stopped and (not self.must_open or self.key in journal.ledger.open)
+            may_run = not is_stopped and (not self._must_open or self.key in journal.ledger.open)
             if may_run and self.call.given is not None:
                 self._check_arguments()
             if journal.ending is not None:
@@ -164,6 +166,8 @@ class Step(Work):
                 return False
             if may_run:
                 journal.running.add(self)
+                if blocks and journal.has_waits:  # a thread that waits beside this step must now watch the node
+                    journal.wake()
                 if self._step.timeout_seconds:
                     self._set_alarm(self._step.timeout_seconds, self._time_out)
                 return True
@@ -186,11 +190,14 @@ class Step(Work):
         if self._has_ended or (value is None and self._is_asked_to_stop and self._has_seen_stop()):
             return _STOPPED
         try:
-            return {"outcome": COMPLETED, **encoded(value, self._step.codec)}
+            end = {"outcome": COMPLETED, **encoded(value, self._step.codec)}
         except InvalidArgumentError as failure:
             return _final(f"the result does not fit its annotation: {failure}")
         except Exception as failure:  # such as the upload of a file
             return self._failed(failure)
+        if self._step.codec is not None and self.journal.rules.is_structured:
+            end.update(remark_on(end.get("value"), self._step.codec))
+        return end
 
     def _has_seen_stop(self) -> bool:
         if self._stop is not None and self._stop._has_seen_stop():

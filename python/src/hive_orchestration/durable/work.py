@@ -66,7 +66,7 @@ class Work:
         self.body = body
         self.agenda: Agenda | None = None
         """Who starts it; None: whoever comes first."""
-        self.is_inserted = self.must_open = False
+        self.is_inserted = False
 
     @property
     def key(self) -> Key:

@@ -1,0 +1,91 @@
+"""Finds a field that was renamed after a step's result was recorded, so that a default would replace its value.
+
+The sign is an object of which the type ignores one field and lacks another. Unchanged code can have that too, as when
+a step returns a service's JSON for a narrower type. Such a result is recorded with a message, and is never checked.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..messages.entries import Entry
+from ..values.class_fields import fields_of
+from ..values.codec import Codec
+from ..values.value_types import is_model
+from .findings import RESULT, Finding, described
+from .values import step_outcome
+
+if TYPE_CHECKING:
+    from .journal import Journal
+
+
+class _Loss(NamedTuple):
+    """The fields of one recorded object that its class ignores, and those that get their defaults."""
+
+    kind: type
+    ignored: list[str]
+    defaulted: list[str]
+
+
+def remark_on(data: Any, codec: Codec) -> Mapping[str, str]:
+    """The fields to add to the record of a step whose result has the JSON form ``data``."""
+    try:
+        loss = next(_losses(data, codec._from_plain(codec._to_plain(data))), None)
+    except Exception:  # the function learns of this when it gets the result
+        return {}
+    return {} if loss is None else {"message": f"{loss.kind.__name__} ignores some fields of this result"}
+
+
+def checked_outcome(journal: Journal, codec: Codec, entry: Entry) -> Any:
+    """A recorded step's value. Raises StepFailed, or unwinds the function if a renamed field is a bug."""
+    value = step_outcome(codec, entry)
+    losses = () if entry.fields.get("message") else _losses(entry.fields.get("value"), value)
+    if (loss := next((one for one in losses if one.defaulted), None)) is not None:
+        message = (
+            f"the code has changed: the result of {described(entry.key)} has {', '.join(loss.ignored):.200}, which"
+            f" {loss.kind.__name__} ignores, while {', '.join(loss.defaulted):.200} would get a default; keep the old"
+            ' field until these runs have ended, or use on_change="fail" to accept the default'
+        )
+        journal.note(Finding(message, journal.rules.is_strict, RESULT))
+        journal.raise_if_over()
+    return value
+
+
+def _losses(data: Any, value: Any) -> Iterator[_Loss]:
+    """Compares JSON with the value that was rebuilt from it."""
+    if data is value or not isinstance(data, (dict, list, tuple)):
+        return
+    kind: Any = type(value)
+    if getattr(kind, "__pydantic_root_model__", False):
+        yield from _losses(data, value.root)
+    elif isinstance(data, dict) and (keys := _keys_of(kind)):
+        yield from _losses_of_instance(data, value, keys)
+    elif isinstance(data, dict) and isinstance(value, Mapping):
+        for key, part in zip(data, value.values()):  # keys that are not strings keep their order
+            yield from _losses(data[key], value.get(key, part))
+    elif isinstance(value, (list, tuple)) or (isinstance(value, (set, frozenset)) and len({*map(type, value)}) == 1):
+        for item, part in zip(data, value):
+            yield from _losses(item, part)
+
+
+def _losses_of_instance(data: dict[str, Any], value: Any, keys: Mapping[str, str]) -> Iterator[_Loss]:
+    kind = type(value)
+    read = {name for key, name in keys.items() if key in data}
+    if is_model(kind):  # an alias or a validator may have read the old name
+        read = value.model_fields_set if hasattr(kind, "model_dump") else value.__fields_set__
+    if len(data) > len(read) and (ignored := [key for key in data if key not in keys]):
+        yield _Loss(kind, ignored, [name for name in keys.values() if name not in read])
+    for key, name in keys.items():
+        yield from _losses(data.get(key), getattr(value, name, None))
+
+
+@functools.lru_cache(maxsize=1024)
+def _keys_of(kind: Any) -> dict[str, str]:
+    """The names of a class's fields, by their keys in JSON."""
+    names = [name for name, field in (fields_of(kind) or {}).items() if not (field.is_private and is_model(kind))]
+    if not is_model(kind):
+        return dict(zip(getattr(kind, "__struct_encode_fields__", names), names))
+    infos = kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__
+    return {getattr(infos[name], "serialization_alias", None) or infos[name].alias or name: name for name in names}
