@@ -12,7 +12,8 @@ A program has a `body`, and a `cleanup` that runs in a shield after a cancel. Bo
 | `branches` | `bodies`, which run side by side if the function is async | Their values |
 | `guard` | `id`, `new`, `old` | The `branch` that it took, and its `values` |
 
-Every `id` is unique, and is the argument of its step or child. Steps and children are the effects.
+Every `id` is unique, and is the argument of its step or child. Steps and children are the effects. A step with
+`hangs` does not return after its effect, until its worker is killed.
 """
 
 import copy
@@ -34,6 +35,7 @@ class Case:
     edit: str
     editions: tuple
     is_canceled: bool
+    hanging_id: str = ""
 
     @functools.cached_property
     def endless_ids(self):
@@ -134,17 +136,45 @@ class _Generator:
         else:
             nodes.insert(place, self.call())
 
+    def add_hanging_step(self, program):
+        """Returns its id."""
+        nodes = self.chance.choice([nodes for nodes, _ in self._places(program) if nodes is not program["cleanup"]])
+        step = {**self.call(["step"]), "hangs": True}
+        nodes.insert(self.chance.randint(0, len(nodes)), step)
+        return step["id"]
 
-def generate(seed, task_type, edit, *, is_tame=False):
+    def edit_hanging_step(self, program, edit):
+        """Replaces, removes or renames it, or adds a step of the same name before it."""
+        nodes, are_calls, place = next(
+            (nodes, are_calls, place)
+            for nodes, are_calls in self._places(program)
+            for place, node in enumerate(nodes)
+            if node.get("hangs")
+        )
+        step = nodes[place]
+        other = {**self.call(["step"]), "name": step["name"]}
+        if edit == "free":
+            nodes[place : place + 1] = self.chance.choice([[other], [], [{**step, "name": "renamed"}], [other, step]])
+        elif edit == "guarded" and not are_calls:
+            end = place + self.chance.randint(0, 1)
+            nodes[place:end] = [{"op": "guard", "id": self._id("guard"), "new": [other], "old": nodes[place:end]}]
+
+
+def generate(seed, task_type, edit, *, is_tame=False, hangs=False):
     """A program of the type "task" makes only the calls that release 1.1.0 has.
 
     `is_tame` leaves out branches and retries, with which that release swaps or repeats calls even without an edit.
+    `hangs` adds a step in which the old worker is killed, and aims an edit at that step.
     """
     generator = _Generator(seed, is_workflow=task_type == "workflow", is_tame=is_tame)
     old = generator.program()
+    hanging_id = generator.add_hanging_step(old) if hangs else ""
     new = copy.deepcopy(old)
-    for _ in range(0 if edit == "none" else generator.chance.randint(1, 3)):
+    if hangs:
+        generator.edit_hanging_step(new, edit)
+    for _ in range(0 if edit == "none" else generator.chance.randint(*((0, 1) if hangs else (1, 3)))):
         (generator.guard if edit == "guarded" else generator.edit)(new)
     for program in (old, new):
         program["body"].append(LAST_STEP)  # it raises a cancel again that a race has caught
-    return Case(seed, task_type, edit, (old, new), task_type == "workflow" and generator.chance.random() < 0.25)
+    is_canceled = task_type == "workflow" and generator.chance.random() < 0.25
+    return Case(seed, task_type, edit, (old, new), is_canceled, hanging_id)

@@ -28,7 +28,7 @@ class _Model:
     """Follows a result through its program, and collects the effects that must and must not have happened."""
 
     def __init__(self, *, is_edited):
-        self.required, self.forbidden = set(), set()
+        self.required, self.forbidden, self.withdrawn = set(), set(), set()
         self._is_edited = is_edited
 
     def fits(self, nodes, values):
@@ -55,7 +55,7 @@ class _Model:
         if set(values) != {call["id"] for call in awaited} or (values[winner] == "canceled" and not self._is_edited):
             return False
         canceled = [call for call in awaited if values[call["id"]] == "canceled"]
-        self.forbidden |= {call["id"] for call in canceled if call["op"] == "step"}
+        self.withdrawn |= {call["id"] for call in canceled if call["op"] == "step"}
         return all(self._fits_node(call, values[call["id"]]) for call in awaited if call not in canceled)
 
 
@@ -78,9 +78,9 @@ def _judge_completed(run, effects):
         return
     if lost := model.required - effects:
         yield f"lost: {sorted(lost)}"
-    # The effect of a killed step may be missing from the journal, so the next attempt is free not to make that call.
-    known = {line.call for line in run.record if line.what == "child" or (line.what == "step" and not line.was_killed)}
-    if extra := known - (_ids(program["body"]) - model.forbidden):
+    # A step whose worker was killed may have had its effect, and be withdrawn in the next attempt.
+    returned = {line.call for line in run.record if line.what == "step" and not line.was_killed}
+    if extra := (effects - (_ids(program["body"]) - model.forbidden)) | (returned & model.withdrawn):
         yield f"the code that completed the run does not account for {sorted(extra)}"
 
 
@@ -100,19 +100,25 @@ def _judge_replays(run):
         yield "the run was parked"
     answers = defaultdict(set)
     for line in run.record:
-        if line.what in ("won", "step"):
+        if line.what == "won":
             answers[line.call].add(line.value)
-    yield from (
-        f"{call} has had several outcomes or keys: {sorted(own)}" for call, own in answers.items() if len(own) > 1
-    )
-    keys = [key for call, own in answers.items() if call.startswith("step") for key in own]
-    if len(keys) != len(set(keys)):
-        yield f"steps share a key: {sorted(keys)}"
+    yield from (f"{call} has had several outcomes: {sorted(own)}" for call, own in answers.items() if len(own) > 1)
+
+
+def _judge_keys(run):
+    """A service that trusts step keys would drop an effect that shares its key, and repeat one that has two."""
+    keys, effects = defaultdict(set), defaultdict(set)
+    for line in run.record:
+        if line.what == "step":
+            keys[line.call].add(line.value)
+            effects[line.value].add(line.call)
+    yield from (f"{call} has had several keys: {sorted(own)}" for call, own in keys.items() if len(own) > 1)
+    yield from (f"the key {key} has served {sorted(own)}" for key, own in effects.items() if len(own) > 1)
 
 
 def problems_of(run):
     """Everything that is wrong with the run. A parking excuses nothing: the run must then end well on one edition."""
-    problems = doubled_or_swapped(run)
+    problems = [*doubled_or_swapped(run), *_judge_keys(run)]
     effects = {line.call for line in run.record if line.what in EFFECTS}
     status = run.task["status"]
     if status["state"] == "completed":

@@ -44,7 +44,7 @@ class Api:
 class Run:
     """Plays the outside world for one program. Afterwards its attributes say what happened."""
 
-    def __init__(self, api, case):
+    def __init__(self, api, case, folder):
         self.case = case
         self.task = None
         self.record = []
@@ -60,6 +60,9 @@ class Run:
         self._sent = set()
         self._moved_in_attempt = 0
         self._parked_since = {}
+        self._must_hang, self._hangs = folder / f"{case.seed}-must-hang", folder / f"{case.seed}-hangs"
+        if case.hanging_id:
+            self._must_hang.touch()
         old, new = case.editions
         spec = {"type": case.task_type, "payload": {"seed": case.seed, "old": old, "new": new}}
         self.id = api.call("POST", "/tasks", {**spec, "queue": "old", "retry": RETRY})["task_id"]
@@ -67,6 +70,20 @@ class Run:
     @property
     def is_over(self):
         return self.is_stuck or (self.task is not None and self.task["status"]["state"] in FINAL_STATES)
+
+    @property
+    def awaits_kill(self):
+        return not self.is_over and self._must_hang.exists()
+
+    @property
+    def has_hung(self):
+        return self._hangs.exists()
+
+    def deploy_after_kill(self):
+        """Call while there is no old worker, so that the new code meets the lost step."""
+        if self.awaits_kill and self.has_hung:
+            self._must_hang.unlink()
+            self._move("new")
 
     def advance(self):
         """Returns whether the run has changed."""
@@ -94,7 +111,7 @@ class Run:
         asked = sorted(signals - self._sent - self.case.endless_ids)
         if not asked:
             return
-        if len(self._sent) >= self._wakings_on_old_code:
+        if len(self._sent) >= self._wakings_on_old_code and not self.awaits_kill:
             self._move("new" if self.case.edit == "guarded" else self._chance.choice(["new", "new", "both", "old"]))
         if len(self._sent) == self._wakings_before_cancel and not self.was_canceled:
             self.was_canceled = self._post("cancel")
@@ -124,14 +141,14 @@ class Scene:
         self._killed = set()
 
     def play(self, cases, *, kills):
-        """Runs all cases to their end, and kills a worker so many times meanwhile. Returns the runs."""
+        """Runs all cases to their end, and kills a worker so many times, and when steps hang. Returns the runs."""
         (self._folder / "record").touch()
         with Server() as node, closing(Api(node.url)) as api, ExitStack() as stack:
             stack.callback(lambda: [self._kill(edition) for edition in list(self._workers)])
             for edition in self._packages:
                 self._start(edition, node.url)
             self._wait_for_workers(api)
-            runs = [Run(api, case) for case in cases]
+            runs = [Run(api, case, self._folder) for case in cases]
             self._drive(api, node.url, runs, kills)
             self._collect(api, runs)
             assert not api.call("POST", "/check", {}).get("violations")
@@ -159,11 +176,13 @@ class Scene:
             assert time.monotonic() < deadline, "the workers have not registered"
             time.sleep(0.05)  # sleep-allowed: the pause between two looks
 
-    def _replace(self, api, url, edition):
+    def _replace(self, api, url, edition, runs):
         self._killed.add(pid := self._kill(edition))
         for worker in api.call("GET", "/workers")["workers"]:
             if worker["spec"]["name"] == f"{edition}-{pid}":
                 api.call("DELETE", f"/workers/{worker['id']}")
+        for run in runs if edition == "old" else ():
+            run.deploy_after_kill()
         self._start(edition, url)
 
     def _drive(self, api, url, runs, kills):
@@ -179,7 +198,9 @@ class Scene:
                     changes, changed_at = changes + 1, time.monotonic()
                 if kill_at_changes and changes >= kill_at_changes[0]:
                     del kill_at_changes[0]
-                    self._replace(api, url, chance.choice(sorted(self._workers)))
+                    self._replace(api, url, chance.choice(sorted(self._workers)), runs)
+            if (waiting := [run for run in runs if run.awaits_kill]) and all(run.has_hung for run in waiting):
+                self._replace(api, url, "old", runs)
             self._check_workers()
             time.sleep(0.05)  # sleep-allowed: the pause between two looks
 

@@ -34,7 +34,7 @@ class Run {
     return values;
   }
 
-  async effect({ id, ms, fault }) {
+  async effect({ id, ms, fault, hangs }) {
     await sleep(ms, null, { signal: this.ctx.abortSignal });
     const tried = `${folder}/${this.seed}-${id}`;
     if (fault === "once" && !existsSync(tried)) {
@@ -42,6 +42,11 @@ class Run {
       throw new Error("try again");
     }
     note(this.seed, "step", id, this.ctx.stepKey);
+    if (hangs && edition === "old" && existsSync(`${folder}/${this.seed}-must-hang`)) {
+      writeFileSync(`${folder}/${this.seed}-hangs`, "");
+      // The effect has happened, so a canceled step returns it.
+      await sleep(HOUR_MS, null, { signal: this.ctx.abortSignal }).catch(() => {});
+    }
     if (fault === "always") throw new TaskError(`<${id}>`, { isRetryable: false });
     return id;
   }

@@ -8,6 +8,7 @@ import json
 import os
 import re
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 from hive_orchestration import StepFailed, TaskCanceledError, TaskError, TaskStoppedError, Worker
@@ -60,6 +61,10 @@ class Run:
             tried.touch()
             raise ConnectionError("try again")
         note(self.seed, "step", argument, self.ctx.step_key)
+        if node.get("hangs") and EDITION == "old" and (FOLDER / f"{self.seed}-must-hang").exists():
+            (FOLDER / f"{self.seed}-hangs").touch()
+            with suppress(asyncio.CancelledError):  # the effect has happened, so a canceled step returns it
+                await settled((asyncio.Event() if IS_ASYNC else self.ctx.canceled).wait())
         if node.get("fault") == "always":
             raise TaskError(f"<{argument}>", is_retryable=False)
         return argument

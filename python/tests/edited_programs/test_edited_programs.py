@@ -15,6 +15,7 @@ from release_packages import TODAY, released
 FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENCES", "80")))
 RUNS_PER_NODE = 80
+HANGS_EVERY = 3  # it has no factor in common with the number of kinds, and leaves a worker some free slots
 FAILURES_SHOWN = 3
 KINDS = [*[("workflow", "free")] * 4, *[("workflow", "none")] * 2, ("workflow", "guarded"), ("task", "none")]
 
@@ -33,12 +34,13 @@ def assert_sound(runs):
 @pytest.mark.parametrize("first", SEEDS[::RUNS_PER_NODE])
 def test_no_effect_is_doubled_lost_or_swapped(language, first, tmp_path):
     seeds = range(first, min(first + RUNS_PER_NODE, SEEDS.stop))
-    cases = [generate(seed, *KINDS[seed % len(KINDS)]) for seed in seeds]
+    cases = [generate(seed, *KINDS[seed % len(KINDS)], hangs=seed % HANGS_EVERY == 0) for seed in seeds]
     runs = Scene(language, {"old": TODAY, "new": TODAY}, tmp_path).play(cases, kills=2)
     assert_sound(runs)
     if len(runs) == RUNS_PER_NODE:
         edited = [run for run in runs if run.case.edit == "free"]
         assert any(run.parkings for run in edited), "no edit has parked a run"
+        assert any(run.parkings for run in edited if run.has_hung), "no edit has met a lost step"
         assert any(run.task["result"]["payload"]["edition"] == "new" for run in edited if not run.was_canceled)
         assert any(run.task["status"]["state"] == "canceled" for run in runs)
 
