@@ -178,6 +178,26 @@ describe("bugs", () => {
     expect(await (await start(code, "task")).result()).toBe(result);
   });
 
+  test("keepLaterWork retries only the failed branch", async () => {
+    const effects: string[] = [];
+    const pay = () => {
+      if (effects.push("pay") === 1) throw new TaskError("declined", { isRetryable: false });
+    };
+    const run = await start(async (ctx) => {
+      const paying = ctx.step("pay", pay);
+      const other = ctx.signal("go").then(() => ctx.step("mail", () => effects.push("mail")));
+      await other;
+      await Promise.all([paying, other]);
+    });
+    await run.waitUntilAsked("go");
+    await run.signal("go");
+    await expect(run.result()).rejects.toThrow("declined");
+    await expect(run.retry({ keepLaterWork: false })).rejects.toMatchObject({ code: "failed_precondition" });
+    await run.retry({ keepLaterWork: true });
+    await client.handle(run.id).result();
+    expect(effects).toEqual(["pay", "mail", "pay"]);
+  });
+
   test("a bug that the worker detects runs no cleanup", async () => {
     const run = await change(calling("a"), (ctx) => calling("b")(ctx).finally(() => ctx.step("undo", () => 1)));
     await bugOf(run);
@@ -277,6 +297,32 @@ describe("outside work", () => {
       };
     const run = await change(beating("old"), beating("new"), "task");
     expect([await run.result(), await run.logs()]).toEqual(["new", expect.stringContaining("a timer outside steps")]);
+  });
+
+  test("a task with a watchdog timer that has decided no race survives a change", async () => {
+    const timers: NodeJS.Timeout[] = [];
+    onTestFinished(() => timers.forEach(clearTimeout));
+    const watched =
+      (name: string): Code =>
+      async (ctx) => {
+        timers.push(setTimeout(() => {}, 3_600_000));
+        await ctx.step("first", () => 1);
+        return ctx.step(name, () => name);
+      };
+    const run = await change(watched("old"), watched("new"), "task");
+    expect([await run.result(), await run.logs()]).toEqual(["new", expect.stringContaining("has not asked for old")]);
+  });
+
+  test("a task whose replay lets a timer lose against a signal fails before the other branch runs", async () => {
+    const racing = (ms: number) => async (ctx: Context) => {
+      await ctx.step(await Promise.race([ctx.signal("paid").then(() => "ship"), nap(ms, "remind")]), () => 1);
+      await ctx.signal("never");
+    };
+    const run = await start(racing(1), "task");
+    await run.waitUntilAsked("never");
+    run.deploy(racing(1000));
+    await run.signal("paid");
+    await expect(run.result()).rejects.toThrow("a timer outside steps may have decided this");
   });
 
   test("a task whose replay lets a timer lose a race fails before the other branch runs", async () => {

@@ -61,6 +61,7 @@ interface Match {
 export class History {
   /** The entries whose absence from the code is a divergence, by id, until they are asked for. */
   readonly unasked = new Map<string, Key>();
+  readonly #entries: Entry[];
   readonly #names = new Map<string, Namesakes>();
   /** All entries that have not been asked for. */
   readonly #left = new Set<Entry>();
@@ -81,7 +82,8 @@ export class History {
     readonly hasDigests: boolean,
     readonly onMismatch: OnMismatch,
   ) {
-    for (const entry of page?.entries ?? []) if (entry.key?.kind !== "signal") this.#add(entry);
+    this.#entries = page?.entries ?? [];
+    for (const entry of this.#entries) if (entry.key?.kind !== "signal") this.#add(entry);
     this.#byPosition = hasDigests ? [...this.#left].sort((left, right) => positionOf(left) - positionOf(right)) : [];
     this.#workByPosition = this.#byPosition.filter((entry) => !entry.is_marker);
     this.#suspendedPosition = page?.suspended_position ?? -1;
@@ -140,6 +142,19 @@ export class History {
     const entries = isMarker ? this.#byPosition : this.#workByPosition;
     while (entries.length > 0 && !this.#left.has(entries.at(-1) as Entry)) entries.pop();
     return entries.length > 0 && positionOf(entries.at(-1)) >= position;
+  }
+
+  /**
+   * Whether the first unasked entry began while another call was unfinished, so that a race may have led to it. A wait
+   * for a signal leaves no trace, so `withSignals` counts every later signal. Without positions, nothing shows a race.
+   */
+  mayFollowRace(withSignals: boolean): boolean {
+    const first = this.#workByPosition.find((entry) => this.#left.has(entry));
+    if (!first) return false;
+    const position = positionOf(first);
+    const isRival = (entry: Entry) =>
+      entry.key.kind === "signal" ? withSignals : !this.#left.has(entry) && positionOf(entry) <= position;
+    return this.#entries.some((entry) => entry.number > position && isRival(entry));
   }
 
   /** Whether changed code has added this entry, or is about to. */

@@ -40,10 +40,14 @@ export class Judge {
     this.#suspects ??= new Set(this.#timers());
   }
 
-  /** Whether a timer may have lost a race that it had won before. One that is set again and again has not. */
-  get #hadTimer(): boolean {
-    const suspects = this.#suspects;
-    return suspects !== undefined && suspects.size > 0 && this.#timers().every((timer) => suspects.has(timer));
+  /**
+   * Whether a timer may have lost a race that it had won before. One that is set again and again has not. Nor has a
+   * distant one beaten a signal, because the function is suspended before it fires.
+   */
+  #blamesTimer(history: History): boolean {
+    const [suspects, pending] = [this.#suspects, this.#timers()];
+    if (!suspects?.size || !pending.every((timer) => suspects.has(timer))) return false;
+    return history.mayFollowRace(pending.length < suspects.size);
   }
 
   #timers(): Job[] {
@@ -55,7 +59,8 @@ export class Judge {
     const message = `the code has changed: it ${doing}, but has not asked for ${history.passedBy().join(", ")}`;
     const guard = history.skippedGuard(position);
     if (guard) this.mismatch(`${message}; ${skipped(guard)}`, "fail");
-    else if (this.#hadTimer) this.#onBug(`${message}; a timer outside steps may have decided this; ${STEP_ADVICE}`);
+    else if (this.#blamesTimer(history))
+      this.#onBug(`${message}; a timer outside steps may have decided this; ${STEP_ADVICE}`);
     else this.mismatch(this.isStrict ? `${message}; ${ADVICE}` : message, "fail");
   }
 
